@@ -1,4 +1,4 @@
-"""`sundog alert`: who is told of incidents, and whether that works."""
+"""`sundog alert`: lists the configured alerts, and sends test messages."""
 
 import os
 from typing import Any, Optional
@@ -18,7 +18,9 @@ HEAD = ("ALERT", "TYPE", "TELLS OF", "WAITING", "TROUBLE")
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """See who is told of incidents, and try it.
+    """List the alerts, or send a test message.
+
+    An alert sends notifications about incidents and problems, for example by mail, SNMP or webhook.
 
     \b
     Examples:
@@ -31,7 +33,9 @@ def command() -> None:
 @json_option
 @pass_session
 def list_alerts(session: Session) -> None:
-    """List the alerts, with the messages that wait on any host and why they could not be sent.
+    """List the alerts, their queued messages and delivery errors.
+
+    WAITING counts the queued messages of all nodes. TROUBLE shows why they could not be sent.
 
     \b
     Examples:
@@ -42,22 +46,25 @@ def list_alerts(session: Session) -> None:
         answer = session.control.ask(op="alerts")
     except NoDaemon:
         answer = {"ok": True, "alerts": _from_files()}
-    found = answer["alerts"]
+    alerts = answer["alerts"]
     rows = [
         (
-            one["alert"],
-            one["type"],
-            _topics(one),
-            str(one["waiting"]),
-            one["trouble"] or (f"none; {one['held']} held back: the same was told lately" if one.get("held") else "-"),
+            alert["alert"],
+            alert["type"],
+            _topics(alert),
+            str(alert["waiting"]),
+            alert["trouble"] or (f"none; {alert['held']} suppressed as duplicates" if alert.get("held") else "-"),
         )
-        for one in found
+        for alert in alerts
     ]
-    session.say(show.table(HEAD, rows) if rows else "there is no alert: docs/reference/alerts.md has examples", answer)
+    session.say(
+        show.table(HEAD, rows) if rows else "no alerts are configured; see docs/reference/alerts.md for examples",
+        answer,
+    )
     _warn(
         session,
         [
-            f"alertd does not work on {node}; see 'sundog health'"
+            f"alertd is not working on {node}; see 'sundog health'"
             for node, state in answer.get("senders", {}).items()
             if state in (report.SILENT, report.FAILING)
         ],
@@ -73,14 +80,15 @@ def list_alerts(session: Session) -> None:
     show_default=True,
     type=click.Path(),
     callback=names.exported_file,
-    help="The configuration that has it, applied or not.",
+    help="The configuration file that defines the alert. It need not be applied yet.",
 )
 @json_option
 @pass_session
 def test(session: Session, alert: Optional[str], file: str) -> int:
-    """Send a test message from this host, by one alert or by all. Whoever gets it sees that it is a test.
+    """Send a test message through ALERT, or through all alerts.
 
-    It fails if a receiver does not take the message, or if no node has a working alertd to send real alerts.
+    The message is sent from this node, and is marked as a test. The command fails if a receiver rejects the message, or
+    if no node has a working alertd to send real alerts.
 
     \b
     Examples:
@@ -95,11 +103,11 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
         answer = send_tests(file, alert or "", DIRECTORY, session.path)
     results = answer["alerts"]
     warnings = answer.get("warnings", [])
-    ok = all(one["ok"] for one in results)
+    ok = all(result["ok"] for result in results)
     lines = [
-        f"{one['alert']}: {'sent' if one['ok'] else show.printable(one['error'])}"
-        + (f" ({one['hint']})" if one["hint"] else "")
-        for one in results
+        f"{result['alert']}: {'sent' if result['ok'] else show.printable(result['error'])}"
+        + (f" ({result['hint']})" if result["hint"] else "")
+        for result in results
     ]
     session.say("\n".join(lines), {"ok": ok, "alerts": results, "warnings": warnings})
     _warn(session, warnings)
@@ -116,6 +124,7 @@ def _warn(session: Session, warnings: list[str]) -> None:
 
 
 def _from_files() -> list[dict[str, Any]]:
+    """Return the alerts and this node's queue from their files, for use while the coordinator is down."""
     from sundog.alertd.queue import PLACE, summary
     from sundog.config.load import load
     from sundog.resource import parameters

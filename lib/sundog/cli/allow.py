@@ -1,4 +1,4 @@
-"""`sundog allow`: give a user rights on all hosts, take them away, or show them."""
+"""`sundog allow`: grants, revokes or shows a user's rights on all nodes."""
 
 from typing import Any, Mapping
 
@@ -12,18 +12,24 @@ from sundog.control.asker import asker
 @click.command(epilog=EXITS)
 @click.argument("user", required=False)
 @click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.groups)
-@click.option("--read", is_flag=True, help="See the whole cluster.")
-@click.option("--manage", is_flag=True, help="Start, stop, move and suspend all groups; drain hosts.")
-@click.option("--configure", is_flag=True, help="Apply configurations and fence hosts. This amounts to root.")
-@click.option("--remove", is_flag=True, help="Take these rights away.")
-@click.option("--here", is_flag=True, help="On this host only.")
+@click.option("--read", is_flag=True, help="Allow viewing the whole cluster.")
+@click.option(
+    "--manage", is_flag=True, help="Allow starting, stopping, moving and suspending all groups, and draining nodes."
+)
+@click.option(
+    "--configure", is_flag=True, help="Allow applying configurations and fencing nodes. This is equivalent to root."
+)
+@click.option("--remove", is_flag=True, help="Revoke these rights instead of granting them.")
+@click.option("--here", is_flag=True, help="Change the rights on this node only.")
 @json_option
 @pass_session
 def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, here: bool, **flags: bool) -> None:
-    """Let USER see and operate each GROUP, or more.
+    """Grant, revoke or show a user's rights.
 
-    The rights are RBAC authorisations, set on all hosts. They hold for sundog, svcadm and the console.
-    With USER alone it shows that user's rights; without, your own.
+    With GROUP, USER may view and operate that group. With USER alone, the command shows that user's rights. Without
+    arguments, it shows your own.
+
+    Rights are RBAC authorisations, which are set on all nodes. They apply to sundog, svcadm and the console.
 
     \b
     Examples:
@@ -43,26 +49,31 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
     )
     hosts = session.facts["hosts"] = answer["hosts"]
     if groups or rights:
-        session.record_change(answer.get("changed", True))  # An earlier coordinator does not say.
-    failed = [node for node, one in hosts.items() if one["error"]]
+        session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
+    failed = [node for node, result in hosts.items() if result["error"]]
     if not (failed and session.json):
         session.say(
             "\n".join(
-                f"{node}: " + (one["error"] or f"{user} {described(one['rights'])}") for node, one in hosts.items()
+                f"{node}: " + (result["error"] or f"{user} {described(result['rights'])}")
+                for node, result in hosts.items()
             ),
             answer,
         )
     if failed:
-        raise Failed(f"not done on {', '.join(failed)}", "mend that, then repeat the command")
+        raise Failed(f"the rights were not changed on {', '.join(failed)}", "fix the cause, then repeat the command")
     if (
         remove
-        and any(one["rights"][right] for one in hosts.values() for right in rights)
+        and any(result["rights"][right] for result in hosts.values() for right in rights)
         or remove
         and any(
-            one["rights"]["manage"] or group in one["rights"]["groups"] for one in hosts.values() for group in groups
+            result["rights"]["manage"] or group in result["rights"]["groups"]
+            for result in hosts.values()
+            for group in groups
         )
     ):
-        click.echo(f"sundog: {user} keeps it by another right, a profile or a zone: see 'auths {user}'", err=True)
+        click.echo(
+            f"sundog: {user} still has access through another right, a profile or a zone; see 'auths {user}'", err=True
+        )
 
 
 def described(rights: Mapping[str, Any]) -> str:

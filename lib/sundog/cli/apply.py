@@ -1,4 +1,6 @@
-"""`sundog apply`: make a configuration the cluster's; on a host where no coordinator runs, lay it down for it."""
+"""`sundog apply`: activates a configuration in the cluster, or installs it on a host whose coordinator is
+not running.
+"""
 
 import os
 from pathlib import Path
@@ -26,18 +28,18 @@ from sundog.solaris.log import harmless
     default=DIRECTORY,
     show_default=True,
     metavar="DIRECTORY",
-    help="Where to lay it down if no coordinator runs on this host.",
+    help="Where to install the files if no coordinator runs on this host.",
 )
 @click.option(
     "--base",
     type=click.IntRange(1),
     metavar="VERSION",
-    help="Refuse unless this version is in force. Default: the one that FILE was exported from.",
+    help="Refuse unless this version is the active one. Default: the version that FILE was exported from.",
 )
 @click.option(
     "--rollback/--no-rollback",
     default=None,
-    help="Undo the change if a healthy group is not healthy after it. Default: at a terminal.",
+    help="Undo the change if it makes a healthy group unhealthy. Default: on at a terminal, otherwise off.",
 )
 @changes.confirming
 @changes.checking
@@ -54,22 +56,22 @@ def command(
     check: bool,
     comment: str,
 ) -> None:
-    """Make FILE the configuration of the cluster.
+    """Apply the configuration in FILE to the whole cluster.
 
-    The files that it names go with it. Every host checks it first; a file with an error is not applied, not even in
-    part. The previous configuration is kept for 'sundog rollback'.
+    Files that FILE refers to are distributed with it. Every node checks the configuration first. If it has an error, no
+    part of it is applied. The previous configuration is kept for 'sundog rollback'.
 
-    Only resources that change or are removed stop, together with their dependents. A node that FILE does not name
-    leaves the cluster, and its groups move. Before anything stops or a node leaves you are asked at a terminal; a
-    script needs --yes.
+    Only changed or removed resources are stopped, together with their dependents. A node that FILE does not list is
+    removed from the cluster, and its groups switch over. Before a resource stops or a node is removed, you are asked to
+    confirm. A script must pass --yes.
 
-    With --rollback the command waits for the first health checks. If a group that was healthy does not start or fails
-    a check, the previous configuration is restored and the exit status is 1.
+    With --rollback the command waits for the first health checks. If a group that was healthy does not start or fails a
+    health check, the previous configuration is restored and the exit status is 1.
 
-    The command fails if a host that is up cannot set up the SMF instances of a group. The configuration is in force
-    even so; that host does not take the group, and keeps trying.
+    The command fails if a running node cannot set up the SMF instances of a group. The configuration is active even so.
+    That node keeps retrying, and does not run the group until it succeeds.
 
-    Where no coordinator runs on this host, the files are installed here and take effect when it starts.
+    If no coordinator runs on this host, the files are only installed here, and take effect when the coordinator starts.
 
     \b
     Examples:
@@ -84,16 +86,21 @@ def command(
             raise
         session.record_change(not is_installed(cluster, into))
         path = install(cluster.source, cluster.files, into)
-        lacks = "" if cluster.single else without_key(cluster.key_file)
-        others = without_secrets(cluster)
+        key_problem = "" if cluster.single else without_key(cluster.key_file)
+        missing_secrets = without_secrets(cluster)
         session.say(
-            f"{lacks or f'installed {path}'}; no coordinator runs here, so {path if lacks else 'it'} takes "
-            f"effect when that starts: {START}" + "".join(f"\nwarning: {text}" for text in others),
-            {"ok": True, "installed": path, "version": None, "host": [lacks, *others] if lacks else others},
+            f"{lacks or f'installed {path}'}; no coordinator runs here, so {path if key_problem else 'it'} takes "
+            f"effect when the coordinator starts: {START}" + "".join(f"\nwarning: {text}" for text in missing_secrets),
+            {
+                "ok": True,
+                "installed": path,
+                "version": None,
+                "host": [key_problem, *missing_secrets] if key_problem else missing_secrets,
+            },
         )
         return
     stop = changes.agreed(session, change, file, yes)
-    verifies = changes.is_interactive(session) if rollback is None else rollback
+    should_verify = changes.is_interactive(session) if rollback is None else rollback
     answer = changes.carry_out(
         session,
         op="apply",
@@ -101,9 +108,9 @@ def command(
         base_version=change["version"] or None,
         stop=stop,
         comment=comment,
-        **({"rollback": True} if verifies else {}),
+        **({"rollback": True} if should_verify else {}),
     )
-    if verifies and "rolled_back" not in answer:
+    if should_verify and "rolled_back" not in answer:
         click.echo("sundog: warning: the change was not verified: the coordinator runs an earlier version", err=True)
     if exported is not None and not answer.get("not_rolled_back"):
         try:
@@ -114,7 +121,7 @@ def command(
 
 
 def is_installed(cluster: Cluster, directory: str) -> bool:
-    """Does the directory hold exactly this configuration already?"""
+    """Return whether the directory already holds exactly this configuration."""
     try:
         return all(
             Path(path).read_bytes() == text.encode()
@@ -125,14 +132,17 @@ def is_installed(cluster: Cluster, directory: str) -> bool:
 
 
 def foretold(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> Plain:
-    """In an upgrade the coordinator may be older than this command: then its status must do."""
+    """Return the effects of applying `cluster`.
+
+    During an upgrade the coordinator may be too old to compute them. They are then estimated from its status.
+    """
     try:
         return changes.foretold(session, **changes.texts(cluster), base_version=base, check=check)
     except Refused as refused:
         if not is_older(refused):
             raise
     status = session.control.status()
-    outdated = f"configuration {base} is no longer in force" if base not in (None, status["config_version"]) else None
+    outdated = f"configuration {base} is no longer active" if base not in (None, status["config_version"]) else None
     return {
         "version": status["config_version"],
         "refusal": outdated,
@@ -144,26 +154,31 @@ def foretold(session: Session, cluster: Cluster, base: Optional[int], check: boo
 
 
 def put_in_force(session: Session, cluster: Cluster, comment: str = "", base: Optional[int] = None) -> tuple[str, int]:
-    """Without checks or questions: what there is to say, and its version. Raises SundogError."""
+    """Apply `cluster` without a preview or confirmation.
+
+    Return the reply's text and the new version. Raises SundogError.
+    """
     answer = changes.carry_out(session, op="apply", **changes.texts(cluster), comment=comment, base_version=base)
     return str(answer.get("text", "")), int(answer.get("version", 0))
 
 
 def without_key(path: str) -> str:
-    """What is wrong with this host's key, without which no coordinator starts, and what to do; "": nothing."""
+    """Return the problem with this host's cluster key and its remedy, or "". The coordinator needs the key to start."""
     try:
         load_key(path)
     except ConfigProblem as error:
-        return f"this host lacks the cluster's key: {error.what}; copy it from a host that has it, or {error.remedy}"
+        return f"this host has no usable cluster key: {error.what}; copy it from a host that has it, or {error.remedy}"
     return ""
 
 
 def without_secrets(cluster: Cluster) -> list[str]:
-    """The passwords, keys and packages that monitors, alerts and cluster links do not find on this host."""
+    """Return the passwords, keys and packages that monitors, alerts and remote clusters need and this host
+    is missing.
+    """
     from sundog import monitor
     from sundog.support.host.lacks import message_objections
 
     host = os.uname().nodename.split(".")[0]
     groups = [group for group in cluster.groups.values() if cluster.single or host in group.nodes]
-    monitors = [*cluster.monitors, *(one for group in groups for one in group.monitors)]
-    return [text for one in monitors for text in monitor.lacks(one)] + message_objections(cluster)
+    monitors = [*cluster.monitors, *(monitor_config for group in groups for monitor_config in group.monitors)]
+    return [text for monitor_config in monitors for text in monitor.lacks(monitor_config)] + message_objections(cluster)

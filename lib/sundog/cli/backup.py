@@ -1,4 +1,4 @@
-"""`sundog backup`: write what is needed to rebuild the cluster into one encrypted file."""
+"""`sundog backup`: writes everything that is needed to rebuild the cluster into one encrypted file."""
 
 import os
 from typing import TYPE_CHECKING, Optional
@@ -20,14 +20,14 @@ _SHORT_PASSPHRASE = 12
 @click.command(epilog=EXITS)
 @click.argument("file", type=click.Path())
 @passphrase_option
-@click.option("--dry-run", is_flag=True, help="Show what the backup would hold; write nothing.")
+@click.option("--dry-run", is_flag=True, help="Show what the backup would contain, without writing it.")
 @json_option
 @pass_session
 def command(session: Session, file: str, passphrase_file: Optional[str], dry_run: bool) -> None:
     """Write an encrypted backup of the cluster to FILE.
 
-    It holds the configuration, zone files, scripts, rights, console settings, cluster key and password files, as this
-    host has them. It holds no data of pools or zones. Keep FILE and its passphrase away from the cluster.
+    The backup contains this node's copy of the configuration, zone files, scripts, rights, console settings, cluster
+    key and password files. It contains no data of pools or zones. Store FILE and its passphrase outside the cluster.
 
     \b
     Examples:
@@ -64,7 +64,7 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
 
 
 def _configuration(session: Session, warnings: list[str]) -> "Cluster":
-    """The one in force, or this host's file if the coordinator does not tell."""
+    """Return the active configuration, or this node's cluster.yaml if the coordinator does not supply it."""
     from sundog.cli.here import configuration
     from sundog.config.load import parse
     from sundog.resource import parameters
@@ -75,7 +75,7 @@ def _configuration(session: Session, warnings: list[str]) -> "Cluster":
         if not os.path.exists(configuration.path()):
             raise Failed("there is nothing to back up", NOWHERE) from None
         warnings.append(
-            f"the backup has {configuration.path()}, which may not be the configuration in force: {error.what}"
+            f"the backup has {configuration.path()}, which may not be the active configuration: {error.what}"
         )
         return configuration.on_disk()
     return parse(export["source"], name="cluster.yaml", types=parameters(), files=export["files"])

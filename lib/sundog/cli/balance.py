@@ -1,4 +1,4 @@
-"""`sundog balance`: show the moves that even out the load, and carry them out one by one."""
+"""`sundog balance`: plans the switchovers that even out the load, and runs them one at a time."""
 
 import sys
 import time
@@ -15,27 +15,29 @@ from sundog.cli.parts.wait import Aim
 from sundog.terminal import show
 from sundog.terminal.overview import set_aside
 
-_AGAIN = "no further move was begun; 'sundog balance' shows what is left"
+_AGAIN = "no further switchover was started; 'sundog balance' shows the remaining ones"
 
 
 @click.command(epilog=EXITS)
-@click.option("--yes", is_flag=True, help="Carry out the moves without asking.")
-@click.option("--dry-run", "-n", is_flag=True, help="Only show the moves.")
+@click.option("--yes", is_flag=True, help="Run the switchovers without asking for confirmation.")
+@click.option("--dry-run", "-n", is_flag=True, help="Only show the planned switchovers.")
 @click.option(
     "--timeout",
     default="5m",
     metavar="DURATION",
     callback=seconds,
     show_default=True,
-    help="How long to wait for each move.",
+    help="How long to wait for each switchover.",
 )
 @json_option
 @pass_session
 def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
-    """Show the moves that would even out the load, and carry them out one by one.
+    """Switch groups over to even out the load on the nodes.
 
-    Groups that break a placement rule where they run come first. Each move stops its group for a moment, so you are
-    asked at a terminal; elsewhere nothing moves without --yes. The first move that fails ends the command.
+    The command shows the planned switchovers, then runs them one at a time. Groups that violate a placement rule come
+    first. The command stops at the first switchover that fails.
+
+    Each switchover briefly interrupts its group, so you are asked to confirm. A script must pass --yes.
 
     \b
     Examples:
@@ -49,36 +51,40 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
     if not session.json:
         session.say(text(planned), None)
     warn(session, [name for move in planned["moves"] for name in party(move)])
-    asks = not session.json and sys.stdin.isatty()
+    is_interactive = not session.json and sys.stdin.isatty()
     if not planned["moves"]:
         notes = [f"note: {line}" for line in set_aside(session.control.status())]
-        last = "\n".join(["No move would even out the load.", *notes])
-    elif dry_run or not (yes or (asks and click.confirm("Move them now?", err=True))):
-        last = "Nothing was moved; 'sundog balance --yes' does it."
+        summary = "\n".join(["No move would even out the load.", *notes])
+    elif dry_run or not (yes or (is_interactive and click.confirm("Move them now?", err=True))):
+        summary = "Nothing was moved; to run these switchovers, use 'sundog balance --yes'."
     else:
         for move in planned["moves"]:
             took_s = carry_out(session, move, timeout)
             done.append({**move, "elapsed_s": round(took_s, 3)})
             if not session.json:
                 session.say(f"{', '.join(party(move))}: online on {move['to']}, after {took_s:.1f} s", None)
-        last = "All moves are done."
-    session.say(last, {"ok": True, **planned, "done": done})
+        summary = "All moves are done."
+    session.say(summary, {"ok": True, **planned, "done": done})
 
 
 def party(move: Mapping[str, Any]) -> list[str]:
+    """Return the group of a move, and the groups that move with it."""
     return [move["group"], *move["with"]]
 
 
 def text(planned: Mapping[str, Any]) -> str:
     if not planned["moves"]:
-        return show.table(("NODE", "LOAD"), [(name, load(one)) for name, one in planned["before"].items()])
+        return show.table(("NODE", "LOAD"), [(name, load(usage)) for name, usage in planned["before"].items()])
     moves = [(", ".join(party(move)), move["from"], move["to"], move["why"]) for move in planned["moves"]]
-    nodes = [(name, load(one), load(planned["after"][name])) for name, one in planned["before"].items()]
+    nodes = [(name, load(usage), load(planned["after"][name])) for name, usage in planned["before"].items()]
     return f"{show.table(('GROUP', 'FROM', 'TO', 'WHY'), moves)}\n\n{show.table(('NODE', 'NOW', 'AFTER'), nodes)}"
 
 
 def carry_out(session: Session, move: Mapping[str, Any], timeout: float) -> float:
-    """One move, until its groups are online; returns the seconds that it took. Raises Failed or TimedOut."""
+    """Run one switchover and wait until its groups are online.
+
+    Return its duration in seconds. Raises Failed, TimedOut.
+    """
     begin = time.monotonic()
     with session.control.open(op="watch") as lines:
         before = session.control.status()["groups"]
@@ -87,7 +93,7 @@ def carry_out(session: Session, move: Mapping[str, Any], timeout: float) -> floa
         session.control.request("move", move["group"], move["to"])
         session.record_change()
         for name in party(move):
-            with goes_on(f"the move of {name}, and no other,"):
+            with goes_on(f"the switchover of {name} (but no later one)"):
                 end = wait_for(session, Aim("move", name, move["to"], before[name]), lines, begin + timeout)
             if not end.ok:
                 raise Failed(end.text, _AGAIN)

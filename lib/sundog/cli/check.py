@@ -1,4 +1,4 @@
-"""`sundog check`: every mistake of a configuration, without a cluster, and what a host has other than assumed."""
+"""`sundog check`: validates a configuration without a cluster, and checks the prerequisites of this host."""
 
 import os
 from typing import Optional, Sized
@@ -19,22 +19,26 @@ from sundog.support.host_check import IN_FORCE, Host, looked_at, read
 
 @click.command(epilog=EXITS)
 @click.argument("file", type=click.Path(), required=False, callback=names.exported_file)
-@click.option("--here", is_flag=True, help="Look at this host as well: its system, key, name, links, devices.")
-@click.option("--explain", is_flag=True, help="Say also what is assumed, so that a group has no two owners.")
-@click.option("--offline", is_flag=True, help="Do not ask the hosts of a running cluster.")
+@click.option(
+    "--here", is_flag=True, help="Also check this host: its operating system, cluster key, name, links and devices."
+)
+@click.option("--explain", is_flag=True, help="Also list the assumptions on which split-brain protection depends.")
+@click.option("--offline", is_flag=True, help="Do not ask the nodes of a running cluster to check the file.")
 @json_option
 @pass_session
 def command(session: Session, file: Optional[str], here: bool, explain: bool, offline: bool) -> int:
-    """Check the configuration in FILE, or in /etc/sundog/cluster.yaml.
+    """Validate a configuration, and optionally this host.
 
-    The files that it names are read from beside it; nothing is applied and no cluster is needed. Where that cluster
-    runs, its hosts check what is new in FILE, as for 'sundog apply'; what they refuse is an error.
+    FILE defaults to /etc/sundog/cluster.yaml. Files that it refers to are read from its directory. Nothing is applied,
+    and no cluster is needed. If the cluster is running, its nodes also check the changes in FILE, as they do for
+    'sundog apply'. A change that a node refuses is an error.
 
-    Each mistake is FILE:LINE:COLUMN: error, warning or risk. An error makes the exit status 2, and so does, with
-    --here, what this host lacks. Then comes what switches each node off, and what the votes protect from and what not.
+    Each problem is printed as FILE:LINE:COLUMN with its severity: error, warning or risk. The command then shows how
+    each node is fenced, and which failures the quorum survives. The exit status is 2 if there is an error or, with
+    --here, a missing prerequisite.
 
-    --here changes nothing on this host. It says where the host is not as Sundog was made for, and what to do; without
-    any configuration it looks at the host alone.
+    --here changes nothing on this host. It reports where the host differs from what Sundog expects, and how to fix
+    that. If there is no configuration yet, it checks only the host.
 
     \b
     Examples:
@@ -62,10 +66,10 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
         *host.lines,
         *refusals,
         *unchecked,
-        f"{file}: the hosts refuse it; it cannot be applied" if refusals else summary(file, reading),
+        f"{file}: the nodes refuse it; it cannot be applied" if refusals else summary(file, reading),
     ]
     if here:
-        lines.append(f"the file is good; this host {host.lacking}" if reading.cluster and host.lacks else host.verdict)
+        lines.append(f"the file is valid; this host {host.lacking}" if reading.cluster and host.lacks else host.verdict)
     ok = reading.cluster is not None and not host.lacks and not refusals
     session.say(
         "\n".join(lines),
@@ -85,9 +89,9 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
 
 
 def ask_hosts(session: Session, cluster: Cluster) -> tuple[list[str], list[str]]:
-    """The errors that the hosts find in a change, and a warning for each check that could not be made.
+    """Ask the nodes to check a change. Return their errors, and a warning for each check that could not be made.
 
-    Both are empty where no coordinator of that cluster runs.
+    Both lists are empty if no coordinator of that cluster runs on this host.
     """
     from sundog.cli.parts import changes, stamp
 
@@ -99,19 +103,19 @@ def ask_hosts(session: Session, cluster: Cluster) -> tuple[list[str], list[str]]
     except SundogError as error:
         if isinstance(error, NoDaemon) and error.absent:
             return [], []
-        return [], [f"warning: the hosts have not checked it, so 'sundog apply' may still refuse it: {error}"]
+        return [], [f"warning: the nodes have not checked the file, so 'sundog apply' may still refuse it: {error}"]
     return (
-        [f"{node}: error: {text}" for node, verdict in hosts.items() for text in verdict["errors"]],
+        [f"{node}: error: {text}" for node, result in hosts.items() for text in result["errors"]],
         [
-            f"{node}: warning: {'; '.join(verdict['warnings']) or 'not checked'}"
-            for node, verdict in hosts.items()
-            if not verdict["checked"]
+            f"{node}: warning: {'; '.join(result['warnings']) or 'not checked'}"
+            for node, result in hosts.items()
+            if not result["checked"]
         ],
     )
 
 
 def say_host(session: Session, host: Host) -> int:
-    """The answer where there is no configuration."""
+    """Print the result of the host check when there is no configuration. Return the exit status."""
     session.say(
         "\n".join([*host.lines, f"{host.verdict}; there is no {IN_FORCE} yet"]),
         {
@@ -131,19 +135,19 @@ def say_host(session: Session, host: Host) -> int:
 
 def summary(file: str, reading: Reading) -> str:
     severities = [problem.severity for problem in reading.problems]
-    said = ", ".join(
+    counts = ", ".join(
         f"{severities.count(severity)} {severity}{'s' if severities.count(severity) > 1 else ''}"
         for severity in (ERROR, WARNING, RISK)
         if severity in severities
     )
     if reading.cluster is None:
-        return f"{file}: {said}; it cannot be used"
+        return f"{file}: {counts}; it cannot be used"
     cluster = reading.cluster
     groups = counted(cluster.groups, "group")
     size = f"{counted(cluster.nodes, 'node')}, {counted(cluster.links, 'link')}, {groups}; {votes(cluster)}"
     if cluster.single:
         size = f"a single host, {groups}, {counted(cluster.monitors, 'monitor')} of its own"
-    return f"{file}: cluster {cluster.name} is good: {size}" + (f"; {said}" if said else "")
+    return f"{file}: cluster {cluster.name} is valid: {size}" + (f"; {counts}" if counts else "")
 
 
 def counted(things: Sized, noun: str) -> str:
@@ -151,15 +155,19 @@ def counted(things: Sized, noun: str) -> str:
 
 
 def votes(cluster: Cluster) -> str:
-    """Who votes, and what the cluster survives by that."""
+    """Describe the voters, and the failures that the quorum survives."""
     if any(isinstance(holder, ZooKeeperHolder) for holder in cluster.holders.values()):
-        return "ZooKeeper keeps the ledger: any one node that reaches the ensemble carries on, none without it"
-    found = voters(cluster)
-    count = len(found)
-    names = ", ".join(map(str, found))
+        return (
+            "ZooKeeper stores the ledger: a node keeps running only while it reaches the ensemble, even if it is alone"
+        )
+    members = voters(cluster)
+    count = len(members)
+    names = ", ".join(map(str, members))
     if count == 1:
         return f"1 vote ({names}), which must not fail"
-    said = f"{count} votes ({names}): {(count - 1) // 2 or 'none'} of them may fail"
-    if sum(one.kind == "node" for one in found) == 2 and any(one.kind == "witness" for one in found):
-        said += "; with the witness either node carries on without the other, and both do without the witness"
-    return said
+    text = f"{count} votes ({names}): {(count - 1) // 2 or 'none'} of them may fail"
+    if sum(voter.kind == "node" for voter in members) == 2 and any(voter.kind == "witness" for voter in members):
+        text += (
+            "; with the witness, either node survives the loss of the other, and both survive the loss of the witness"
+        )
+    return text

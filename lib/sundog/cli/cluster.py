@@ -1,4 +1,4 @@
-"""`sundog cluster`: stop every group on all hosts, and start them again."""
+"""`sundog cluster`: stops all groups on all nodes, and starts them again."""
 
 import sys
 import time
@@ -14,13 +14,15 @@ from sundog.control.client import START, Refused
 from sundog.terminal import show
 
 OUTLASTS = "nothing starts until 'sundog cluster start', also after a reboot"
-_ANYWAY = "have them let go of it, or: sundog cluster stop --anyway"
+_ANYWAY = "end the blocking processes, or force the stop: sundog cluster stop --force"
 Groups = Mapping[str, Entry]
 
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """Stop or start everything that the cluster runs, from any of its nodes.
+    """Stop or start all groups of the cluster.
+
+    You can run these commands on any node.
 
     \b
     Examples:
@@ -30,16 +32,21 @@ def command() -> None:
 
 
 @command.command(epilog=EXITS)
-@click.option("--yes", is_flag=True, help="Do not ask at a terminal.")
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @anyway
 @waiting
 def stop(session: Session, yes: bool, wait: bool, timeout: float, anyway: bool) -> None:
-    """Stop every group on all hosts, each in the order of its resources. None starts until 'sundog cluster start'.
+    """Stop all groups until 'sundog cluster start'.
 
-    The coordinators go on, so that any host can start the cluster again; a host that boots meanwhile starts nothing.
-    Do this before all hosts are shut down or their coordinators disabled. A group that was offline before stays so
-    when the cluster is started, and 'sundog group online' starts a single one. If somebody uses a group, a shell in its
-    pool for instance, that one stays online, and the command says who.
+    Run this before you shut down all nodes or disable their coordinators. Each group stops its resources in dependency
+    order. The coordinators keep running, so that you can start the cluster again from any node. A node that boots in
+    the meantime starts no group.
+
+    A group that is in use, for example by a shell in its pool, stays online, and the command lists the blocking
+    processes. Use --force to stop it regardless.
+
+    To start a single group, use 'sundog group online'. A group that was already offline stays offline when the cluster
+    is started.
 
     \b
     Examples:
@@ -50,8 +57,8 @@ def stop(session: Session, yes: bool, wait: bool, timeout: float, anyway: bool) 
     running = {name: entry for name, entry in status["groups"].items() if entry["state"] != "offline"}
     tell(session, f"cluster {status['cluster']}: {where(running) if running else 'no group runs'}; {OUTLASTS}")
     if not yes and sys.stdin.isatty() and not click.confirm("Stop it?", err=True):
-        raise Failed("it was not done")
-    # A group that is offline by an operator's wish stays so; one that the cluster's stop has reached is left alone.
+        raise Failed("cancelled; nothing was changed")
+    # Nothing changes for a group that an operator took offline, or that an earlier cluster stop has reached.
     changed = any(
         entry.get("wanted") == "online" or is_restarting(entry) or anyway and entry["state"] == "stopping"
         for entry in status["groups"].values()
@@ -62,9 +69,10 @@ def stop(session: Session, yes: bool, wait: bool, timeout: float, anyway: bool) 
 @command.command(epilog=EXITS)
 @waiting
 def start(session: Session, wait: bool, timeout: float) -> None:
-    """Start the groups that 'sundog cluster stop' has stopped, each on the best of its nodes.
+    """Start the groups that 'sundog cluster stop' stopped.
 
-    A host whose coordinator is disabled takes none: enable it there.
+    Each group starts on the best of its nodes. A node whose coordinator is disabled runs no group until you enable the
+    coordinator there.
 
     \b
     Example:
@@ -80,13 +88,13 @@ def start(session: Session, wait: bool, timeout: float) -> None:
 
 
 def tell(session: Session, text: str) -> None:
-    """What is done, as it goes on; --json has it all in the end."""
+    """Print a progress message. With --json nothing is printed until the end."""
     if not session.json:
         click.echo(show.printable(text))
 
 
 def where(groups: Groups) -> str:
-    """ "stops web, db on n1, mail on n2"."""
+    """Return a phrase such as "stops web, db on n1, mail on n2"."""
     nodes: dict[str, list[str]] = {}
     for name, entry in groups.items():
         nodes.setdefault(str(entry["owner"]), []).append(name)
@@ -94,7 +102,7 @@ def where(groups: Groups) -> str:
 
 
 def carry_out(session: Session, request: str, groups: Groups, timeout: "float | None", changed: bool) -> None:
-    """Ask for it, and wait for the end of each group if there is a `timeout` (seconds). Raises Failed or TimedOut."""
+    """Send the request and, unless `timeout` (seconds) is None, wait for each group. Raises Failed, TimedOut."""
     begin = time.monotonic()
     stops = request != "start-cluster"
     with session.control.open(op="watch") as lines:
@@ -103,46 +111,47 @@ def carry_out(session: Session, request: str, groups: Groups, timeout: "float | 
         if timeout is None:
             session.say(text, {"ok": True, "text": text})
             return
-        ends: dict[str, Any] = {}
-        troubles: list[tuple[str, str]] = []
-        session.facts["groups"] = ends
-        late = False
+        outcomes: dict[str, Any] = {}
+        errors: list[tuple[str, str]] = []
+        session.facts["groups"] = outcomes
+        timed_out = False
         for name, before in groups.items():
             try:
-                aim = Aim("offline" if stops else "online", name, "", before)
+                goal = Aim("offline" if stops else "online", name, "", before)
                 with goes_on(f"the {'stop' if stops else 'start'} of the cluster"):
-                    end = wait_for(session, aim, lines, begin + timeout)
-                ok = end.ok
-                said = end.text
-                remedy = end.remedy and _ANYWAY
+                    outcome = wait_for(session, goal, lines, begin + timeout)
+                ok = outcome.ok
+                message = outcome.text
+                remedy = outcome.remedy and _ANYWAY
             except TimedOut as error:
                 ok = False
-                said = error.what
+                message = error.what
                 remedy = error.remedy
-                late = True
+                timed_out = True
             took = round(time.monotonic() - begin, 3)
-            ends[name] = {"ok": ok, "text": said, "elapsed_s": took}
-            troubles += [] if ok else [(said, remedy)]
-            tell(session, f"{said}, after {took:.1f} s")
-    if troubles:
-        remedy = "; ".join(dict.fromkeys(remedy for _, remedy in troubles if remedy)) or "see 'sundog status'"
-        raise (TimedOut if late else Failed)("; ".join(said for said, _ in troubles), remedy)
+            outcomes[name] = {"ok": ok, "text": message, "elapsed_s": took}
+            errors += [] if ok else [(message, remedy)]
+            tell(session, f"{message}, after {took:.1f} s")
+    if errors:
+        remedy = "; ".join(dict.fromkeys(remedy for _, remedy in errors if remedy)) or "see 'sundog status'"
+        raise (TimedOut if timed_out else Failed)("; ".join(message for message, _ in errors), remedy)
     took = time.monotonic() - begin
     state = "stopped" if stops else "started"
     session.say(
         f"the cluster is {state}, after {took:.1f} s",
-        {"ok": True, "state": state, "groups": ends, "elapsed_s": round(took, 3)},
+        {"ok": True, "state": state, "groups": outcomes, "elapsed_s": round(took, 3)},
     )
 
 
 def ask(session: Session, request: str) -> str:
-    """Put it to the leader; raises Failed where that is of a version that does not know of it."""
+    """Send the request to the leader. Raises Failed if the leader's version does not support it."""
     try:
         return session.control.request(request, "", "")
     except Refused as refused:
         if not has_older_leader(refused):
             raise
         raise Failed(
-            "the node that leads runs an earlier version of Sundog, which does not know of this",
-            "sundog group offline GROUP or online GROUP for each, or update that node first",
+            "the leader runs an earlier version of Sundog, which does not support this command",
+            "run 'sundog group offline GROUP' or 'sundog group online GROUP' for each group, or upgrade the "
+            "leader first",
         ) from refused

@@ -9,15 +9,21 @@ from sundog.support.bundle import gathered, write
 
 
 @click.command(epilog=EXITS)
-@click.option("--output", default="", metavar="FILE", help="Without it, sundog-HOST-DATE.tar.gz in this folder.")
-@click.option("--anonymous", is_flag=True, help="Replace names, addresses, users, notes and reasons by stand-ins.")
+@click.option(
+    "--output",
+    default="",
+    metavar="FILE",
+    help="The archive to write. Default: sundog-HOST-DATE.tar.gz in the current directory.",
+)
+@click.option("--anonymous", is_flag=True, help="Replace names, addresses, users, notes and reasons with placeholders.")
 @json_option
 @pass_session
 def command(session: Session, output: str, anonymous: bool) -> None:
-    """Put what a helper far away asks first into one archive.
+    """Create a support bundle of this node.
 
-    That is the configuration, journals, status, services and their logs, releases, and what 'sundog check --here' says.
-    Passwords and keys are taken out. It works while the coordinator is down. Run it as root on each host.
+    The archive contains the configuration, journals, status, SMF services and their logs, software versions, and the
+    output of 'sundog check --here'. Passwords and keys are removed. The command also works while the coordinator is
+    down. Run it as root on each node.
 
     \b
     Examples:
@@ -28,12 +34,12 @@ def command(session: Session, output: str, anonymous: bool) -> None:
     name, texts, missing = gathered(session, anonymous)
     path = output or f"{name}.tar.gz"
     write(path, name, texts)
-    lines = [f"{part} is not to be had: {why}" for part, why in missing.items()]
+    lines = [f"{part} is not available: {reason}" for part, reason in missing.items()]
     session.say(
         "\n".join(
             [
                 *lines,
-                f"{path} has {len(texts)} files, {os.path.getsize(path) >> 10} KB; look through it before you send it",
+                f"{path} has {len(texts)} files, {os.path.getsize(path) >> 10} KB; review it before you send it",
             ]
         ),
         {"ok": True, "file": path, "parts": list(texts), "missing": missing},

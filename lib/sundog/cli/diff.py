@@ -1,4 +1,4 @@
-"""`sundog diff`: what applying a file would do to the running cluster."""
+"""`sundog diff`: previews the effect of a configuration file on the running cluster."""
 
 import click
 
@@ -13,10 +13,10 @@ from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 @json_option
 @pass_session
 def command(session: Session, file: str, unified: bool, check: bool) -> int:
-    """Say what 'sundog apply FILE' would stop, restart, move or start.
+    """Show what 'sundog apply FILE' would change.
 
-    Nothing is changed. The times are those of each group's last starts and stops. The exit status is 1 if the cluster
-    would refuse FILE.
+    The command lists the groups that would stop, restart, move or start. It changes nothing. Times are estimated from
+    each group's recent starts and stops. The exit status is 1 if the cluster would refuse FILE.
 
     \b
     Examples:

@@ -1,4 +1,4 @@
-"""`sundog event`: the events between this cluster and those that it has links with."""
+"""`sundog event`: sends events to remote clusters, and lists the events that were exchanged."""
 
 import time
 
@@ -11,13 +11,15 @@ from sundog.terminal import show
 from sundog.terminal.overview import when
 
 HEAD = ("WHEN", "CLUSTER", "EVENT", "STATE", "RESULT")
-GOES_ON = "it is sent again for a day; 'sundog event list' follows it"
+GOES_ON = "delivery is retried for a day; follow it with 'sundog event list'"
 _POLL_S = 0.2
 
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """Send events to linked clusters, and see what became of them.
+    """Send events to remote clusters, or list past events.
+
+    Remote clusters are configured under cluster_links in cluster.yaml.
 
     \b
     Examples:
@@ -27,11 +29,15 @@ def command() -> None:
 
 
 @command.command("list", epilog=EXITS)
-@click.option("-n", "--lines", type=click.IntRange(1), default=20, show_default=True, help="How many of the last.")
+@click.option(
+    "-n", "--lines", type=click.IntRange(1), default=20, show_default=True, help="Number of most recent events to show."
+)
 @json_option
 @pass_session
 def list_events(session: Session, lines: int) -> None:
-    """List the events sent and received in the last three days, as this host knows them.
+    """List the events sent and received in the last three days.
+
+    The list shows the events that this node knows of.
 
     \b
     Examples:
@@ -40,16 +46,28 @@ def list_events(session: Session, lines: int) -> None:
     """
     answer = session.control.ask(op="events", lines=lines)
     rows = [
-        (when(one["time"]), f"{one['direction']} {one['link']}", one["event"], one["state"], one["text"] or "-")
-        for one in answer["events"]
+        (
+            when(event["time"]),
+            f"{event['direction']} {event['link']}",
+            event["event"],
+            event["state"],
+            event["text"] or "-",
+        )
+        for event in answer["events"]
     ]
-    session.say(show.table(HEAD, rows) if rows else "there has been no event", answer)
+    session.say(show.table(HEAD, rows) if rows else "no events are recorded", answer)
 
 
 @command.command("send", epilog=EXITS)
 @click.argument("cluster")
 @click.argument("event")
-@click.option("--id", "name", default="", metavar="ID", help="Sent again with this id, it is not carried out again.")
+@click.option(
+    "--id",
+    "name",
+    default="",
+    metavar="ID",
+    help="A unique ID. An event that is sent again with the same ID is executed only once.",
+)
 @click.option(
     "--timeout",
     type=click.FloatRange(0),
@@ -58,11 +76,11 @@ def list_events(session: Session, lines: int) -> None:
     metavar="SECONDS",
     help="How long to wait for the result.",
 )
-@click.option("--no-wait", is_flag=True, help="End when the event is queued.")
+@click.option("--no-wait", is_flag=True, help="Return as soon as the event is queued.")
 @json_option
 @pass_session
 def send(session: Session, cluster: str, event: str, name: str, timeout: float, no_wait: bool) -> None:
-    """Send EVENT to the linked CLUSTER, and wait until that has carried it out.
+    """Send EVENT to the remote CLUSTER, and wait for the result.
 
     \b
     Examples:
@@ -71,7 +89,7 @@ def send(session: Session, cluster: str, event: str, name: str, timeout: float, 
     """
     answer = session.control.ask(op="event-send", link=cluster, event=event, id=name, by=asker())
     name = session.facts["id"] = answer["id"]
-    session.record_change(answer.get("changed", True))  # An earlier coordinator does not say.
+    session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
     try:
         text = "queued" if no_wait else _result(session, cluster, event, name, time.monotonic() + timeout)
     except KeyboardInterrupt:
@@ -80,19 +98,19 @@ def send(session: Session, cluster: str, event: str, name: str, timeout: float, 
 
 
 def _result(session: Session, cluster: str, event: str, name: str, until: float) -> str:
-    """Raises Failed, TimedOut."""
+    """Wait until the remote cluster has executed the event, and return its result. Raises Failed, TimedOut."""
     with Progress() as progress:
         while True:
             row = next(
                 (
-                    one
-                    for one in session.control.ask(op="events", id=name, lines=1000)["events"]
-                    if (one["direction"], one["link"], one["event"]) == ("to", cluster, event)
+                    entry
+                    for entry in session.control.ask(op="events", id=name, lines=1000)["events"]
+                    if (entry["direction"], entry["link"], entry["event"]) == ("to", cluster, event)
                 ),
                 None,
             )
             if row is None or row["state"] == "failed":
-                raise Failed(f"{cluster}: {row['text'] if row else 'this host knows the event no more'}")
+                raise Failed(f"{cluster}: {row['text'] if row else 'this node no longer has a record of the event'}")
             if row["state"] == "done":
                 return str(row["text"])
             step = f"event {event} waits: {row['text'] or _hindrance(session, cluster)}"
@@ -103,8 +121,8 @@ def _result(session: Session, cluster: str, event: str, name: str, until: float)
 
 
 def _hindrance(session: Session, cluster: str) -> str:
-    """Events go in order, so only the first that waits has been tried."""
-    for one in session.control.ask(op="events", lines=1000)["events"]:
-        if (one["direction"], one["link"], one["state"]) == ("to", cluster, "waiting") and one["text"]:
-            return f"the earlier event {one['event']} is held up: {one['text']}"
+    """Return why an event is waiting. Events are sent in order, so only the first one in the queue has been tried."""
+    for entry in session.control.ask(op="events", lines=1000)["events"]:
+        if (entry["direction"], entry["link"], entry["state"]) == ("to", cluster, "waiting") and entry["text"]:
+            return f"the earlier event {entry['event']} is held up: {entry['text']}"
     return f"{cluster} has not answered yet"

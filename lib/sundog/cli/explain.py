@@ -1,4 +1,4 @@
-"""`sundog explain`: why a group is where it is, and what speaks against every other node."""
+"""`sundog explain`: shows the reason for a group's placement, and why each other node was not chosen."""
 
 import click
 
@@ -12,25 +12,27 @@ from sundog.terminal import show
 @json_option
 @pass_session
 def command(session: Session, group: str) -> None:
-    """Say why GROUP is where it is, node by node, as the cluster's leader sees it.
+    """Explain why GROUP runs where it does, or why it is offline.
+
+    For each node, the command shows the leader's view of whether that node can run the group.
 
     \b
     Examples:
       sundog explain web
       sundog explain web --json | jq '.candidates[]'
     """
-    explained = session.control.explain(group)
-    owner = f" on {explained['owner']}" if explained.get("owner") and explained["state"] != "offline" else ""
-    why = f": {show.reason(explained)}" if explained["why"] else ""
-    first = f"{explained['group']} is {explained['state']}{owner}{why}"
-    busy = explained.get("doing") or explained.get("waits_for_groups")
-    moving = show.under_way(explained["group"], explained) if busy else ""
-    first += "".join(f"\n{line}" for line in (moving, explained.get("waits")) if line)
-    first += "".join(
-        f"\n{show.printable(one['text'])}" for one in explained.get("strays") or () if one["text"] not in first
+    explanation = session.control.explain(group)
+    owner = f" on {explanation['owner']}" if explanation.get("owner") and explanation["state"] != "offline" else ""
+    reason = f": {show.reason(explanation)}" if explanation["why"] else ""
+    text = f"{explanation['group']} is {explanation['state']}{owner}{reason}"
+    busy = explanation.get("doing") or explanation.get("waits_for_groups")
+    moving = show.under_way(explanation["group"], explanation) if busy else ""
+    text += "".join(f"\n{line}" for line in (moving, explanation.get("waits")) if line)
+    text += "".join(
+        f"\n{show.printable(stray['text'])}" for stray in explanation.get("strays") or () if stray["text"] not in text
     )
-    first += "".join(f"\n{line}" for line in show.stale_pools(group, explained))
-    rows = [(candidate["node"], candidate["verdict"]) for candidate in explained["candidates"]]
-    if explained["seen_by"] is None:
-        first += "\nNo leader is known; this is what this node has of the ledger:"
-    session.say(f"{first}\n\n{show.table(('NODE', 'VERDICT'), rows)}", explained)
+    text += "".join(f"\n{line}" for line in show.stale_pools(group, explanation))
+    rows = [(candidate["node"], candidate["verdict"]) for candidate in explanation["candidates"]]
+    if explanation["seen_by"] is None:
+        text += "\nNo leader is known; this node's copy of the ledger may be out of date:"
+    session.say(f"{text}\n\n{show.table(('NODE', 'VERDICT'), rows)}", explanation)

@@ -1,4 +1,4 @@
-"""`sundog export`: the cluster's configuration as files, to edit, to keep, or to make the next cluster's from."""
+"""`sundog export`: writes the configuration to files, for editing, safekeeping or as a template for another cluster."""
 
 import os
 from pathlib import Path
@@ -19,15 +19,15 @@ from sundog.terminal import show
 
 @click.command(epilog=EXITS)
 @click.argument("directory", type=click.Path(file_okay=False), required=False)
-@click.option("--version", type=click.IntRange(1), help="An earlier configuration; see 'sundog rollback --list'.")
-@click.option("--overlay", type=click.Path(), metavar="FILE", help="Replace names and addresses as FILE says.")
+@click.option("--version", type=click.IntRange(1), help="Export an earlier version; see 'sundog rollback --list'.")
+@click.option("--overlay", type=click.Path(), metavar="FILE", help="Replace names and addresses as specified in FILE.")
 @click.option(
     "--from",
     "origin",
     type=click.Path(),
     metavar="FILE",
     callback=names.exported_file,
-    help="Read this file; no cluster is needed.",
+    help="Read the configuration from this file; no cluster is needed.",
 )
 @click.option("--force", is_flag=True, help="Overwrite files in DIRECTORY.")
 @json_option
@@ -40,13 +40,13 @@ def command(
     origin: Optional[str],
     force: bool,
 ) -> None:
-    """Write the configuration and the files that it names into DIRECTORY.
+    """Export the configuration and its files to DIRECTORY.
 
-    Without DIRECTORY, cluster.yaml is printed. Keys and password files are never exported. The first line names the
-    version in force: 'sundog apply' refuses the file if somebody else has applied a change since.
+    Without DIRECTORY, cluster.yaml is printed. Keys and password files are never exported. The first line records the
+    active version, so that 'sundog apply' refuses the file if another change has been applied since.
 
     \b
-    An overlay makes the configuration of another cluster:
+    An overlay turns the configuration into one for another cluster:
       cluster: shop2
       names: {n1: m1, n2: m2}
       addresses: {10.0.0.0/24: 10.2.0.0/24}
@@ -58,21 +58,21 @@ def command(
     """
     if origin and version:
         raise click.UsageError("--from and --version exclude each other")
-    found = (
+    exported = (
         changes.texts(changes.from_file(session, origin)[0])
         if origin
         else session.control.ask(op="export", version=version)
     )
-    source = found["source"]
-    files = found["files"]
+    source = exported["source"]
+    files = exported["files"]
     if overlay:
         source, files = overlaid(overlay, source, files)
     elif not origin:
         status = session.control.status()
-        base = status["config_version"] if version else found["version"]
+        base = status["config_version"] if version else exported["version"]
         name = status["cluster"]
         source = f"{stamp.line(base, name)}\n{stamp.split(source, name)[0]}"
-    answer = {"ok": True, "version": found.get("version"), "source": source, "files": files}
+    answer = {"ok": True, "version": exported.get("version"), "source": source, "files": files}
     if directory:
         written = write(directory, {**files, FILE: source}, force)
         session.say(f"wrote {', '.join(written)}", {**answer, "written": written})
@@ -86,7 +86,7 @@ def command(
 
 
 def overlaid(overlay: str, source: str, files: Mapping[str, str]) -> tuple[str, dict[str, str]]:
-    """Raises ConfigProblem where the overlay, or what comes of it, is wrong."""
+    """Apply the overlay file to a configuration. Raises ConfigProblem if the overlay or the result is invalid."""
     try:
         result = Overlay(text_of(Path(overlay)), overlay).over(source, files)
     except BadValue as error:
@@ -98,11 +98,11 @@ def overlaid(overlay: str, source: str, files: Mapping[str, str]) -> tuple[str, 
 
 
 def write(directory: str, texts: Mapping[str, str], force: bool) -> list[str]:
-    """The paths. Raises Failed."""
+    """Write the files into `directory`, and return their paths. Raises Failed."""
     paths = {place(directory, name): text for name, text in texts.items()}
-    there = [path for path in paths if os.path.lexists(path)]
-    if there and not force:
-        raise Failed(f"{there[-1]} exists", "name another directory, or overwrite it with --force")
+    existing = [path for path in paths if os.path.lexists(path)]
+    if existing and not force:
+        raise Failed(f"{existing[-1]} exists", "name another directory, or overwrite it with --force")
     try:
         for path, text in paths.items():
             os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)

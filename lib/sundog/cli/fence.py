@@ -1,4 +1,4 @@
-"""`sundog fence`: switch a node off by its devices, look at the devices, confirm that a node is off."""
+"""`sundog fence`: fences a node, lists and tests fence devices, and confirms that a node is off."""
 
 from typing import Any, Mapping, Optional
 
@@ -12,7 +12,7 @@ HEAD = ("NODE", "LEVEL", "DEVICE", "POWER", "TESTED", "TROUBLE")
 
 
 class NodeOrCommand(click.Group):
-    """A first word that is no subcommand is a node: `sundog fence n1` is `sundog fence off n1`."""
+    """Treats an unknown subcommand as a node name: `sundog fence n1` means `sundog fence off n1`."""
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
@@ -24,7 +24,7 @@ class NodeOrCommand(click.Group):
 
 @click.group(cls=NodeOrCommand, epilog=EXITS)
 def command() -> None:
-    """Switch nodes off by their fence devices, and see to it that the devices work.
+    """Fence a node (STONITH), or list and test fence devices.
 
     \b
     Examples:
@@ -37,43 +37,48 @@ def command() -> None:
 
 @command.command("off", epilog=EXITS)
 @click.argument("node", shell_complete=names.nodes)
-@click.option("--yes", is_flag=True, help="Do not ask: everything that runs on NODE is killed.")
-@click.option("--force", is_flag=True, help="Even if no majority of votes is left without NODE.")
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation. Everything that runs on NODE is killed.")
+@click.option("--force", is_flag=True, help="Fence NODE even if the cluster loses quorum without it.")
 @json_option
 @pass_session
 def off(session: Session, node: str, yes: bool, force: bool) -> None:
-    """Switch NODE off by its fence devices, or keep it from its disks; its groups start elsewhere when that is done.
+    """Fence NODE: power it off, or block its access to shared disks.
 
-    It is switched on again unless its device says 'after: stay-off'. One that is kept from its disks resets itself if
-    something runs on it, else it must be booted. 'sundog fence n1' is short for 'sundog fence off n1'.
+    The node's groups fail over when fencing has succeeded. A node that was powered off is powered on again, unless its
+    fence device has 'after: stay-off'. A node that was blocked from its disks resets itself if it runs a group;
+    otherwise you must reboot it.
+
+    'sundog fence n1' is short for 'sundog fence off n1'.
 
     \b
     Examples:
       sundog fence n1 --yes
       sundog fence off n1 --yes --force
     """
-    agree(session, f"Kill everything that runs on {node} by its fence devices?", yes)
+    agree(session, f"Fence {node}? Everything that runs on it will be killed.", yes)
     text = session.control.fence("fence-forced" if force else "fence", node)
     session.record_change()
-    session.say(f"{text}; 'sundog log --follow' tells when it is off", {"ok": True, "node": node, "text": text})
+    session.say(f"{text}; 'sundog log --follow' shows when it is off", {"ok": True, "node": node, "text": text})
 
 
 @command.command(epilog=EXITS)
 @click.argument("node", shell_complete=names.nodes)
-@click.option("--yes", is_flag=True, help="Do not ask: NODE is off, and I have seen it.")
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation. You have verified that NODE is powered off.")
 @json_option
 @pass_session
 def confirm(session: Session, node: str, yes: bool) -> None:
-    """Confirm that NODE is off, where groups wait for that and no device can tell.
+    """Confirm manually that NODE is powered off.
 
-    If NODE is not off, for example hangs or is paused, it may go on writing to its pools beside their next owner, and
-    they are lost. Pull its plug before you confirm.
+    Use this when a failover waits for fencing, and no fence device can verify that the node is off.
+
+    Disconnect the node's power first. A node that only hangs or is paused can resume writing to pools that another node
+    has imported. Such a split brain destroys the pools.
 
     \b
     Example:
       sundog fence confirm n1
     """
-    agree(session, f"Is {node} switched off, and have you seen it? If it is not, its pools may be destroyed.", yes)
+    agree(session, f"Have you verified that {node} is powered off? If it is not, its pools may be destroyed.", yes)
     text = session.control.fence("fence-confirm", node)
     session.record_change()
     session.say(text, {"ok": True, "node": node, "text": text})
@@ -83,7 +88,9 @@ def confirm(session: Session, node: str, yes: bool) -> None:
 @json_option
 @pass_session
 def list_devices(session: Session) -> None:
-    """List the fence devices of all nodes, and what this node's last test of them found.
+    """List the fence devices of all nodes.
+
+    Each row shows the result of the last test of that device from this node.
 
     \b
     Examples:
@@ -99,9 +106,10 @@ def list_devices(session: Session) -> None:
 @json_option
 @pass_session
 def test(session: Session, node: str) -> int:
-    """Read the power (or the keys) of NODE, or of every other node, by each of its devices. Changes nothing.
+    """Test the fence devices of NODE, or of all other nodes.
 
-    The exit status is 1 when a device does not answer, or does not tell on from off.
+    Each device is asked for the node's power state, or for its SCSI reservation keys. Nothing is changed. The exit
+    status is 1 if a device does not respond, or cannot report whether the node is on or off.
 
     \b
     Examples:
@@ -110,24 +118,24 @@ def test(session: Session, node: str) -> int:
     """
     levels = session.control.fence_test(node)
     session.say(show.table(HEAD, rows(levels)) if levels else "no fence devices are configured", levels)
-    return 1 if any(level["error"] for found in levels.values() for level in found) else 0
+    return 1 if any(level["error"] for node_levels in levels.values() for level in node_levels) else 0
 
 
 def agree(session: Session, question: str, yes: bool) -> None:
-    """Raises Failed unless the operator means it."""
+    """Ask for confirmation unless `yes` is set. Raises Failed if it is not given."""
     import sys
 
     if yes:
         return
     if session.json or not sys.stdin.isatty():
-        raise Failed("it was not done: nobody is there to be asked", "add --yes, if you mean it")
+        raise Failed("confirmation needs a terminal", "use --yes")
     if not click.confirm(question):
-        raise Failed("it was not done")
+        raise Failed("cancelled; nothing was changed")
 
 
 def rows(levels: Mapping[str, Any]) -> list[tuple[str, ...]]:
     return [
         (node, str(number), level["device"], level["state"], level["tested"] or "-", level["error"] or "-")
-        for node, found in levels.items()
-        for number, level in enumerate(found, 1)
+        for node, node_levels in levels.items()
+        for number, level in enumerate(node_levels, 1)
     ]

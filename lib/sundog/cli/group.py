@@ -1,4 +1,4 @@
-"""`sundog group`: bring a group online, take it offline, move it, leave it alone; forget what it failed or was."""
+"""`sundog group`: lists, starts, stops, switches over and suspends groups, and clears their failures."""
 
 import time
 from contextlib import contextmanager
@@ -19,13 +19,13 @@ from sundog.control.client import Lines, Refused
 from sundog.terminal import show
 from sundog.terminal.show import under_way
 
-QUIET_S = 1.0  # how long nothing must happen before it is asked whether there is hope
-KNOWN_AFTER_S = 3.0  # an accepted request is to be seen on every node that hears the leader
+QUIET_S = 1.0  # after this long without a change, check whether the request can still succeed
+KNOWN_AFTER_S = 3.0  # within this time, an accepted request shows on every node that reaches the leader
 
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """Operate failover groups.
+    """Start, stop, switch over or suspend failover groups.
 
     \b
     Examples:
@@ -37,7 +37,7 @@ def command() -> None:
 
 
 def waiting(handler: Callable[..., Any]) -> Callable[..., Any]:
-    """The options of everything that takes its time."""
+    """Add the options of commands that wait for their result: --wait, --timeout and --json."""
     for option in (
         click.option(
             "--timeout",
@@ -45,31 +45,38 @@ def waiting(handler: Callable[..., Any]) -> Callable[..., Any]:
             metavar="DURATION",
             callback=seconds,
             show_default=True,
-            help="How long to wait. The default grows by the timeouts of the resources.",
+            help="How long to wait. The default is extended by the timeouts of the resources.",
         ),
-        click.option("--wait/--no-wait", default=True, show_default=True, help="Wait until it is done, or failed."),
+        click.option(
+            "--wait/--no-wait",
+            default=True,
+            show_default=True,
+            help="Wait until the operation has succeeded or failed.",
+        ),
     ):
         handler = option(handler)
     return json_option(pass_session(handler))
 
 
 def several(handler: Callable[..., Any]) -> Callable[..., Any]:
-    """Groups by name or pattern, and the option that only says what would happen to them."""
+    """Add the GROUP arguments, which are names or patterns, and the option --dry-run."""
     handler = click.option(
         "-n",
         "--dry-run",
         is_flag=True,
-        help="Only say what would stop and start, how long that has taken before, and what could hold it up.",
+        help="Only show what would stop and start, how long that took before, and what could block it.",
     )(handler)
     return click.argument("groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=names.groups)(handler)
 
 
 def anyway(handler: Callable[..., Any]) -> Callable[..., Any]:
-    """The option of everything that stops a group for an operator."""
+    """Add the option --force, and its older spelling --anyway, to a command that stops groups."""
     return click.option(
+        "--force",
         "--anyway",
+        "anyway",
         is_flag=True,
-        help="Stop it though somebody uses what is to be stopped. If it does not stop then, its host may be reset.",
+        help="Stop a group even if it is in use. If the stop then fails, its node may be reset.",
     )(handler)
 
 
@@ -78,7 +85,9 @@ def anyway(handler: Callable[..., Any]) -> Callable[..., Any]:
 @json_option
 @pass_session
 def list_groups(session: Session, groups: Sequence[str]) -> None:
-    """List the groups with their states and nodes. GROUP is a name or a shell pattern; the default is all.
+    """List the groups with their states and nodes.
+
+    GROUP is a name or a shell pattern. The default is all groups.
 
     \b
     Examples:
@@ -99,21 +108,23 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
     default="",
     metavar="NODE",
     shell_complete=names.nodes,
-    help="Bring it up there, rather than where the cluster places it.",
+    help="Start the group on this node, instead of the node that the cluster would choose.",
 )
 @click.option(
     "--accept-loss",
     is_flag=True,
-    help="Start one group although only stale devices of its pool are left. All newer data is given up.",
+    help="Start one group although only stale devices of its pool are left. All newer data is lost.",
 )
 @waiting
 def online(
     session: Session, groups: Sequence[str], dry_run: bool, node: str, accept_loss: bool, wait: bool, timeout: float
 ) -> None:
-    """Bring each GROUP online. GROUP is a name or a shell pattern.
+    """Bring each GROUP online.
 
-    A group does not start on a half of a mirror that has missed writes. --accept-loss allows that for one start,
-    and detaches the missing half. With --dry-run it only shows the stale devices and their age.
+    GROUP is a name or a shell pattern.
+
+    A group does not start on a stale half of a mirror, which has missed writes. --accept-loss allows that for one
+    start, and detaches the missing half. Together with --dry-run, it only shows the stale devices and their age.
 
     \b
     Examples:
@@ -130,7 +141,10 @@ def online(
 
 
 def start_with_loss(session: Session, group: str, node: str, dry_run: bool, timeout: Optional[float]) -> bool:
-    """False if there is no loss to accept, and so an ordinary start is left to do. Raises Failed or TimedOut."""
+    """Start a group on stale devices. Return False if there are none, so that a normal start is needed.
+
+    Raises Failed, TimedOut.
+    """
     before = session.control.status()["groups"].get(group)
     loss = losses.accept(session, group, node, dry_run)
     if not loss.stale or before is None:
@@ -139,13 +153,13 @@ def start_with_loss(session: Session, group: str, node: str, dry_run: bool, time
     session.facts.update(group=group, node=loss.node, stale=loss.stale)
     lines = losses.describe(group, loss, dry_run)
     if timeout is not None and not dry_run:
-        aim = Aim("online", group, loss.node, before)
+        goal = Aim("online", group, loss.node, before)
         with session.control.open(op="watch") as changes, goes_on(f"{group}: online"):
-            end = wait_for(session, aim, changes, time.monotonic() + timeout)
-        if not end.ok:
-            raise Failed(end.text, end.remedy or f"see 'sundog explain {group}' and 'sundog log'")
+            outcome = wait_for(session, goal, changes, time.monotonic() + timeout)
+        if not outcome.ok:
+            raise Failed(outcome.text, outcome.remedy or f"see 'sundog explain {group}' and 'sundog log'")
         session.facts.update(state="online", owner=loss.node)
-        lines.append(end.text)
+        lines.append(outcome.text)
     session.say("\n".join(lines), {"ok": True, **session.facts})
     return True
 
@@ -155,14 +169,15 @@ def start_with_loss(session: Session, group: str, node: str, dry_run: bool, time
 @anyway
 @waiting
 def offline(session: Session, groups: Sequence[str], dry_run: bool, wait: bool, timeout: float, anyway: bool) -> None:
-    """Take each GROUP offline in the whole cluster. It stays so until it is asked for again.
+    """Take each GROUP offline, and keep it offline.
 
-    If somebody uses it, a shell in its pool for instance, it stays online, and the command says who.
+    The group runs on no node until 'sundog group online'. A group that is in use, for example by a shell in its pool,
+    stays online, and the command lists the blocking processes. Use --force to stop it regardless.
 
     \b
     Examples:
       sundog group offline web --timeout 10m
-      sundog group offline web --anyway
+      sundog group offline web --force
       sundog group offline 'test-*' reports
     """
     operate(session, "offline", groups, dry_run, "", timeout if wait else None, anyway)
@@ -175,21 +190,23 @@ def offline(session: Session, groups: Sequence[str], dry_run: bool, wait: bool, 
     default="",
     metavar="NODE",
     shell_complete=names.nodes,
-    help="Where to; the next best node if it is not given.",
+    help="The target node. Default: the next best node.",
 )
 @anyway
 @waiting
 def move(
     session: Session, groups: Sequence[str], dry_run: bool, node: str, wait: bool, timeout: float, anyway: bool
 ) -> None:
-    """Move each GROUP in an orderly way: stop it, see it stopped, start it on another node.
+    """Switch each GROUP over to another node.
 
-    If somebody uses it, a shell in its pool for instance, it stays where it is, and the command says who.
+    A switchover stops the group, verifies that it has stopped, and then starts it on the target node. A group that is
+    in use, for example by a shell in its pool, stays where it is, and the command lists the blocking processes. Use
+    --force to move it regardless.
 
     \b
     Examples:
       sundog group move web --node n2
-      sundog group move web --node n2 --anyway
+      sundog group move web --node n2 --force
       sundog group move db 'web*' --dry-run
     """
     operate(session, "move", groups, dry_run, node, timeout if wait else None, anyway)
@@ -197,13 +214,15 @@ def move(
 
 @command.command(epilog=EXITS)
 @click.argument("groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=names.groups)
-@click.option("--node", default="", metavar="NODE", shell_complete=names.nodes, help="Forget only what failed there.")
+@click.option(
+    "--node", default="", metavar="NODE", shell_complete=names.nodes, help="Clear only the failures on this node."
+)
 @json_option
 @pass_session
 def clear(session: Session, groups: Sequence[str], node: str) -> None:
-    """Forget that each GROUP failed, so that it may be placed on those nodes again.
+    """Clear the failures (fail counts) of each GROUP.
 
-    GROUP is a name or a shell pattern.
+    The group may then run again on the nodes where it failed. GROUP is a name or a shell pattern.
 
     \b
     Examples:
@@ -219,32 +238,37 @@ def clear(session: Session, groups: Sequence[str], node: str) -> None:
     before = session.control.status()["groups"].get(group) if session.json else None
     text = session.control.request("clear", group, node)
     session.record_change(before is not None and has_failures(before, node))
-    session.say(text or f"{group}: failures forgotten", {"ok": True, "group": group, "text": text})
+    session.say(text or f"{group}: failures cleared", {"ok": True, "group": group, "text": text})
 
 
 def require_node(status: Entry, node: str) -> None:
-    """A node that has left the cluster may still be named in a failure. Raises Failed."""
-    failed_on = {one["node"] for group in status["groups"].values() for one in group.get("failures") or ()}
+    """Raise Failed unless `node` is a member, or is a removed node that a failure still names."""
+    failed_on = {failure["node"] for group in status["groups"].values() for failure in group.get("failures") or ()}
     if node not in status["nodes"] and node not in failed_on:
         raise Failed(f"there is no node {node}", f"the nodes are {', '.join(status['nodes'])}")
 
 
-def clear_all(session: Session, words: Sequence[str], node: str) -> None:
-    """Nothing is cleared unless every word names a group. A refusal for one group does not stop the others."""
+def clear_all(session: Session, patterns: Sequence[str], node: str) -> None:
+    """Clear the failures of several groups.
+
+    Nothing is cleared unless every pattern matches a group. A refusal for one group does not affect the others.
+    """
     status = session.control.status()
-    ends: dict[str, End] = {}
-    for name in matching(words, status["groups"], status["nodes"]):
+    outcomes: dict[str, End] = {}
+    for name in matching(patterns, status["groups"], status["nodes"]):
         try:
-            ends[name] = End(True, session.control.request("clear", name, node))
+            outcomes[name] = End(True, session.control.request("clear", name, node))
         except Refused as refused:
-            ends[name] = End(False, refused.what, refused.remedy, code_of(refused))
-        session.record_change(ends[name].ok and has_failures(status["groups"][name], node))
-    report_all(session, "clear", ends)
+            outcomes[name] = End(False, refused.what, refused.remedy, code_of(refused))
+        session.record_change(outcomes[name].ok and has_failures(status["groups"][name], node))
+    report_all(session, "clear", outcomes)
 
 
 def has_failures(group: Entry, node: str) -> bool:
-    """Is there anything to clear? A failed stop is tried again whichever node is named."""
-    return group["state"] == "stop-failed" or any(node in ("", one["node"]) for one in group.get("failures") or ())
+    """Return whether there is anything to clear. A failed stop is retried whichever node is named."""
+    return group["state"] == "stop-failed" or any(
+        node in ("", failure["node"]) for failure in group.get("failures") or ()
+    )
 
 
 @command.command(epilog=EXITS)
@@ -252,10 +276,11 @@ def has_failures(group: Entry, node: str) -> bool:
 @json_option
 @pass_session
 def accept(session: Session, group: str) -> None:
-    """Accept what GROUP finds under the names of its pools at its next start, though it is not what it had before.
+    """Accept replaced pools at the next start of GROUP.
 
-    A pool is known by its GUID from its first start on, and another one of that name is refused. After a pool was
-    replaced on purpose, say so with this. After 'sundog restore' it also accepts a pool that lacks a device.
+    Sundog records the GUID of each pool at its first start, and refuses another pool with the same name. Run this
+    command after you have replaced a pool on purpose. After 'sundog restore', it also accepts a pool with a missing
+    device.
 
     \b
     Example:
@@ -263,17 +288,18 @@ def accept(session: Session, group: str) -> None:
     """
     answer = session.control.ask(op="request", request="accept", group=group, node="", by=asker())
     text = answer.get("text", "")
-    session.record_change(answer.get("changed", True))  # An earlier coordinator does not say.
-    session.say(text or f"{group}: what it was known by is forgotten", {"ok": True, "group": group, "text": text})
+    session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
+    session.say(text or f"{group}: resource identities cleared", {"ok": True, "group": group, "text": text})
 
 
 @command.command(epilog=EXITS)
 @click.argument("group", shell_complete=names.groups)
 @waiting
 def restart(session: Session, group: str, wait: bool, timeout: float) -> None:
-    """Take GROUP offline, and bring it online again, on the same node if that can be.
+    """Restart GROUP, on the same node if possible.
 
-    Groups that run after it restart too. A group that could not start again, such as a suspended one, is not stopped.
+    Groups that are ordered after GROUP restart too. A group that could not start again, such as a suspended one, is not
+    stopped.
 
     \b
     Example:
@@ -286,9 +312,10 @@ def restart(session: Session, group: str, wait: bool, timeout: float) -> None:
 @click.argument("group", shell_complete=names.groups)
 @maintenance.suspending
 def suspend(session: Session, group: str, reason: str, for_s: int, fail_over: bool) -> None:
-    """Leave GROUP as it is for a while: it runs on, and nothing moves, restarts or starts it.
+    """Put GROUP into maintenance for a limited time.
 
-    If its host dies meanwhile it stays down until 'sundog group resume'; --fail-over has it start elsewhere.
+    The group keeps running, but Sundog does not move, restart or start it. If its node fails, the group stays down
+    until 'sundog group resume', unless you pass --fail-over.
 
     \b
     Example:
@@ -302,7 +329,9 @@ def suspend(session: Session, group: str, reason: str, for_s: int, fail_over: bo
 @json_option
 @pass_session
 def resume(session: Session, group: str) -> None:
-    """End 'sundog group suspend' now. A suspension of the whole cluster ends with 'sundog resume'.
+    """End the maintenance of GROUP.
+
+    This undoes 'sundog group suspend'. To end the maintenance of the whole cluster, use 'sundog resume'.
 
     \b
     Example:
@@ -312,7 +341,10 @@ def resume(session: Session, group: str) -> None:
 
 
 def ask(session: Session, request: str, group: str, node: str, anyway: bool) -> str:
-    """Put it to the leader. One of an earlier version stops everything anyway, and knows no other word for it."""
+    """Send the request to the leader, and return the text of its reply.
+
+    A leader of an earlier version always forces a stop, and has no separate request for that. It gets the plain one.
+    """
     try:
         return session.control.request(f"{request}-anyway" if anyway else request, group, node)
     except Refused as refused:
@@ -329,123 +361,131 @@ def ask(session: Session, request: str, group: str, node: str, anyway: bool) -> 
 def operate(
     session: Session,
     request: str,
-    words: Sequence[str],
+    patterns: Sequence[str],
     dry_run: bool,
     node: str,
     timeout: Optional[float],
     anyway: bool = False,
 ) -> None:
-    """Nothing is asked for unless every word names a group. A pattern moves only the groups that run."""
-    if len(words) == 1 and not is_pattern(words[0]) and not dry_run:
-        carry_out(session, request, words[0], node, timeout, anyway)
+    """Run a request for the groups that the names and patterns match.
+
+    Nothing is requested unless each of them matches a group. In a move, a pattern selects only running groups.
+    """
+    if len(patterns) == 1 and not is_pattern(patterns[0]) and not dry_run:
+        carry_out(session, request, patterns[0], node, timeout, anyway)
         return
     status = session.control.status()
     before = status["groups"]
     hosts = () if request == "offline" else status["nodes"]
-    aims = [
+    goals = [
         Aim(request, name, node, before[name])
-        for name in matching(words, before, hosts)
-        if request != "move" or name in words or before[name]["state"] != "offline"
+        for name in matching(patterns, before, hosts)
+        if request != "move" or name in patterns or before[name]["state"] != "offline"
     ]
-    if not aims:
-        raise Failed(f"no group that matches {' '.join(words)} is running", "see 'sundog status'")
+    if not goals:
+        raise Failed(f"no group that matches {' '.join(patterns)} is running", "see 'sundog status'")
     session.record_change(False)
     if dry_run:
-        show_previews(session, aims)
+        show_previews(session, goals)
     else:
         if request != "online":
-            warn(session, [aim.group for aim in aims], request, node)
-        with goes_on(f"what has been asked for ({request})"):
-            carry_out_all(session, aims, timeout, anyway)
+            warn(session, [goal.group for goal in goals], request, node)
+        with goes_on(f"the {request} request"):
+            carry_out_all(session, goals, timeout, anyway)
 
 
-def carry_out_all(session: Session, aims: Sequence[Aim], timeout: Optional[float], anyway: bool) -> None:
-    """Side by side; one that fails stops no other. Raises Failed, or TimedOut where that is all that went wrong."""
+def carry_out_all(session: Session, goals: Sequence[Aim], timeout: Optional[float], anyway: bool) -> None:
+    """Run the requests in parallel; a failure of one does not stop the others.
+
+    Raises TimedOut if timeouts are the only failures, and otherwise Failed.
+    """
     deadline = time.monotonic() + (timeout or 0.0)
     late = []
-    ends = all_begun(session, aims, anyway)
+    outcomes = all_begun(session, goals, anyway)
     status: Mapping[str, Any] = {}
-    for aim in (aim for aim in aims if timeout is not None and ends[aim.group].ok):
+    for goal in (goal for goal in goals if timeout is not None and outcomes[goal.group].ok):
         status = status or session.control.status()
-        end = judge(aim, group_of(status, aim))
-        if end is not None and end.ok:  # a wait of its own would cost each group two whole statuses
-            ends[aim.group] = end
+        outcome = judge(goal, group_of(status, goal))
+        if outcome is not None and outcome.ok:  # waiting would fetch the whole status twice for each group
+            outcomes[goal.group] = outcome
             continue
         status = {}
         try:
             with session.control.open(op="watch") as lines:
-                ends[aim.group] = wait_for(session, aim, lines, deadline)
+                outcomes[goal.group] = wait_for(session, goal, lines, deadline)
         except TimedOut as error:
-            ends[aim.group] = End(False, error.what, code=error.code)
-            late.append(aim.group)
-    report_all(session, aims[0].request, ends, late)
+            outcomes[goal.group] = End(False, error.what, code=error.code)
+            late.append(goal.group)
+    report_all(session, goals[0].request, outcomes, late)
 
 
-def report_all(session: Session, request: str, ends: Mapping[str, End], late: Sequence[str] = ()) -> None:
-    """Print how it ended for each group. Raises Failed, or TimedOut if only the `late` ones are not done."""
-    failed = [name for name, end in ends.items() if not end.ok]
+def report_all(session: Session, request: str, outcomes: Mapping[str, End], late: Sequence[str] = ()) -> None:
+    """Print the outcome for each group. Raises Failed, or TimedOut if only the groups in `late` are unfinished."""
+    failed = [name for name, outcome in outcomes.items() if not outcome.ok]
     session.facts["groups"] = [
         {
             "group": name,
-            "ok": end.ok,
-            "text": end.text,
-            "remedy": end.remedy,
-            **({"code": end.code} if end.code else {}),
+            "ok": outcome.ok,
+            "text": outcome.text,
+            "remedy": outcome.remedy,
+            **({"code": outcome.code} if outcome.code else {}),
         }
-        for name, end in ends.items()
+        for name, outcome in outcomes.items()
     ]
     if not (failed and session.json):
         session.say(
-            "\n".join("; ".join(filter(None, (end.text, end.remedy))) for end in ends.values()),
+            "\n".join("; ".join(filter(None, (outcome.text, outcome.remedy))) for outcome in outcomes.values()),
             {"ok": True, **session.facts},
         )
     if failed:
         raise (TimedOut if failed == list(late) else Failed)(
-            f"{request} is not done for {len(failed)} of {len(ends)} groups: {', '.join(failed)}"
+            f"{request} did not complete for {len(failed)} of {len(outcomes)} groups: {', '.join(failed)}"
         )
 
 
-def all_begun(session: Session, aims: Sequence[Aim], anyway: bool) -> dict[str, End]:
-    """Raises Failed at control-C, with the groups that are left as they were."""
-    ends: dict[str, End] = {}
+def all_begun(session: Session, goals: Sequence[Aim], anyway: bool) -> dict[str, End]:
+    """Submit each request. On Ctrl-C, raise Failed with the groups that were not requested."""
+    outcomes: dict[str, End] = {}
     try:
-        for aim in aims:
-            ends[aim.group] = begun(session, aim, anyway)
+        for goal in goals:
+            outcomes[goal.group] = begun(session, goal, anyway)
     except KeyboardInterrupt:
-        left = ", ".join(aim.group for aim in aims if aim.group not in ends)
+        left = ", ".join(goal.group for goal in goals if goal.group not in outcomes)
         raise Failed(
-            f"{aims[0].request} goes on for {len(ends)} of {len(aims)} groups, and was interrupted before {left}",
-            "the same command with these names asks for them",
+            f"{goals[0].request} continues for {len(outcomes)} of {len(goals)} groups, and was interrupted "
+            f"before {left}",
+            "repeat the command for these groups",
         ) from None
-    # A node is refused to a group until those that it runs after have been asked for.
+    # Retry: the leader refuses a target node until the groups that are ordered before this one have been requested.
     return {
-        **ends,
+        **outcomes,
         **{
-            aim.group: begun(session, aim, anyway)
-            for aim in reversed(aims)
-            if aim.request == "online" and aim.node and not ends[aim.group].ok
+            goal.group: begun(session, goal, anyway)
+            for goal in reversed(goals)
+            if goal.request == "online" and goal.node and not outcomes[goal.group].ok
         },
     }
 
 
-def begun(session: Session, aim: Aim, anyway: bool) -> End:
-    if aim.request == "move" and not aim.node:
-        # A group that went along with an earlier one must not move a second time.
-        now = group_of(session.control.status(), aim)
-        if now is not None and now["owner"] != aim.before["owner"]:
-            return End(True, f"{aim.group} has gone to {now['owner']}")
+def begun(session: Session, goal: Aim, anyway: bool) -> End:
+    """Submit the request for one group. Return whether it was accepted, as an outcome."""
+    if goal.request == "move" and not goal.node:
+        # A group that moved together with an earlier one must not move a second time.
+        now = group_of(session.control.status(), goal)
+        if now is not None and now["owner"] != goal.before["owner"]:
+            return End(True, f"{goal.group} has moved to {now['owner']}")
     try:
-        text = ask(session, aim.request, aim.group, aim.node, anyway)
+        text = ask(session, goal.request, goal.group, goal.node, anyway)
     except Refused as refused:
         return End(False, refused.what, refused.remedy, code_of(refused))
-    session.record_change(is_change(aim, anyway))
+    session.record_change(is_change(goal, anyway))
     return End(True, text)
 
 
 def carry_out(
     session: Session, request: str, group: str, node: str, timeout: Optional[float], anyway: bool = False
 ) -> None:
-    """Ask for it, and wait for its end if there is a `timeout` (seconds). Raises Failed or TimedOut."""
+    """Send the request and, unless `timeout` (seconds) is None, wait for its outcome. Raises Failed, TimedOut."""
     if request != "online":
         warn(session, [group], request, node)
     begin = time.monotonic()
@@ -461,94 +501,99 @@ def carry_out(
         before = earlier.get(group)
         if before is None:
             raise Failed(f"there is no group {group}", "see 'sundog status'", code=causes.UNKNOWN_GROUP)
-        aim = Aim(request, group, node, before)
+        goal = Aim(request, group, node, before)
         ask(session, request, group, node, anyway)
-        session.record_change(is_change(aim, anyway))
+        session.record_change(is_change(goal, anyway))
         with goes_on(f"{group}: {request}"):
-            end = wait_for(session, aim, lines, begin + timeout)
+            outcome = wait_for(session, goal, lines, begin + timeout)
     took = time.monotonic() - begin
-    if not end.ok:
-        raise Failed(end.text, end.remedy or f"see 'sundog explain {group}' and 'sundog log'", code=end.code)
+    if not outcome.ok:
+        raise Failed(
+            outcome.text, outcome.remedy or f"see 'sundog explain {group}' and 'sundog log'", code=outcome.code
+        )
     later = session.control.status()["groups"]
     now = later.get(group, {})
     others = [
-        f"meanwhile {name} went offline: {one['why']}"
-        for name, one in later.items()
+        f"meanwhile {name} went offline: {entry['why']}"
+        for name, entry in later.items()
         if request == "offline"
         and name != group
-        and one["state"] == "offline"
+        and entry["state"] == "offline"
         and earlier.get(name, {}).get("state") == "online"
     ]
     session.say(
-        "\n".join([f"{end.text}, after {took:.1f} s", *others]),
+        "\n".join([f"{outcome.text}, after {took:.1f} s", *others]),
         {"ok": True, "group": group, "state": now.get("state"), "owner": now.get("owner"), "elapsed_s": round(took, 3)},
     )
 
 
 @contextmanager
-def goes_on(what: str) -> Iterator[None]:
-    """Who ends the waiting with control-C has not ended what was asked for, and is told so. Raises Failed."""
+def goes_on(operation: str) -> Iterator[None]:
+    """Turn Ctrl-C into Failed, with the notice that the operation continues in the cluster."""
     try:
         yield
     except KeyboardInterrupt:
-        raise Failed(f"{what} goes on without this command", "follow it by 'sundog status --watch'") from None
+        raise Failed(f"{operation} continues in the background", "follow it with 'sundog status --watch'") from None
 
 
-def wait_for(session: Session, aim: Aim, lines: Lines, deadline: float) -> End:
-    """Follow the status until the request has ended. Raises TimedOut at `deadline` (time.monotonic)."""
+def wait_for(session: Session, goal: Aim, lines: Lines, deadline: float) -> End:
+    """Follow the status until the request has an outcome. Raises TimedOut at `deadline` (time.monotonic)."""
     with Progress() as progress:
-        return follow(session, aim, lines, deadline + extension_s([aim.before]), progress)
+        return follow(session, goal, lines, deadline + extension_s([goal.before]), progress)
 
 
-def follow(session: Session, aim: Aim, lines: Lines, deadline: float, progress: Progress) -> End:
-    now = group_of(session.control.status(), aim)
-    doubt_at = time.monotonic() + QUIET_S
-    known_at = time.monotonic() + KNOWN_AFTER_S
+def follow(session: Session, goal: Aim, lines: Lines, deadline: float, progress: Progress) -> End:
+    now = group_of(session.control.status(), goal)
+    recheck_at = time.monotonic() + QUIET_S
+    visible_at = time.monotonic() + KNOWN_AFTER_S
     while True:
-        end = judge(aim, now)
-        if end is not None:
-            return end
-        progress.step(present(aim, now))
+        outcome = judge(goal, now)
+        if outcome is not None:
+            return outcome
+        progress.step(present(goal, now))
         if time.monotonic() >= deadline:
-            state = "unknown" if now is None else "without a live owner" if has_lost_owner(now) else now["state"]
+            if now is None:
+                state = "unknown"
+            elif has_lost_owner(now):
+                state = "without a live owner"
+            else:
+                state = now["state"]
             raise TimedOut(
-                f"{aim.group} is {state} after the time allowed; it goes on",
-                f"see 'sundog explain {aim.group}', 'sundog status --watch'",
+                f"{goal.group} is {state} after the timeout; the operation continues",
+                f"see 'sundog explain {goal.group}', 'sundog status --watch'",
             )
-        if time.monotonic() >= doubt_at:
-            # Nothing happened to the group for a while: is there hope? And did an answer cross with the request?
-            end = (
-                hopeless(session.control.explain(aim.group))
-                if waits_for_a_node(aim, now)
-                else unmoved(aim, now)
-                if time.monotonic() >= known_at
-                else None
-            )
-            if end is not None:
-                return end
-            told = group_of(session.control.status(), aim)
-            doubt_at = time.monotonic() + QUIET_S
+        if time.monotonic() >= recheck_at:
+            # The group has not changed for a while. Check whether the request can still succeed, and reread the status
+            # in case an update crossed with the request.
+            if waits_for_a_node(goal, now):
+                outcome = hopeless(session.control.explain(goal.group))
+            elif time.monotonic() >= visible_at:
+                outcome = unmoved(goal, now)
+            if outcome is not None:
+                return outcome
+            latest = group_of(session.control.status(), goal)
+            recheck_at = time.monotonic() + QUIET_S
         else:
-            answer = lines.next(max(min(deadline, doubt_at) - time.monotonic(), 0.001))
-            told = group_of(answer["status"], aim) if answer and "status" in answer else now
-        if told != now:
-            now = told
-            doubt_at = time.monotonic() + QUIET_S
+            answer = lines.next(max(min(deadline, recheck_at) - time.monotonic(), 0.001))
+            latest = group_of(answer["status"], goal) if answer and "status" in answer else now
+        if latest != now:
+            now = latest
+            recheck_at = time.monotonic() + QUIET_S
 
 
-def present(aim: Aim, now: Optional[Entry]) -> str:
-    """The present step."""
+def present(goal: Aim, now: Optional[Entry]) -> str:
+    """Describe the current step, for the progress line."""
     if now is None:
-        return aim.group
+        return goal.group
     if has_lost_owner(now):
-        return f"{now['owner']}, the owner of {aim.group}, is down or cut off: {now['why']}"
-    return under_way(aim.group, now) or f"{aim.group} is {now['state']}: {now['why']}"
+        return f"{now['owner']}, the owner of {goal.group}, is down or cut off: {now['why']}"
+    return under_way(goal.group, now) or f"{goal.group} is {now['state']}: {now['why']}"
 
 
-def group_of(status: Mapping[str, Any], aim: Aim) -> Optional[Entry]:
-    entry = status["groups"].get(aim.group)
+def group_of(status: Mapping[str, Any], goal: Aim) -> Optional[Entry]:
+    entry = status["groups"].get(goal.group)
     return None if entry is None else with_owner(status, entry)
 
 
-def waits_for_a_node(aim: Aim, now: Optional[Entry]) -> bool:
-    return aim.request != "offline" and now is not None and now["state"] == "offline"
+def waits_for_a_node(goal: Aim, now: Optional[Entry]) -> bool:
+    return goal.request != "offline" and now is not None and now["state"] == "offline"

@@ -1,4 +1,4 @@
-"""`sundog health`: the cluster's verdict and problems, as a check for Nagios, Icinga and their like."""
+"""`sundog health`: reports the cluster's health and problems, as a plugin for Nagios, Icinga and similar systems."""
 
 from collections import Counter
 from typing import Any, Mapping
@@ -21,7 +21,7 @@ EXIT_STATUSES = {OK: 0, DEGRADED: 1, STOPPED: 1, CRITICAL: 2}
 NO_VERDICT = 3
 EXITS = """\b
 Exit status: 0 ok; 1 degraded, or stopped by an operator; 2 critical;
-3 no verdict: the coordinator does not answer, or the usage is wrong."""
+3 unknown: the coordinator does not answer, or the usage is wrong."""
 
 
 class PluginUsageError(click.UsageError):
@@ -46,7 +46,7 @@ def plugin_seconds(context: click.Context, option: click.Parameter, value: str) 
 
 
 @click.command(cls=PluginCommand, epilog=EXITS)
-@click.option("--all", "every", is_flag=True, help="A line for each problem, even if many have the same code.")
+@click.option("--all", "every", is_flag=True, help="List every problem, even if many have the same code.")
 @click.option(
     "-t",
     "--timeout",
@@ -59,10 +59,11 @@ def plugin_seconds(context: click.Context, option: click.Parameter, value: str) 
 @json_option
 @pass_session
 def command(session: Session, every: bool, timeout: float) -> int:
-    """Print the health of the cluster in one line, and then its problems.
+    """Print the cluster's health for a monitoring system.
 
-    The health is ok, degraded, critical or stopped. Every node of a partition gives the same answer. Output and exit
-    status are those of a Nagios or Icinga plugin, with performance data after the '|'.
+    The first line gives the health: ok, degraded, critical or stopped. The problems follow. Every node of a partition
+    reports the same result. Output and exit status are those of a Nagios or Icinga plugin, with performance data after
+    the '|'.
 
     \b
     Examples:
@@ -75,7 +76,7 @@ def command(session: Session, every: bool, timeout: float) -> int:
         session.say(plugin_line(NO_VERDICT, str(error)), {**error.answer(), "health": "unknown", "problems": []})
         return NO_VERDICT
     exit_status = EXIT_STATUSES.get(status["health"], NO_VERDICT)
-    details = problems.lines(status["problems"], every, lambda one: f"[{one['severity']}] {one['code']}: ")
+    details = problems.lines(status["problems"], every, lambda problem: f"[{problem['severity']}] {problem['code']}: ")
     first = f"{plugin_line(exit_status, summary(status))} | {performance_data(status)}"
     session.say(
         "\n".join([first, *map(without_separator, details)]),
@@ -85,7 +86,7 @@ def command(session: Session, every: bool, timeout: float) -> int:
 
 
 def ask_status(path: str, timeout: float) -> Status:
-    """Raises SundogError."""
+    """Return a status that includes the health. Raises SundogError."""
     status: Status = Control(path, timeout).status()
     if "health" not in status:
         raise SundogError(
@@ -106,22 +107,24 @@ def without_separator(text: str) -> str:
 
 
 def summary(status: Status) -> str:
-    """A pager shows only this line, so it has the worst problem."""
+    """Return the first line. A pager shows only this line, so it includes the worst problem."""
     counts = _counts(status)
-    found = status["problems"]
+    current = status["problems"]
     unknown = f" ({counts['groups_unknown']} unknown)" if counts["groups_unknown"] else ""
     text = (
         f"cluster {status['cluster']} is {status['health']}: "
         f"{counts['groups_serving']} of {counts['groups_wanted']} groups serving{unknown}, "
         f"{counts['nodes_up']} of {len(status['nodes'])} nodes up"
     )
-    if not found:
+    if not current:
         return text
-    return f"{text}; {found[0]['message']}" + (f" (and {len(found) - 1} more)" if len(found) > 1 else "")
+    return f"{text}; {current[0]['message']}" + (f" (and {len(current) - 1} more)" if len(current) > 1 else "")
 
 
 def performance_data(status: Status) -> str:
-    """label=value;warn;crit;min;max. There are no thresholds: the coordinator judges."""
+    """Return the performance data as label=value;warn;crit;min;max, without thresholds: the coordinator rates the
+    health.
+    """
     counts = _counts(status)
     severities = Counter(problem["severity"] for problem in status["problems"])
     return " ".join(

@@ -1,4 +1,4 @@
-"""`sundog incident`: what has happened, with its cause and the downtime of each group."""
+"""`sundog incident`: lists and shows incidents, with their causes and the downtime of each group."""
 
 import contextlib
 import os
@@ -15,7 +15,7 @@ from sundog.language import local
 from sundog.support.journals import report_skipped
 from sundog.terminal import show
 
-#: The files are read as they are if the coordinator has not brought them up to date by then.
+#: If the coordinator has not updated the history files within this time, they are read as they are.
 _FETCH_S = 6.0
 HEAD = ("ID", "BEGAN", "LASTED", "WHAT", "CAUSE")
 from_directory = click.option(
@@ -23,15 +23,16 @@ from_directory = click.option(
     default=DIRECTORY,
     show_default=True,
     metavar="PATH",
-    help="The folder with history and chronicle, of this host or copied from another.",
+    help="The directory with the files 'history' and 'chronicle', of this node or copied from another.",
 )
 
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """See what has happened to the cluster: hosts lost, groups moved or down, and what to do.
+    """Show past failures and failovers, with cause and downtime.
 
-    Every node has the same incidents. Root can read them while this host's coordinator is down.
+    An incident is one failure together with its consequences, such as a lost node and the failover of its groups. Every
+    node has the same incidents. Root can read them even while this node's coordinator is down.
 
     \b
     Examples:
@@ -41,13 +42,20 @@ def command() -> None:
 
 
 @command.command("list", epilog=EXITS)
-@click.option("-n", "--lines", type=click.IntRange(1), default=20, show_default=True, help="How many of the last.")
-@click.option("--planned", is_flag=True, help="List planned work too: switchovers, drains, orderly shutdowns.")
+@click.option(
+    "-n",
+    "--lines",
+    type=click.IntRange(1),
+    default=20,
+    show_default=True,
+    help="Number of most recent incidents to show.",
+)
+@click.option("--planned", is_flag=True, help="Also list planned work: switchovers, drains and orderly shutdowns.")
 @from_directory
 @json_option
 @pass_session
 def list_incidents(session: Session, lines: int, planned: bool, directory: str) -> None:
-    """List the last incidents, the latest at the end.
+    """List the most recent incidents, oldest first.
 
     \b
     Examples:
@@ -56,9 +64,12 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
       sundog incident list --json | jq '.incidents[] | select(.ended | not) | .headline'
     """
     answer = _found(session, directory, lines, planned=planned)
-    found = answer["incidents"]
-    rows = [(one["id"], show.clock(one["began"]), one["lasted"], one["headline"], one["cause"]) for one in found]
-    session.say(show.table(HEAD, rows) if rows else "there has been none", {"ok": True, **answer})
+    incidents = answer["incidents"]
+    rows = [
+        (incident["id"], show.clock(incident["began"]), incident["lasted"], incident["headline"], incident["cause"])
+        for incident in incidents
+    ]
+    session.say(show.table(HEAD, rows) if rows else "no incidents are recorded", {"ok": True, **answer})
 
 
 @command.command("show", epilog=EXITS)
@@ -67,7 +78,9 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
 @json_option
 @pass_session
 def show_incident(session: Session, incident: str, directory: str) -> None:
-    """Tell all of an incident, by its id; of the latest without one.
+    """Show the details of INCIDENT, or of the latest incident.
+
+    INCIDENT is an ID from 'sundog incident list'.
 
     \b
     Examples:
@@ -76,16 +89,16 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
     """
     answer = _found(session, directory, 1, incident or "")
     if not answer["incidents"]:
-        raise ConfigProblem("there has been no incident", "'sundog log' has what the coordinators did")
-    one = answer["incidents"][0]
+        raise ConfigProblem("no incidents are recorded", "see 'sundog log' for the journal")
+    details = answer["incidents"][0]
     session.say(
-        f"{one['headline']}\n\n{words.told(one, local)}".rstrip(),
-        {"ok": True, "incident": one, "skipped": answer["skipped"]},
+        f"{details['headline']}\n\n{words.told(details, local)}".rstrip(),
+        {"ok": True, "incident": details, "skipped": answer["skipped"]},
     )
 
 
 def _found(session: Session, directory: str, lines: int, wanted: str = "", planned: bool = False) -> dict[str, Any]:
-    """The coordinator reads the files for a user who may not."""
+    """Return the incidents. The coordinator reads the files on behalf of a user who is not root."""
     if directory == DIRECTORY and os.geteuid() != 0:
         answer = session.control.ask(op="incidents", lines=lines, id=wanted, planned=planned)
     else:

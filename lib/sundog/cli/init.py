@@ -1,4 +1,4 @@
-"""`sundog init`: begin a cluster on its first host."""
+"""`sundog init`: creates a cluster on its first node."""
 
 import sys
 from typing import Optional, Sequence
@@ -26,7 +26,7 @@ def at_a_terminal() -> bool:
 
 
 def starts() -> str:
-    """What starts the cluster on this host."""
+    """Return the command that starts Sundog on this host."""
     return AGAIN if here.gave_up(run) else START
 
 
@@ -52,21 +52,22 @@ def named(value: str) -> str:
     "links",
     multiple=True,
     metavar="NETWORK",
-    help="A network for heartbeats, such as 10.0.0.0/24; for each of them. Else all that this host is in.",
+    help="A heartbeat network, such as 10.0.0.0/24. May be repeated. Default: all networks of this host.",
 )
 @click.option(
     "--vote-disk",
     callback=a_partition,
     metavar="DEVICE",
-    help="A blank raw partition that all hosts will reach, as a vote.",
+    help="A blank raw partition that all nodes can reach, to use as the quorum disk.",
 )
 @json_option
 @pass_session
 def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_disk: Optional[str]) -> None:
-    """Begin a cluster on this host: make its key and a commented /etc/sundog/cluster.yaml.
+    """Create a new cluster with this host as its first node.
 
-    It looks for the addresses of this host, its networks, disks that could vote and its own management controller. What
-    no option says is asked at a terminal. Nothing is written over, and nothing is started.
+    The command writes the cluster key and a commented /etc/sundog/cluster.yaml. It detects this host's addresses,
+    networks and management controller, and possible quorum disks. At a terminal it asks for settings that no option
+    gives. It overwrites no file, and starts nothing.
 
     \b
     Examples:
@@ -75,32 +76,36 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
     """
     require_global_zone()
     PLACES.must_be_free(session.control)
-    asks = not session.json and at_a_terminal()
-    if name is None and not asks:
+    is_interactive = not session.json and at_a_terminal()
+    if name is None and not is_interactive:
         raise click.UsageError("the cluster needs a name: --name NAME")
     node = here.own_name()
-    found = here.seats(run)
-    if not found:
+    available = here.seats(run)
+    if not available:
         raise SundogError(
-            "this host has no address by which others could reach it",
-            "give it one: ipadm create-addr; 'ipadm show-addr' lists those that there are",
+            "this host has no address at which other nodes could reach it",
+            "create one with 'ipadm create-addr'; 'ipadm show-addr' lists the existing addresses",
         )
     cluster = name or click.prompt("Name of the cluster", value_proc=named)
-    seats = chosen(found, links, asks)
-    controller = here.controller(run)  # first: on illumos no command starts while a thread waits for a disk
+    selected = chosen(available, links, is_interactive)
+    controller = here.controller(run)  # must run first: on illumos no command starts while a thread waits for a disk
     candidates = here.vote_candidates()
-    disk = ask_for_disk(candidates) if vote_disk is None and asks and candidates else (vote_disk or "-").strip("-")
-    draft = Draft(cluster, node, seats, PLACES.key, disk, tuple(candidates), controller)
+    disk = (
+        ask_for_disk(candidates)
+        if vote_disk is None and is_interactive and candidates
+        else (vote_disk or "-").strip("-")
+    )
+    draft = Draft(cluster, node, selected, PLACES.key, disk, tuple(candidates), controller)
     reading, new_key = begin(draft, PLACES)
     session.record_change()
-    addresses = [seat.address for seat in seats]
+    addresses = [candidate.address for candidate in selected]
     session.say(
         "\n".join(
             (
-                f"{PLACES.key}: {'made' if new_key else 'was there, and is the key of this cluster'}",
+                f"{PLACES.key}: {'created' if new_key else 'already exists, and is used as the cluster key'}",
                 f"{PLACES.file}: cluster {cluster}, node {node} at {', '.join(addresses)}",
                 *(str(problem) for problem in reading.problems if problem.severity == RISK),
-                f"next: '{starts()}' starts it here,\n      'sundog invite' takes another host in",
+                f"next: '{starts()}' starts it here,\n      'sundog invite' adds another node",
             )
         ),
         {
@@ -119,29 +124,32 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
     )
 
 
-def chosen(found: Sequence[here.Seat], links: Sequence[str], asks: bool) -> tuple[here.Seat, ...]:
-    """Those whose networks carry heartbeats."""
-    unknown = [link for link in links if link not in [seat.network for seat in found]]
+def chosen(available: Sequence[here.Seat], links: Sequence[str], is_interactive: bool) -> tuple[here.Seat, ...]:
+    """Return the addresses whose networks will carry heartbeats."""
+    unknown = [link for link in links if link not in [candidate.network for candidate in available]]
     if unknown:
         raise click.BadParameter(
-            f"this host has no address in {unknown[0]}; it is in {', '.join(seat.network for seat in found)}",
+            f"this host has no address in {unknown[0]}; it is in "
+            f"{', '.join(candidate.network for candidate in available)}",
             param_hint="'--link'",
         )
-    if links or not asks or len(found) == 1:
-        return tuple(seat for seat in found if not links or seat.network in links)
-    click.echo("Hosts hear each other over these networks:")
-    taken = tuple(
-        seat for seat in found if click.confirm(f"  {seat.network} ({seat.interface}, {seat.address})", default=True)
+    if links or not is_interactive or len(available) == 1:
+        return tuple(candidate for candidate in available if not links or candidate.network in links)
+    click.echo("Choose the networks for heartbeats:")
+    selected = tuple(
+        candidate
+        for candidate in available
+        if click.confirm(f"  {candidate.network} ({candidate.interface}, {candidate.address})", default=True)
     )
-    if not taken:
-        raise SundogError("a cluster needs a network for its heartbeats", "begin again, and choose one")
-    return taken
+    if not selected:
+        raise SundogError("a cluster needs a network for its heartbeats", "run the command again, and choose one")
+    return selected
 
 
 def ask_for_disk(candidates: list[str]) -> str:
-    """Two hosts need a third vote; a partition that is blank here may be one."""
-    click.echo(f"Two hosts need a third vote. Blank partitions here: {', '.join(candidates)}")
-    answer = click.prompt("One that all hosts will reach, or '-' for none", default="-", value_proc=partition)
+    """Ask which of the blank partitions, if any, becomes the quorum disk."""
+    click.echo(f"A two-node cluster needs a tie-breaker. Blank partitions here: {', '.join(candidates)}")
+    answer = click.prompt("Quorum disk that all nodes can reach, or '-' for none", default="-", value_proc=partition)
     return "" if answer == "-" else str(answer)
 
 

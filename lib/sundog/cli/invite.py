@@ -1,4 +1,4 @@
-"""`sundog invite`: show the code by which one more host joins the cluster, and let it in."""
+"""`sundog invite`: shows a join code, and adds the hosts that present it to the cluster."""
 
 import time
 
@@ -26,23 +26,26 @@ _TOLD_WITHIN_S = 2.0
 
 
 @click.command(epilog=EXITS)
-@click.option("--port", default=PORT, show_default=True, type=click.IntRange(1, 65535), help="The TCP port to wait on.")
+@click.option(
+    "--port", default=PORT, show_default=True, type=click.IntRange(1, 65535), help="The TCP port to listen on."
+)
 @click.option(
     "--hosts",
     default=1,
     show_default=True,
     type=click.IntRange(1, 32),
-    help="How many hosts join by this code, all together.",
+    help="The number of hosts that join together with this code.",
 )
 @json_option
 @pass_session
 def command(session: Session, port: int, hosts: int) -> None:
-    """Take one more host into the cluster: show a code, and wait until 'sundog join' was given it there.
+    """Show a code with which another host can join the cluster.
 
-    The code counts for ten minutes and for one host, or so many; control-C ends it before. Key and configuration go to
-    who has the code, encrypted. A firewall in between must let the port through, while this waits.
+    The command waits until you run 'sundog join' on the new host and enter the code there. The code is valid for ten
+    minutes, and for one host unless you pass --hosts. Ctrl-C cancels it. The host that presents the code receives the
+    cluster key and configuration, encrypted. A firewall between the hosts must allow the port while the command waits.
 
-    With --json the code comes in a first object, and who has joined in a second.
+    With --json, a first object contains the code, and a second one the nodes that have joined.
 
     \b
     Examples:
@@ -70,50 +73,52 @@ def command(session: Session, port: int, hosts: int) -> None:
 
 
 def receive(
-    session: Session, home: Home, cluster: Cluster, port: int, hosts: int, again: str = "sundog invite"
+    session: Session, home: Home, cluster: Cluster, port: int, hosts: int, retry_command: str = "sundog invite"
 ) -> list[Guest]:
-    """Show a code, and return the hosts that have joined by it. `again`: the command that shows another one."""
-    own = here.own_name()
+    """Show a join code, and return the hosts that joined with it. `retry_command` is the command that shows a
+    new code.
+    """
+    own_name = here.own_name()
     if cluster.single:
-        raise SundogError("this host is in single mode, and takes no other host", "docs/single.md tells more")
-    if own not in cluster.nodes:
+        raise SundogError("this host is in single mode, so no other host can join", "see docs/single.md")
+    if own_name not in cluster.nodes:
         raise SundogError(
-            f"this host is called {own}, the cluster has the nodes {', '.join(cluster.nodes)}",
+            f"this host is called {own_name}, the cluster has the nodes {', '.join(cluster.nodes)}",
             "invite from one of them",
         )
     load_key_text(cluster.key_file)
 
-    def tell(text: str) -> None:
+    def print_progress(text: str) -> None:
         click.echo(harmless(text), err=session.json)
 
-    reception = Reception(home, tell, hosts)
-    words = code.make()
-    door = Door(words, certificate(), reception.welcome, tell)
+    reception = Reception(home, print_progress, hosts)
+    join_code = code.make()
+    listener = Door(join_code, certificate(), reception.welcome, print_progress)
     try:
-        listening = door.open(cluster.nodes[own].addresses, port)
+        listening = listener.open(cluster.nodes[own_name].addresses, port)
     except PortInUse:
         if port != PORT:
             raise
-        port += 1  # the console has the same usual port
-        listening = door.open(cluster.nodes[own].addresses, port)
+        port += 1  # the console has the same default port
+        listening = listener.open(cluster.nodes[own_name].addresses, port)
     try:
-        at = [address for address, _ in listening]
-        typed = f"sundog join {at[0]}" + (f" --port {port}" if port != PORT else "")
+        addresses = [address for address, _ in listening]
+        join_command = f"sundog join {addresses[0]}" + (f" --port {port}" if port != PORT else "")
         session.record_change(False)
         session.say(
             f"On {who(hosts)} to join cluster {cluster.name}, type within {LASTS_S / 60:.0f} minutes:\n\n"
-            f"    {typed}\n\nand there, when it asks for the code:\n\n    {words}\n\n"
-            f"Waiting on TCP port {port} of {', '.join(at)}; control-C ends it.",
-            {"ok": True, "code": words, "addresses": at, "port": listening[0][1], "seconds": LASTS_S},
+            f"    {join_command}\n\nand enter this code when it asks:\n\n    {join_code}\n\n"
+            f"Waiting on TCP port {port} of {', '.join(addresses)}; Ctrl-C cancels.",
+            {"ok": True, "code": join_code, "addresses": addresses, "port": listening[0][1], "seconds": LASTS_S},
         )
         wait(reception, LASTS_S)
     finally:
-        door.close()
+        listener.close()
     session.record_change(bool(reception.joined))
     if not reception.over.is_set():
         raise TimedOut(
-            f"{who(hosts)} to join {'has' if hosts == 1 else 'have'} not, and the code counts no more",
-            f"'{again}' shows another one",
+            f"{'no host has' if hosts == 1 else f'fewer than {hosts} hosts have'} joined, and the code has expired",
+            f"'{retry_command}' shows another one",
         )
     return reception.joined
 
@@ -123,7 +128,7 @@ def who(hosts: int) -> str:
 
 
 def wait(reception: Reception, lasts_s: float) -> None:
-    """Until somebody has joined; who is about to at the end is not cut off."""
+    """Wait until the hosts have joined or the code expires. A join that is in progress at the deadline may finish."""
     until = time.monotonic() + lasts_s
     while not reception.over.wait(_LOOK_S) and (time.monotonic() < until or reception.busy):
         continue

@@ -1,4 +1,4 @@
-"""`sundog join`: make this host a node of the cluster that another host is in."""
+"""`sundog join`: adds this host to the cluster of another host."""
 
 from typing import Optional, TextIO
 
@@ -28,22 +28,23 @@ PLACES = Places()
     default=PORT,
     show_default=True,
     type=click.IntRange(1, 65535),
-    help="The TCP port that 'sundog invite' waits on.",
+    help="The TCP port on which 'sundog invite' listens.",
 )
 @click.option(
     "--code-file",
     type=click.File(errors="replace"),
     metavar="FILE",
-    help="Read the code from FILE, or from standard input if that is '-'. Else it is asked for.",
+    help="Read the code from FILE, or from standard input if FILE is '-'. Default: prompt for it.",
 )
-@click.option("--yes", is_flag=True, help="Join whatever cluster it is, without a question.")
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation before joining.")
 @json_option
 @pass_session
 def command(session: Session, host: str, port: int, code_file: Optional[TextIO], yes: bool) -> None:
-    """Join the cluster of HOST, on which 'sundog invite' or 'sundog node replace' shows a code.
+    """Add this host to the cluster that HOST belongs to.
 
-    Both hosts prove to each other that they have the code. Then the cluster's key and configuration come here,
-    with this host added. Nothing is written before you have agreed, and nothing is started.
+    First run 'sundog invite' or 'sundog node replace' on HOST, which shows a code. Both hosts prove to each other that
+    they know the code. This host then receives the cluster key and the configuration, with itself added as a node.
+    Nothing is written before you confirm, and nothing is started.
 
     \b
     Examples:
@@ -51,43 +52,43 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
       sundog join n1 --code-file - --yes --json
     """
     require_global_zone()
-    asks = at_a_terminal() and not session.json
-    if not asks and (code_file is None or not yes):
-        raise click.UsageError("nobody can be asked here: give --code-file FILE and --yes")
+    is_interactive = at_a_terminal() and not session.json
+    if not is_interactive and (code_file is None or not yes):
+        raise click.UsageError("there is no terminal to prompt on; use --code-file FILE and --yes")
     PLACES.must_be_free(session.control)
     guest = Guest(here.own_name(), here.addresses(run), Host().hostid(), 0.0, here.controller(run))
     code = read(code_file.read(4096)) if code_file is not None else asked()
 
-    def agrees(offer: Offer) -> bool:
+    def confirm_join(offer: Offer) -> bool:
         return yes or click.confirm(
             f"Cluster {offer.cluster} has {', '.join(offer.nodes)}. Join it as {offer.node}, "
             f"at {', '.join(offer.addresses)}?"
         )
 
-    line = knock(host.strip(), port, code)
+    connection = knock(host.strip(), port, code)
     try:
-        cluster = enter(line, guest, PLACES, agrees, lambda text: click.echo(text, err=session.json))
+        cluster = enter(connection, guest, PLACES, confirm_join, lambda text: click.echo(text, err=session.json))
     finally:
-        line.close()
+        connection.close()
     session.record_change()
     from sundog.support.host.lacks import objections
 
-    lacks = objections(cluster)
+    missing = objections(cluster)
     addresses = list(cluster.nodes[guest.name].addresses)
     session.say(
         "\n".join(
             (
                 f"this host is {guest.name} of cluster {cluster.name}, at {', '.join(addresses)}",
-                *(f"it lacks yet: {text}" for text in lacks),
+                *(f"missing prerequisite: {text}" for text in missing),
                 f"next: {starts()}",
             )
         ),
-        {"ok": True, "cluster": cluster.name, "node": guest.name, "addresses": addresses, "host": lacks},
+        {"ok": True, "cluster": cluster.name, "node": guest.name, "addresses": addresses, "host": missing},
     )
 
 
 def asked() -> str:
-    """What is typed is looked at before it goes anywhere."""
+    """Prompt for the code until it is well formed, so that a mistyped code is never sent."""
     while True:
         try:
             return read(click.prompt("Code"))

@@ -1,4 +1,4 @@
-"""`sundog key`: change the cluster's key while groups run, and make the key of a witness."""
+"""`sundog key`: rotates the cluster key while groups run, and derives the key of a witness."""
 
 import asyncio
 import os
@@ -21,9 +21,9 @@ from sundog.link.tcp import rekey
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 STEPS = {
-    "accepts": "accepts the new key beside the old one; do the same on every other node, then here again",
-    "speaks": "speaks with the new key, and accepts the old one; do the same on every other node, then here again",
-    "over": "has the new key alone; do the same on every other node, and remove {file}",
+    "accepts": "accepts the new key as well as the old one; repeat this on every other node, then here again",
+    "speaks": "sends with the new key, and still accepts the old one; repeat this on every other node, then here again",
+    "over": "uses only the new key; repeat this on every other node, and remove {file}",
 }
 _BACK_WITHIN_S = 60.0
 _LOOK_S = 0.2
@@ -33,7 +33,7 @@ Seats = Sequence[tuple[str, int]]
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """Change the cluster's key while groups run, and make the key of a witness.
+    """Rotate the cluster key, or create the key of a witness.
 
     \b
     Examples:
@@ -49,15 +49,16 @@ def command() -> None:
     "away",
     metavar="NODE",
     multiple=True,
-    help="A node that is switched off: it is given the key file before its coordinator starts again.",
+    help="Skip a node that is powered off. Copy the key file to it before its coordinator starts again.",
 )
 @json_option
 @pass_session
 def change(session: Session, file: str, away: tuple[str, ...]) -> None:
-    """Make this node's next step to the new key in FILE, the same on every node.
+    """Do this node's next step of a rotation to the key in FILE.
 
-    Type it on every node, one after the other, three times round: each accepts the new key, then speaks with it, then
-    forgets the old one. A step that would cut a node off is refused. The coordinator restarts; what runs goes on.
+    FILE must be the same on every node. Run the command on each node in turn, for three rounds. In the first round the
+    node accepts the new key, in the second it sends with the new key, and in the third it drops the old key. A step
+    that would cut a node off is refused. The coordinator restarts, and groups keep running.
 
     \b
     Example:
@@ -67,33 +68,40 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
     cluster = configuration()
     here = os.uname().nodename.split(".")[0]
     if here not in cluster.nodes:
-        raise ConfigProblem(f"this host is called {here}, and is no node of {cluster.name}", "type it on the nodes")
+        raise ConfigProblem(
+            f"this host, {here}, is not a node of cluster {cluster.name}", "run the command on the nodes"
+        )
     if not os.path.exists(file):
         raise ConfigProblem(
-            f"{file} is not there",
-            "all nodes need the same one: copy it from the node that has it; "
-            f"on the first alone make it: (umask 077; openssl rand -base64 32 > {file})",
+            f"{file} does not exist",
+            "all nodes need the same file: copy it from the node that has it; create it only on the first node: "
+            f"(umask 077; openssl rand -base64 32 > {file})",
         )
     own = load_key(cluster.key_file)
     new = load_key(file)
     if new.also:
-        raise ConfigProblem(f"{file}: it holds two keys", "name a file with the new one alone")
+        raise ConfigProblem(f"{file}: it holds two keys", "name a file with only the new key")
     if own.also and new not in accepted(own):
         raise ConfigProblem(
-            f"{cluster.key_file}: a change to another key than that in {file} is under way here",
-            "end that first, with its own file; or, if no other node has that key, give it up: (umask 077; head -1 "
-            f"{cluster.key_file} > {file}.before); sundog key change {file}.before",
+            f"{cluster.key_file}: this node is already changing to a different key than the one in {file}",
+            "finish that change first, with its own file; or, if no other node has that key, abandon it: (umask 077; "
+            f"head -1 {cluster.key_file} > {file}.before); sundog key change {file}.before",
         )
     step = rekey.next_step(own, new)
     if accepted(step) != accepted(own):
-        hindered = hindrances(cluster, here, own, new, away) if new in accepted(own) else []
-        if hindered:
-            raise Failed("; ".join(hindered), f"then here again: sundog key change {file}")
+        blockers = hindrances(cluster, here, own, new, away) if new in accepted(own) else []
+        if blockers:
+            raise Failed("; ".join(blockers), f"then repeat here: sundog key change {file}")
         write_whole(cluster.key_file, written(step), 0o600)
         session.record_change()
         restart(session, list(paths.seats(cluster, here).values()), own, step, new)
     session.record_change(False)
-    name = "accepts" if step != new else "speaks" if step.also else "over"
+    if step != new:
+        name = "accepts"
+    elif step.also:
+        name = "speaks"
+    else:
+        name = "over"
     session.say(f"{here} {STEPS[name].format(file=file)}", {"ok": True, "step": name})
 
 
@@ -103,54 +111,58 @@ def configuration() -> Cluster:
 
 
 def hindrances(cluster: Cluster, here: str, own: Key, new: Key, away: tuple[str, ...]) -> list[str]:
-    """Who would be cut off by the next step of this node, and what to do."""
+    """Return a message, with its remedy, for each node or quorum device that this node's next step would cut off."""
     wanted = (rekey.SPEAKS,) if own == new else (rekey.SPEAKS, rekey.ACCEPTS)
-    found = []
+    blockers = []
     for node in cluster.nodes:
-        stands = (
+        key_state = (
             rekey.SPEAKS if node in away else asyncio.run(rekey.standing(paths.seats(cluster, node).values(), own, new))
         )
-        if stands == rekey.SILENT:
-            found.append(f"{node} does not answer: start its coordinator, or, if it is switched off, --without {node}")
-        elif stands == rekey.UNKNOWN:
-            found.append(f"{node} runs an earlier version of Sundog, or has no openssl: update it first")
-        elif stands not in wanted:
-            found.append(
-                f"{node} has yet to make the step before: "
-                + (f"svcadm restart {COORDINATOR}" if node == here else "type the same there first")
+        if key_state == rekey.SILENT:
+            blockers.append(
+                f"{node} does not answer: start its coordinator, or, if it is switched off, --without {node}"
             )
-    return found + (unchanged(cluster, here, new) if own == new else [])
+        elif key_state == rekey.UNKNOWN:
+            blockers.append(f"{node} runs an earlier version of Sundog, or has no openssl: upgrade it first")
+        elif key_state not in wanted:
+            blockers.append(
+                f"{node} has not done the previous step: "
+                + (f"svcadm restart {COORDINATOR}" if node == here else "run the same command there first")
+            )
+    return blockers + (unchanged(cluster, here, new) if own == new else [])
 
 
 def unchanged(cluster: Cluster, here: str, new: Key) -> list[str]:
-    """What keeps votes, or shows pulses, under the old key."""
+    """Return a message for each quorum disk, heartbeat disk and witness that still uses the old key."""
     from sundog.link.partition import initdisk
     from sundog.link.witness import Witness
 
-    found = []
+    blockers = []
     disks = [
-        one for one in (*cluster.holders.values(), *cluster.links.values()) if isinstance(one, (DiskHolder, DiskLink))
+        disk
+        for disk in (*cluster.holders.values(), *cluster.links.values())
+        if isinstance(disk, (DiskHolder, DiskLink))
     ]
-    for device in dict.fromkeys(one.devices.get(here, one.device) for one in disks):
+    for device in dict.fromkeys(disk.devices.get(here, disk.device) for disk in disks):
         if not initdisk.life(device, cluster.name, new):
-            found.append(
+            blockers.append(
                 f"{device} has the old key: sundog quorum init-disk {device} --force sundog, then wait until "
-                "'sundog quorum status' says that it answers"
+                "'sundog quorum status' shows that it answers"
             )
     for holder in cluster.holders.values():
         if isinstance(holder, WitnessHolder):
-            line = Witness(holder.address, holder.port, cluster.name, "new-key", new, 5.0, holder.name)
+            client = Witness(holder.address, holder.port, cluster.name, "new-key", new, 5.0, holder.name)
             try:
-                line.exchange(None)
+                client.exchange(None)
             except SundogError as error:
-                found.append(f"witness {holder.name} has not the new key: {error}")
+                blockers.append(f"witness {holder.name} does not have the new key: {error}")
             finally:
-                line.close()
-    return found
+                client.close()
+    return blockers
 
 
-def restart(session: Session, seats: Seats, old: Key, key: Key, new: Key) -> None:
-    """Have the coordinator of this host, if one runs, read its key file, and wait until it has a lease again."""
+def restart(session: Session, endpoints: Seats, old: Key, key: Key, new: Key) -> None:
+    """Restart this node's coordinator, if it runs, so that it reads the key file. Wait until it has a lease again."""
     from sundog.solaris import smf
     from sundog.solaris.run import run
 
@@ -161,16 +173,16 @@ def restart(session: Session, seats: Seats, old: Key, key: Key, new: Key) -> Non
             return
         raise
     smf.act(run, "restart", [], [COORDINATOR])
-    # Which key it must show to take another way than before the restart, and how.
+    # Probe with a key to which the restarted coordinator responds differently than the old one.
     shown, wanted = (new, rekey.ACCEPTS if key != new else rekey.SPEAKS) if key.also else (old.also[0], rekey.REFUSES)
     until = time.monotonic() + _BACK_WITHIN_S
-    while asyncio.run(rekey.standing(seats, key, shown)) != wanted or not leased(session):
+    while asyncio.run(rekey.standing(endpoints, key, shown)) != wanted or not leased(session):
         if time.monotonic() > until:
             raise TimedOut(
-                "the coordinator of this host has restarted, and has no lease yet",
-                "'sundog status' tells why; go on with the next node when it has",
+                "the coordinator on this node has restarted, but has no lease yet",
+                "see 'sundog status' for the reason; continue with the next node when it has a lease",
             )
-        session.step("the coordinator of this host restarts, and has no lease yet")
+        session.step("waiting for the restarted coordinator to get a lease")
         time.sleep(_LOOK_S)
 
 
@@ -187,10 +199,11 @@ def leased(session: Session) -> bool:
 @json_option
 @pass_session
 def witness(session: Session, name: str, file: str) -> None:
-    """Write the key of the witness NAME, as quorum.holders calls it, into a new FILE.
+    """Write the key for the witness NAME into a new FILE.
 
-    It is made from the cluster's key, and good for this witness alone: with it nobody can speak as a node. Copy it
-    to the witness, under the name that witness.yaml gives it.
+    NAME is the witness's name under quorum.holders. The key is derived from the cluster key and is valid only for this
+    witness, so it cannot be used to impersonate a node. Copy FILE to the witness, to the path that witness.yaml
+    specifies.
 
     \b
     Example:
@@ -198,10 +211,10 @@ def witness(session: Session, name: str, file: str) -> None:
     """
     key = load_key(configuration().key_file)
     if os.path.lexists(file):
-        raise ConfigProblem(f"{file} is there already", "name a new file")
+        raise ConfigProblem(f"{file} already exists", "name a new file")
     try:
         write(file, written(witness_key(key, name)), 0o600)
     except OSError as error:
-        raise ConfigProblem(f"{file}: {error.strerror}", "name a file in a folder that you may write") from None
+        raise ConfigProblem(f"{file}: {error.strerror}", "name a file in a writable directory") from None
     session.record_change()
     session.say(f"{file} has the key of witness {name}: copy it there, then remove it here", {"ok": True, "file": file})

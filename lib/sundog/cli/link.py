@@ -1,4 +1,4 @@
-"""`sundog link`: the heartbeat paths."""
+"""`sundog link`: shows the state of the heartbeat links."""
 
 from typing import Any
 
@@ -12,7 +12,7 @@ HEAD = ("TO", "FROM", "LINK", "STATE", "FOR")
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """Show the heartbeat paths between the nodes.
+    """Show the state of the heartbeat links.
 
     \b
     Examples:
@@ -22,15 +22,22 @@ def command() -> None:
 
 
 @command.command("list", epilog=EXITS)
-@click.option("--lost", is_flag=True, help="Only what is not up.")
+@click.option("--lost", is_flag=True, help="Show only the links that are not up.")
 @json_option
 @pass_session
 def list_links(session: Session, lost: bool) -> None:
-    """List who hears whom on which link, in the whole cluster, as the leader knows it.
+    """List the state of each heartbeat link between the nodes.
 
-    up: heard; lost: silent, though the node is heard on another link; never: silent since the daemon started; down: the
-    node is not heard at all; unknown: nobody can say, because the node that would hear is not heard itself. A shared
-    partition is disk:NAME: who is in the cluster shows a pulse there.
+    Each row shows whether node TO receives heartbeats from node FROM on link link, as reported to the leader. A disk
+    heartbeat, which every cluster member writes to a shared partition, is listed as disk:NAME.
+
+    \b
+    States:
+      up       heartbeats arrive
+      lost     none arrive, but the node is reachable on another link
+      never    none have arrived since the coordinator started
+      down     the node is not reachable on any link
+      unknown  the receiving node is itself unreachable
 
     \b
     Examples:
@@ -40,14 +47,24 @@ def list_links(session: Session, lost: bool) -> None:
     """
     answer = session.control.links()
     if lost:
-        answer["links"] = [one for one in answer["links"] if one["state"] != "up"]
+        answer["links"] = [link for link in answer["links"] if link["state"] != "up"]
     session.say(overview(answer), answer)
 
 
 def overview(answer: dict[str, Any]) -> str:
     rows = [
-        (one["to"], one["from"], one["link"], one["state"], "-" if one["for_s"] is None else show.age(one["for_s"]))
-        for one in answer["links"]
+        (
+            link["to"],
+            link["from"],
+            link["link"],
+            link["state"],
+            "-" if link["for_s"] is None else show.age(link["for_s"]),
+        )
+        for link in answer["links"]
     ]
     text = show.table(HEAD, rows) if rows else "no link is lost"
-    return text if answer["leader"] else f"{text}\nnobody leads: only what {answer['node']} hears itself is known"
+    return (
+        text
+        if answer["leader"]
+        else f"{text}\nthere is no leader, so only the heartbeats that {answer['node']} receives are shown"
+    )

@@ -1,4 +1,4 @@
-"""`sundog log`: what coordinators decided and saw, from their journals; and a line of the operator's own."""
+"""`sundog log`: shows the journals of the coordinators, or writes an operator's note into the journal."""
 
 import os
 from contextlib import suppress
@@ -33,33 +33,53 @@ def time_option(context: click.Context, option: click.Parameter, value: str) -> 
     "-n",
     "--lines",
     type=click.IntRange(0, 100000),
-    help="How many of the last entries.  [default: 20; with --since, up to 10000]",
+    help="Number of most recent entries to show.  [default: 20; with --since, up to 10000]",
 )
-@click.option("-f", "--follow", is_flag=True, help="Go on with new entries, until control-C.")
-@click.option("--advice", is_flag=True, help="Add what to do about a line, where anything is to be done.")
+@click.option("-f", "--follow", is_flag=True, help="Keep showing new entries until Ctrl-C.")
+@click.option("--advice", is_flag=True, help="Add the recommended action to each entry that has one.")
 @click.option(
-    "--group", "groups", multiple=True, metavar="GROUP", shell_complete=names.groups, help="Only what is about it."
+    "--group",
+    "groups",
+    multiple=True,
+    metavar="GROUP",
+    shell_complete=names.groups,
+    help="Only entries about this group.",
 )
 @click.option(
-    "--node", "nodes", multiple=True, metavar="NODE", shell_complete=names.nodes, help="Only what is about it."
+    "--node", "nodes", multiple=True, metavar="NODE", shell_complete=names.nodes, help="Only entries about this node."
 )
-@click.option("--code", "codes", multiple=True, metavar="CODE", help="Only lines with it, as TAKEOVER.")
-@click.option("--severity", type=click.Choice(SEVERITIES, case_sensitive=False), help="Only that, and what is worse.")
-@click.option("--since", default="", metavar="TIME", callback=time_option, help=f"From then on: {entries.TIMES}.")
-@click.option("--until", default="", metavar="TIME", callback=time_option, help="Up to then.")
+@click.option(
+    "--code", "codes", multiple=True, metavar="CODE", help="Only entries with this code, such as TAKEOVER (a failover)."
+)
+@click.option(
+    "--severity", type=click.Choice(SEVERITIES, case_sensitive=False), help="Only entries of this severity or worse."
+)
+@click.option(
+    "--since",
+    default="",
+    metavar="TIME",
+    callback=time_option,
+    help=f"Only entries from this time on: {entries.TIMES}.",
+)
+@click.option("--until", default="", metavar="TIME", callback=time_option, help="Only entries up to this time.")
 @click.option(
     "--file",
     "files",
     multiple=True,
     metavar="FILE",
     shell_complete=names.files,
-    help="Read this journal. Those of several hosts are merged by time.",
+    help="Read this journal file. May be repeated; the files are merged by time.",
 )
 @click.option(
-    "--host", "hosts", multiple=True, metavar="NODE", shell_complete=names.nodes, help="Only what it has written."
+    "--host",
+    "hosts",
+    multiple=True,
+    metavar="NODE",
+    shell_complete=names.nodes,
+    help="Only entries written by this node.",
 )
-@click.option("--grep", default="", metavar="TEXT", help="Only lines with this text, in any case.")
-@click.option("--local", is_flag=True, help="Only the journal of this host; no other is asked.")
+@click.option("--grep", default="", metavar="TEXT", help="Only entries that contain this text, ignoring case.")
+@click.option("--local", is_flag=True, help="Read only this node's journal, without asking other nodes.")
 @click.option("--say", default=None, metavar="TEXT", help="The same as the argument TEXT.")
 @click.argument("text", required=False)
 @json_option
@@ -82,10 +102,13 @@ def command(
     say: Optional[str],
     text: Optional[str],
 ) -> None:
-    """Show the journals of all hosts, merged by time, or write TEXT into the journal.
+    """Show the cluster's journal, or add a note to it.
 
-    Each line is time (UTC), severity, code, [the host that wrote it], group and node, text. It can be read while this
-    host's coordinator is down. --group, --node, --host and --code may be given several times.
+    The journals of all nodes are merged by time. Each line has the time (UTC), severity, code, [reporting node], group
+    and node, and text. The journal can be read even while this node's coordinator is down. --group, --node, --host and
+    --code may be repeated.
+
+    With TEXT, the command writes TEXT into the journal as a note.
 
     \b
     Examples:
@@ -97,7 +120,9 @@ def command(
     """
     if say is not None or text is not None:
         if len(groups) > 1 or any((nodes, codes, since, until, files, follow, hosts, grep, say and text)):
-            raise click.UsageError("one text is written, with --severity and one --group; --grep searches for a text")
+            raise click.UsageError(
+                "a note takes one TEXT, and only --severity and one --group; to search for a text, use --grep"
+            )
         written = session.control.note(say or text or "", (severity or SEVERITIES[0]).lower(), "".join(groups))
         session.record_change()
         session.say(written if say else f"written into the journal: {written}", {"ok": True, "text": written})
@@ -106,7 +131,7 @@ def command(
         raise click.UsageError("--follow follows the coordinators, and --file reads a file")
     if local and hosts:
         raise click.UsageError("give --local or --host, not both")
-    cut_unasked = lines is None and not follow
+    has_default_limit = lines is None and not follow
     if lines is None:
         lines = entries.MOST_LINES if since else 20
     choice = Choice(
@@ -120,45 +145,51 @@ def command(
         tuple(hosts),
     )
     source = journals.of_this_host if local else journals.of_cluster
-    found = journals.of_files(files, lines, choice) if files else source(session, lines, follow, choice)
-    told = 0
+    selected = journals.of_files(files, lines, choice) if files else source(session, lines, follow, choice)
+    printed = 0
     with until_interrupted():
-        for entry in map(entries.advised, found) if advice else found:
-            told += 1
+        for entry in map(entries.advised, selected) if advice else selected:
+            printed += 1
             remedy = entry["remedy"] if advice else ""
             to_do = f"\n  {local_words('to do')}: {local_words(remedy)}" if remedy else ""
             session.say(show.entry(entry) + to_do, entry)
-        if not told and choice and not session.json:
-            click.echo("sundog: no line of the journal fits", err=True)
+        if not printed and choice and not session.json:
+            click.echo("sundog: no journal entry matches", err=True)
             for hint in mistyped(session, choice, files):
                 click.echo(f"sundog: {show.printable(hint)}", err=True)
-        if told == lines and cut_unasked and choice and not session.json:
-            click.echo(f"sundog: these are the last {told} lines that fit; -n and --until reach earlier ones", err=True)
+        if printed == lines and has_default_limit and choice and not session.json:
+            click.echo(
+                f"sundog: these are the last {printed} matching entries; use -n or --until to see earlier ones",
+                err=True,
+            )
 
 
 def mistyped(session: Session, choice: Choice, files: Sequence[str]) -> Iterator[str]:
-    """A line for each word of the choice that names nothing."""
+    """Yield a hint for each code, group or node in the filter that does not exist."""
     from sundog.codes import CODES
     from sundog.terminal.overview import named
 
     yield from (f"there is no code {code!r}{meant(code, CODES)}" for code in choice.codes if code not in CODES)
-    asked = dict.fromkeys(
+    requested = dict.fromkeys(
         [*(("group", name) for name in choice.groups), *(("node", name) for name in (*choice.nodes, *choice.hosts))]
     )
-    lacks, known = known_names(session, files) if asked else ("", {})
-    for kind, name in asked:
+    prefix, known = known_names(session, files) if requested else ("", {})
+    for kind, name in requested:
         if known.get(kind) and name not in known[kind]:
-            yield f"{lacks} {kind} {name!r}" + (meant(name, known[kind]) or f"; it has {named(sorted(known[kind]))}")
+            yield f"{prefix} {kind} {name!r}" + (meant(name, known[kind]) or f"; it has {named(sorted(known[kind]))}")
 
 
 def meant(word: str, known: Collection[str]) -> str:
     from difflib import get_close_matches
 
-    return "".join(f"; did you mean {one}?" for one in get_close_matches(word, list(known), 1))
+    return "".join(f"; did you mean {match}?" for match in get_close_matches(word, list(known), 1))
 
 
 def known_names(session: Session, files: Sequence[str]) -> tuple[str, dict[str, set[str]]]:
-    """How a sentence begins that denies a name, and the names by kind: the coordinator's, or else the journal's."""
+    """Return the start of the message for an unknown name, and the known groups and nodes.
+
+    The names come from the coordinator or, if it cannot be used, from the journal.
+    """
     if not files:
         with suppress(SundogError):
             status = session.control.status()

@@ -1,12 +1,12 @@
-"""`sundog`, the operator's command: finds the subcommand, and turns errors into words and exit statuses.
+"""Entry point of `sundog`: finds the subcommand, and turns errors into messages and exit statuses.
 
-A subcommand's module is imported only when it is called: the command starts fast.
+A subcommand's module is imported only when it is needed, so that the command starts fast.
 """
 
 import gc
 
 if __name__ == "__main__":
-    # Before the imports, which make many objects and no garbage. A command that goes on for long still collects.
+    # Set before the imports, which create many objects but no garbage. A long-running command still collects.
     gc.set_threshold(100_000)
 
 import os
@@ -24,16 +24,28 @@ from sundog.language import local
 from sundog.solaris.log import harmless
 from sundog.solaris.output import printing
 
-#: Each other file of this folder is a subcommand, and has a `command`.
+#: Every other module in this directory is a subcommand, and defines `command`.
 SUBCOMMANDS: Mapping[str, str] = {
     file[:-3].replace("_", "-"): f"sundog.cli.{file[:-3]}"
     for file in sorted(os.listdir(os.path.dirname(__file__)))
     if file.endswith(".py") and file[0].isalpha() and file != "main.py"
 }
 
+#: The sections of `sundog --help`, and their commands. Any other command is listed under OTHER_SECTION.
+HELP_SECTIONS: Mapping[str, str] = {
+    "Status and diagnosis": "status health explain log incident timeline link alert collect",
+    "Groups and resources": "group resource monitor balance cluster event",
+    "Maintenance": "suspend resume timeouts upgrade",
+    "Configuration": "check diff apply rollback export schema secret key allow",
+    "Nodes, quorum and fencing": "node quorum fence",
+    "Failover testing": "preflight simulate rehearse trial",
+    "Setup and recovery": "init invite join backup restore",
+}
+OTHER_SECTION = "Other commands"
+
 
 class Lazy(click.Group):
-    """A group that imports a subcommand when it is named."""
+    """A command group that imports a subcommand only when it is needed, and lists the subcommands by task."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         return list(SUBCOMMANDS)
@@ -44,6 +56,24 @@ class Lazy(click.Group):
         command: click.Command = import_module(SUBCOMMANDS[cmd_name]).command
         return command
 
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        names = self.list_commands(ctx)
+        sections = {title: members.split() for title, members in HELP_SECTIONS.items()}
+        sections[OTHER_SECTION] = [name for name in names if not any(name in known for known in sections.values())]
+        name_width = max(map(len, names))
+        # As in click's own list: the indent and the gap between the columns take six characters.
+        summary_width = formatter.width - 6 - name_width
+        for title, members in sections.items():
+            commands = {name: self.get_command(ctx, name) for name in members}
+            rows = [
+                (name.ljust(name_width), command.get_short_help_str(summary_width))
+                for name, command in commands.items()
+                if command is not None and not command.hidden
+            ]
+            if rows:
+                with formatter.section(title):
+                    formatter.write_dl(rows)
+
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[Optional[str], Optional[click.Command], list[str]]:
@@ -51,10 +81,13 @@ class Lazy(click.Group):
         if word not in SUBCOMMANDS and not word.startswith("-") and not ctx.resilient_parsing:
             from difflib import get_close_matches
 
-            meant = [
+            candidates = [
                 f"{name} {word}" for name in SUBCOMMANDS if word in getattr(self.get_command(ctx, name), "commands", ())
             ]
-            hint = " or ".join(f"'sundog {one}'" for one in meant or get_close_matches(word, list(SUBCOMMANDS), 1, 0.8))
+            hint = " or ".join(
+                f"'sundog {candidate}'"
+                for candidate in candidates or get_close_matches(word, list(SUBCOMMANDS), 1, 0.8)
+            )
             if hint:
                 ctx.fail(f"No such command {word!r}. Did you mean {hint}?")
         return super().resolve_command(ctx, args)
@@ -77,6 +110,8 @@ def version(context: click.Context, _: click.Parameter, value: bool) -> None:
 def sundog(context: click.Context, control: str) -> None:
     """Operate a Sundog cluster from any of its nodes.
 
+    Run 'sundog COMMAND --help' for the details of a command.
+
     \b
     Examples:
       sundog status --watch
@@ -96,18 +131,18 @@ def exit_status(error: SundogError) -> int:
 
 
 def help_on(error: click.ClickException) -> str:
-    """The command that tells how it is used rightly."""
+    """Return the command line that shows the relevant help for a usage error."""
     context = error.ctx if isinstance(error, click.UsageError) else None
     return f"{context.command_path if context else 'sundog'} --help"
 
 
 def run(args: Optional[Sequence[str]] = None) -> int:
-    """Run the command with `args` (sys.argv without its first, if None). Its exit status."""
-    words = sys.argv[1:] if args is None else list(args)
-    session = Session(json="--json" in words)  # where the words cannot be read it is not told otherwise
+    """Run the command with `args`, by default those of the process. Return its exit status."""
+    arguments = sys.argv[1:] if args is None else list(args)
+    session = Session(json="--json" in arguments)  # set early, so that a usage error is printed as JSON too
     try:
         with closing(session):
-            status: Any = sundog.main(args=words, prog_name="sundog", obj=session, standalone_mode=False)
+            status: Any = sundog.main(args=arguments, prog_name="sundog", obj=session, standalone_mode=False)
     except click.ClickException as error:
         if session.json:
             click.echo(as_json(SundogError(error.format_message(), help_on(error), code="usage").answer()))
@@ -128,7 +163,7 @@ def run(args: Optional[Sequence[str]] = None) -> int:
 
 def main() -> None:
     status = printing("sundog", run)
-    gc.freeze()  # or Python searches all modules for garbage, several times, as it ends
+    gc.freeze()  # otherwise Python scans all modules for garbage several times at exit
     sys.exit(status)
 
 

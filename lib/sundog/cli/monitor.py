@@ -1,4 +1,4 @@
-"""`sundog monitor`: what monitors are answered now, what they were answered, and freezing one."""
+"""`sundog monitor`: lists, tests and freezes monitors, and shows or replays their stored check results."""
 
 import os
 import time
@@ -17,16 +17,17 @@ from sundog.terminal import show
 
 HEAD = ("GROUP", "MONITOR", "TYPE", "RESOURCE", "NODE", "STATE", "FOR", "TOOK", "ANSWER")
 IN_FORCE = "/etc/sundog/cluster.yaml"
-#: The coordinator bounds the wait itself, by the monitor's `within` of at most ten minutes.
+#: The coordinator limits the wait itself, by the monitor's `within`, which is at most ten minutes.
 ANSWER_S = 700.0
 SHOWN_FAILURES = 20
 
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """See what monitors are answered, try other settings, and freeze one.
+    """List, test, tune or freeze monitors (health checks).
 
-    MONITOR is a name, or GROUP.NAME.
+    A monitor is a health check that you define in cluster.yaml, such as an HTTP request or an SQL query. MONITOR is a
+    name, or GROUP.NAME.
 
     \b
     Examples:
@@ -41,9 +42,17 @@ def command() -> None:
 @json_option
 @pass_session
 def list_monitors(session: Session, group: str) -> None:
-    """List the monitors of all hosts, or those of GROUP, with their last answer.
+    """List the monitors and their latest check results.
 
-    States: good, bad; unknown: it could not be told; waiting: not asked yet; off: its group is not online.
+    With GROUP, only the monitors of that group are listed.
+
+    \b
+    States:
+      good     the health check passed
+      bad      the health check failed
+      unknown  the health check gave no result
+      waiting  the health check has not run yet
+      off      the group is not online
 
     \b
     Examples:
@@ -51,20 +60,20 @@ def list_monitors(session: Session, group: str) -> None:
       sundog monitor list --json | jq '.monitors[] | select(.state == "bad")'
     """
     answer = session.control.ask(op="monitors", group=group)
-    found = answer["monitors"]
+    monitors = answer["monitors"]
     rows = [
         (
-            one["group"] or "-",
-            one["monitor"],
-            one["type"],
-            one["resource"] or "-",
-            one["node"] or "-",
-            one["state"] + (", frozen" if one["frozen"] else ""),
-            show.age(one["for_s"]),
-            _took(one["took_s"]),
-            show.printable(one["said"]) or "-",
+            monitor["group"] or "-",
+            monitor["monitor"],
+            monitor["type"],
+            monitor["resource"] or "-",
+            monitor["node"] or "-",
+            monitor["state"] + (", frozen" if monitor["frozen"] else ""),
+            show.age(monitor["for_s"]),
+            _took(monitor["took_s"]),
+            show.printable(monitor["said"]) or "-",
         )
-        for one in found
+        for monitor in monitors
     ]
     _say(
         session,
@@ -72,12 +81,12 @@ def list_monitors(session: Session, group: str) -> None:
         [
             show.table(HEAD, rows)
             if rows
-            else "there is no monitor: docs/reference/monitors.md shows how to write one",
+            else "no monitors are configured; see docs/reference/monitors.md for examples",
             *(
-                f"warning: {freezing.label(one['group'], one['monitor'])} on {one['node']}: "
-                f"{show.printable(one['warning'])}"
-                for one in found
-                if one.get("warning")
+                f"warning: {freezing.label(monitor['group'], monitor['monitor'])} on {monitor['node']}: "
+                f"{show.printable(monitor['warning'])}"
+                for monitor in monitors
+                if monitor.get("warning")
             ),
         ],
     )
@@ -90,17 +99,21 @@ def list_monitors(session: Session, group: str) -> None:
     "-f",
     type=click.Path(),
     callback=names.exported_file,
-    help=f"The configuration that has it, applied or not.  [default: {IN_FORCE}]",
+    help=f"The configuration file that defines the monitor. It need not be applied yet.  [default: {IN_FORCE}]",
 )
 @click.option(
-    "--node", metavar="NODE", shell_complete=names.nodes, help="Ask from this host, by the configuration in force."
+    "--node",
+    metavar="NODE",
+    shell_complete=names.nodes,
+    help="Run the check on this node, with the active configuration.",
 )
 @json_option
 @pass_session
 def test(session: Session, monitor: str, file: Optional[str], node: Optional[str]) -> int:
-    """Ask once, now and from this host, and print the answer and the time that it took.
+    """Run a monitor's health check once, and print the result.
 
-    MONITOR is a name, or GROUP.NAME. Nothing follows from the answer. The exit status is 0 only if it is good.
+    MONITOR is a name, or GROUP.NAME. The check runs on this node unless you pass --node. Its result triggers no
+    recovery action. The exit status is 0 only if the result is good.
 
     \b
     Examples:
@@ -108,9 +121,9 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
       sundog monitor test web.shop-page --file cluster.yaml --json
     """
     if file and node:
-        raise click.UsageError("--file and --node exclude each other: a file is tried on this host")
-    asked = node or (None if file or os.access(IN_FORCE, os.R_OK) else session.control.status()["node"])
-    answer = _ask(session, "monitor-test", monitor, node=asked) if asked else _tested(file or IN_FORCE, monitor)
+        raise click.UsageError("--file and --node exclude each other: a file is tested on this node")
+    target = node or (None if file or os.access(IN_FORCE, os.R_OK) else session.control.status()["node"])
+    answer = _ask(session, "monitor-test", monitor, node=target) if target else _tested(file or IN_FORCE, monitor)
     answer["ok"] = answer["state"] == "good"
     owner = "" if answer["ok"] or node or not answer["group"] else _other_owner(session, answer["group"])
     _say(
@@ -133,7 +146,7 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
 
 
 def _other_owner(session: Session, group: str) -> str:
-    """The host that runs it; "" if that is this one, or is not known."""
+    """Return the node that runs the group, or "" if that is this node or is unknown."""
     try:
         status = session.control.status()
     except SundogError:
@@ -143,36 +156,50 @@ def _other_owner(session: Session, group: str) -> str:
 
 
 def _tested(file: str, wanted: str) -> Plain:
-    """Raises ConfigProblem."""
+    """Run the monitor `wanted` from a configuration file in this process. Raises ConfigProblem."""
     from sundog.config.load import examine_file, required
     from sundog.monitord import questions, trial
     from sundog.resource import parameters
 
     cluster = required(examine_file(file, parameters()))
-    every = {(name, one.name): one for name, group in cluster.groups.items() for one in group.monitors}
-    every.update({("", one.name): one for one in cluster.monitors})
-    group, name = freezing.chosen(wanted, list(every), "monitor", file)
-    asked = [every[group, one] for one in every[group, name].members or (name,)]
+    monitors = {(name, member.name): member for name, group in cluster.groups.items() for member in group.monitors}
+    monitors.update({("", member.name): member for member in cluster.monitors})
+    group, name = freezing.chosen(wanted, list(monitors), "monitor", file)
+    members = [monitors[group, member] for member in monitors[group, name].members or (name,)]
     verified = questions.read_verified()
-    found = {
-        one.name: trial.ask_once(
-            one.type, one.params, one.watch.within_s, one.zone, questions.question_key(group, one) in verified
+    results = {
+        member.name: trial.ask_once(
+            member.type,
+            member.params,
+            member.watch.within_s,
+            member.zone,
+            questions.question_key(group, member) in verified,
         )
-        for one in asked
+        for member in members
     }
-    return {"group": group, "monitor": name, **trial.outcome(every[group, name], found)}
+    return {"group": group, "monitor": name, **trial.outcome(monitors[group, name], results)}
 
 
 @command.command(epilog=EXITS)
 @click.argument("monitor", shell_complete=names.monitors)
 @click.option(
-    "--since", "since_s", default="6h", show_default=True, metavar="DURATION", callback=lasting, help="How far back."
+    "--since",
+    "since_s",
+    default="6h",
+    show_default=True,
+    metavar="DURATION",
+    callback=lasting,
+    help="How far back to look.",
 )
-@click.option("--points", default=24, show_default=True, type=click.IntRange(1, 2000), help="In how many steps.")
+@click.option(
+    "--points", default=24, show_default=True, type=click.IntRange(1, 2000), help="Number of intervals to show."
+)
 @json_option
 @pass_session
 def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
-    """Show the slowest and the worst stored answer of each step of time.
+    """Show the history of a monitor's check results.
+
+    The period is divided into intervals. Each row shows the worst result and the slowest response of one interval.
 
     \b
     Example:
@@ -181,14 +208,14 @@ def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
     answer = _ask(session, "monitor-answers", monitor, since_s=since_s, points=points)
     rows = [
         (
-            _when(one["time"]),
-            one["node"],
-            str(one["count"]),
-            one["state"],
-            _took(one["took_s"]),
-            f"{100 * one['took_s'] / answer['within_s']:.0f} %",
+            _when(point["time"]),
+            point["node"],
+            str(point["count"]),
+            point["state"],
+            _took(point["took_s"]),
+            f"{100 * point['took_s'] / answer['within_s']:.0f} %",
         )
-        for one in answer["points"]
+        for point in answer["points"]
     ]
     _say(
         session,
@@ -196,7 +223,7 @@ def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
         [
             show.table(("FROM", "NODE", "ANSWERS", "WORST", "SLOWEST", "OF LIMIT"), rows)
             if rows
-            else f"{_name(answer)} has no stored answers in that time"
+            else f"{_name(answer)} has no stored check results in that period"
         ],
     )
 
@@ -210,28 +237,35 @@ def _limit(context: click.Context, option: click.Parameter, value: Optional[str]
 
 @command.command(epilog=EXITS)
 @click.argument("monitor", shell_complete=names.monitors)
-@click.option("--within", "within_s", metavar="DURATION", callback=_limit, help="Another time limit for one answer.")
-@click.option("--tries", type=click.IntRange(1, 20), help="Another number of bad answers in a row.")
+@click.option("--within", "within_s", metavar="DURATION", callback=_limit, help="The timeout of one check to try.")
+@click.option("--tries", type=click.IntRange(1, 20), help="The number of consecutive failed checks to try.")
 @click.option(
-    "--since", "since_s", default="28d", show_default=True, metavar="DURATION", callback=lasting, help="How far back."
+    "--since",
+    "since_s",
+    default="28d",
+    show_default=True,
+    metavar="DURATION",
+    callback=lasting,
+    help="How far back to look.",
 )
 @json_option
 @pass_session
 def replay(session: Session, monitor: str, within_s: Optional[float], tries: Optional[int], since_s: int) -> None:
-    """Tell what would have been restarted or moved with other settings.
+    """Show what other monitor settings would have triggered.
 
-    The stored answers of all hosts are judged again; nothing changes. 'undecided': the real recovery came first, so
-    nobody knows how the next answers would have been.
+    The stored check results of all nodes are evaluated again, to show the restarts and failovers that they would have
+    caused. Nothing is changed. 'undecided' means that the real recovery came first, so the following results are
+    unknown.
 
     \b
     Example:
       sundog monitor replay db.sql --within 20s --tries 2
     """
     answer = _ask(session, "monitor-replay", monitor, within_s=within_s, tries=tries, since_s=since_s)
-    lines = [f"{_name(answer)} has no stored answers in that time"]
+    lines = [f"{_name(answer)} has no stored check results in that period"]
     if answer["answers"]:
         lines = [
-            f"{_name(answer)}: {answer['answers']} answers since {_when(answer['first'])}; the slowest good one "
+            f"{_name(answer)}: {answer['answers']} check results since {_when(answer['first'])}; the slowest good one "
             f"took {_took(answer['slowest_s'])}",
             *_replayed("as configured", answer["present"]),
         ]
@@ -241,14 +275,16 @@ def replay(session: Session, monitor: str, within_s: Optional[float], tries: Opt
 
 def _replayed(title: str, setting: Plain) -> list[str]:
     failures = setting["failures"]
-    counts = ", ".join(f"{count} x {action}" for action, count in Counter(one["action"] for one in failures).items())
+    counts = ", ".join(
+        f"{count} x {action}" for action, count in Counter(failure["action"] for failure in failures).items()
+    )
     return [
         "",
         f"{title} (within {setting['within_s']:g}s, tries {setting['tries']}): {counts or 'no failure'}",
         *([f"  the last {SHOWN_FAILURES}; --json has more"] if len(failures) > SHOWN_FAILURES else []),
         *(
-            f"  {_when(one['time'])}  {one['node']}  {one['action']}: {one['why']}"
-            for one in failures[-SHOWN_FAILURES:]
+            f"  {_when(failure['time'])}  {failure['node']}  {failure['action']}: {failure['why']}"
+            for failure in failures[-SHOWN_FAILURES:]
         ),
     ]
 
@@ -257,9 +293,10 @@ def _replayed(title: str, setting: Plain) -> list[str]:
 @click.argument("monitor", shell_complete=names.monitors)
 @freezing.options
 def freeze(session: Session, monitor: str, reason: str, for_s: int) -> None:
-    """Let MONITOR go on asking, but restart and move nothing, for a while.
+    """Stop MONITOR from triggering recovery for a limited time.
 
-    It holds on all hosts, and every status shows it until it is over.
+    The health check keeps running, but a failure causes no restart and no failover. The freeze applies on all nodes,
+    and 'sundog status' shows it until it ends.
 
     \b
     Example:
@@ -273,7 +310,9 @@ def freeze(session: Session, monitor: str, reason: str, for_s: int) -> None:
 @json_option
 @pass_session
 def thaw(session: Session, monitor: str) -> None:
-    """End the freeze of MONITOR now. If its answer is bad, recovery begins at once.
+    """End the freeze of MONITOR.
+
+    If its health check is failing, recovery starts immediately.
 
     \b
     Example:
@@ -282,15 +321,17 @@ def thaw(session: Session, monitor: str) -> None:
     freezing.ask(session, "resume", "monitor", monitor)
 
 
-def _ask(session: Session, op: str, wanted: str, **words: Any) -> Plain:
+def _ask(session: Session, op: str, wanted: str, **params: Any) -> Plain:
     group, monitor = freezing.in_force(session, "monitor", wanted)
     control = session.control
     control.answer_s = ANSWER_S
-    return {"group": group, "monitor": monitor, **control.ask(op=op, group=group, monitor=monitor, **words)}
+    return {"group": group, "monitor": monitor, **control.ask(op=op, group=group, monitor=monitor, **params)}
 
 
 def _say(session: Session, answer: Plain, lines: list[str]) -> None:
-    missing = [f"{node} is left out: {show.printable(why)}" for node, why in answer.get("unreached", {}).items()]
+    missing = [
+        f"no results from {node}: {show.printable(reason)}" for node, reason in answer.get("unreached", {}).items()
+    ]
     session.say("\n".join(lines + missing), answer)
 
 
@@ -299,7 +340,9 @@ def _name(answer: Plain) -> str:
 
 
 def _took(took_s: Optional[float]) -> str:
-    return "-" if took_s is None else f"{took_s * 1000:.0f} ms" if took_s < 1 else f"{took_s:.1f} s"
+    if took_s is None:
+        return "-"
+    return f"{took_s * 1000:.0f} ms" if took_s < 1 else f"{took_s:.1f} s"
 
 
 def _when(at: float) -> str:

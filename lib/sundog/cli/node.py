@@ -1,4 +1,4 @@
-"""`sundog node`: the hosts of the cluster."""
+"""`sundog node`: lists, adds, removes, replaces, drains and resumes nodes."""
 
 from typing import Any, Callable, Optional
 
@@ -17,7 +17,7 @@ _REPLACES_WITHIN_S = 60.0
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """Show the nodes of the cluster, add, remove or replace one, or empty one for maintenance.
+    """List, add, remove or replace nodes; drain one for maintenance.
 
     \b
     Examples:
@@ -33,7 +33,9 @@ def command() -> None:
 @json_option
 @pass_session
 def list_nodes(session: Session) -> None:
-    """List the nodes: state, since when, links, groups. The leader has a '*'.
+    """List the nodes with their states, links and groups.
+
+    The leader is marked with '*'.
 
     \b
     Examples:
@@ -52,16 +54,16 @@ def list_nodes(session: Session) -> None:
     metavar="ADDRESS",
     multiple=True,
     required=True,
-    help="Of the host on one of the cluster's networks; once for each.",
+    help="An address of the host on a cluster network. Repeat it for each network.",
 )
 @comment_option
 @json_option
 @pass_session
 def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -> None:
-    """Add the host NAME to the cluster while all groups run.
+    """Add the host NAME to the cluster, while groups keep running.
 
-    Writes it into the configuration in force, keeping every comment, and applies that. 'sundog invite' does the same
-    and carries key and configuration to the host, too.
+    The command adds the node to the active configuration, preserving comments, and applies it. You must then copy the
+    cluster key and configuration to the host. 'sundog invite' does all of this in one step.
 
     \b
     Example:
@@ -75,16 +77,16 @@ def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -
     base = session.control.status()["config_version"]
     old = in_force(session)
     if name in old.nodes:
-        raise CannotEdit(f"{name} is a node of the cluster already", "sundog node list")
-    quoted = ", ".join(f'"{one}"' if ":" in one else one for one in addresses)
+        raise CannotEdit(f"{name} is already a node of the cluster", "sundog node list")
+    quoted = ", ".join(f'"{address}"' if ":" in address else address for address in addresses)
     new = of_nodes(with_node(old.source, name, f"{{addresses: [{quoted}]}}"), {*old.nodes, name})
     text, version = put_in_force(session, new, comment, base)
     session.record_change()
     warnings = brought(old, new)
-    told = "\n".join((text, *warnings))
+    report = "\n".join((text, *warnings))
     session.say(
-        f"{told}\nleft to do: put {DIRECTORY} and the key {new.key_file} of this host on {name}, and there "
-        f"'{START}'; name {name} among the nodes of the groups that it may run",
+        f"{report}\nnext: copy {DIRECTORY} and the key {new.key_file} from this node to {name}, and run '{START}' "
+        f"there; add {name} to the nodes of each group that it may run",
         {"ok": True, "text": text, "version": version, "warnings": warnings},
     )
 
@@ -95,12 +97,12 @@ def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -
 @json_option
 @pass_session
 def remove(session: Session, name: str, comment: str) -> None:
-    """Take the host NAME out of the cluster while all groups run.
+    """Remove the node NAME from the cluster.
 
-    Its groups move to other nodes and its vote is taken first; then it leaves the configuration in force, which keeps
-    every comment. The coordinator finishes that even after control-C.
+    First the node's groups switch over to other nodes, and its vote is removed. Then the node is deleted from the
+    active configuration, preserving comments. The coordinator finishes the removal even if you press Ctrl-C.
 
-    The command is refused, and the node keeps its vote, if a group cannot move or waits for the node to be fenced.
+    The command is refused, and the node keeps its vote, if a group cannot move or is waiting for the node to be fenced.
 
     \b
     Example:
@@ -116,37 +118,37 @@ def remove(session: Session, name: str, comment: str) -> None:
     text, version = put_in_force(session, new, comment, base)
     session.record_change()
     warnings = removal_warnings(old, new)
-    told = "\n".join((text, *warnings))
+    report = "\n".join((text, *warnings))
     session.say(
-        f"{told}\nleft to do: on {name}, '{END}'; if it is off now, once it is on again",
+        f"{report}\nnext: on {name}, run '{END}'; if it is powered off, do so after it boots",
         {"ok": True, "text": text, "version": version, "warnings": warnings},
     )
 
 
 @command.command(epilog=EXITS)
 @click.argument("name", shell_complete=names.nodes)
-@click.option("--port", type=click.IntRange(1, 65535), help="The TCP port to wait on, as for 'sundog invite'.")
+@click.option("--port", type=click.IntRange(1, 65535), help="The TCP port to listen on, as for 'sundog invite'.")
 @click.option(
     "--invite/--no-invite",
     "invites",
     default=True,
     show_default=True,
-    help="Show a code, and wait for 'sundog join'. Without it, copy /etc/sundog to the host yourself.",
+    help="Show a code, and wait for 'sundog join'. With --no-invite, copy /etc/sundog to the host yourself.",
 )
-@click.option("-n", "--dry-run", is_flag=True, help="Only say whether the node can be replaced.")
+@click.option("-n", "--dry-run", is_flag=True, help="Only check whether the node can be replaced.")
 @comment_option
 @json_option
 @pass_session
 def replace(session: Session, name: str, port: Optional[int], invites: bool, dry_run: bool, comment: str) -> None:
-    """Let a reinstalled host, or new hardware, take the place of the node NAME.
+    """Replace the node NAME with a reinstalled or new host.
 
-    The host needs the node's name and addresses; its hostid may differ. The command shows a code, and waits ten minutes
-    for 'sundog join' on the host, which then gets the key, the configuration and its files.
+    The host must have the node's name and addresses; its hostid may differ. The command shows a code, and waits up to
+    ten minutes for 'sundog join' on the host. The host then receives the cluster key, the configuration and its files.
 
     The node keeps its fence devices and its place in groups. Its old vote is revoked, and it gets a new one when its
-    coordinator starts. The command is refused while the node is up, or while a group waits for it to be fenced.
+    coordinator starts. The command is refused while the node is up, or while a group is waiting for it to be fenced.
 
-    With --json the code comes in a first object, and the result in a second.
+    With --json, a first object contains the code, and a second one the result.
 
     \b
     Examples:
@@ -164,13 +166,13 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
         return
     if invites:
         version = invite_replacement(session, name, port, lambda: int(ask(check=False)["version"]))
-        left = f"on {name}, '{START}'"
+        next_step = f"on {name}, run '{START}'"
     else:
         version = answer["version"]
-        left = f"put /etc/sundog and the key of this host on {name}, and there '{START}'"
+        next_step = f"copy /etc/sundog and the cluster key from this node to {name}, and run '{START}' there"
     session.record_change()
     text = f"node {name} is replaced, by configuration {version}"
-    session.say(f"{text}\nleft to do: {left}", {"ok": True, "node": name, "text": text, "version": version})
+    session.say(f"{text}\nnext: {next_step}", {"ok": True, "node": name, "text": text, "version": version})
 
 
 def invite_replacement(session: Session, name: str, port: Optional[int], revoke: Callable[[], int]) -> Optional[int]:
@@ -194,7 +196,7 @@ def invite_replacement(session: Session, name: str, port: Optional[int], revoke:
     "--reason",
     metavar="TEXT",
     callback=maintenance.said,
-    help="Why; shown in every status until it is over. Required, except with --dry-run.",
+    help="The reason, which 'sundog status' shows until the drain ends. Required, except with --dry-run.",
 )
 @click.option(
     "--for",
@@ -202,15 +204,17 @@ def invite_replacement(session: Session, name: str, port: Optional[int], revoke:
     default="",
     metavar="DURATION",
     callback=maintenance.lasting,
-    help="When it ends by itself; without it, with 'sundog node resume'.",
+    help="End the drain automatically after this time. Default: at 'sundog node resume'.",
 )
-@click.option("-n", "--dry-run", is_flag=True, help="Only say which group would go where, and which would stay.")
+@click.option("-n", "--dry-run", is_flag=True, help="Only show where each group would go, and which groups would stay.")
 @waiting
 def drain(session: Session, name: str, reason: str, for_s: int, dry_run: bool, wait: bool, timeout: float) -> None:
-    """Empty the host NAME, and keep it empty over reboots until 'sundog node resume'.
+    """Switch all groups away from the node NAME, for maintenance.
 
-    Its groups move in an orderly way, one after the other, the largest last. What no other host takes, or somebody
-    uses, goes on there, and the command says so.
+    The node runs no groups until 'sundog node resume', even after a reboot. Pacemaker calls this standby.
+
+    The groups switch over one at a time, the largest last. A group stays on the node if it is in use, or if no other
+    node can run it. The command reports such groups.
 
     \b
     Examples:
@@ -233,7 +237,9 @@ def drain(session: Session, name: str, reason: str, for_s: int, dry_run: bool, w
 @json_option
 @pass_session
 def resume(session: Session, name: str) -> None:
-    """Let the host NAME take groups again. Those with 'failback: automatic' go home to it.
+    """End the drain of the node NAME, so that it can run groups.
+
+    Groups that prefer this node and have 'failback: automatic' move back to it.
 
     \b
     Example:

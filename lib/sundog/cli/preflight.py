@@ -1,4 +1,4 @@
-"""`sundog preflight`: could every standby take its groups now?"""
+"""`sundog preflight`: checks that every standby node is ready for a failover."""
 
 from typing import Sequence
 
@@ -15,16 +15,17 @@ from sundog.terminal.overview import set_aside
 
 @click.command(epilog=EXITS)
 @click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.groups)
-@click.option("--node", default="", metavar="NODE", shell_complete=names.nodes, help="Only on this host.")
+@click.option("--node", default="", metavar="NODE", shell_complete=names.nodes, help="Check only this node.")
 @json_option
 @pass_session
 def command(session: Session, groups: Sequence[str], node: str) -> int:
-    """Try a takeover on every standby, as far as the last harmless step.
+    """Check that every standby node is ready for a failover.
 
-    Each standby reads the owner's fence devices, and checks its SMF instances, the resources and what the monitors
-    need. Nothing is imported, mounted or started. Every host also does this each night, shortly after 03:00.
+    Each standby queries the fence devices of the group's owner. It also checks the group's SMF instances and the
+    prerequisites of its resources and monitors. Nothing is imported, mounted or started. Every node runs the same check
+    each night, shortly after 03:00.
 
-    The exit status is 1 if a standby is unfit or does not answer.
+    The exit status is 1 if a standby is not ready or does not respond.
 
     \b
     Examples:
@@ -32,16 +33,16 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
       sundog preflight 'web*' --node n2
     """
     status = session.control.status()
-    chosen = matching(groups, status["groups"], status["nodes"])
-    rows = session.ask(TEST_S, op="preflight", groups=chosen, node=node)["preflight"]
-    warn(session, chosen or status["groups"])
-    standbys = [one for one in rows if one["state"] != "active"]
-    ready = sum(one["state"] == "ready" for one in standbys)
+    selected = matching(groups, status["groups"], status["nodes"])
+    rows = session.ask(TEST_S, op="preflight", groups=selected, node=node)["preflight"]
+    warn(session, selected or status["groups"])
+    standbys = [row for row in rows if row["state"] != "active"]
+    ready = sum(row["state"] == "ready" for row in standbys)
     table = show.table(
         ("GROUP", "NODE", "STATE", "PROBLEMS"),
         [
-            (one["group"], one["node"], one["state"], "; ".join(one["problems"]) or "-")
-            for one in sorted(rows, key=lambda one: not one["problems"])
+            (row["group"], row["node"], row["state"], "; ".join(row["problems"]) or "-")
+            for row in sorted(rows, key=lambda row: not row["problems"])
         ],
     )
     summary = f"{ready} of {len(standbys)} standbys are ready" if standbys else "there is no standby"

@@ -1,4 +1,4 @@
-"""`sundog quorum`: who votes, and changing that while groups run."""
+"""`sundog quorum`: shows the voters, adds and removes quorum devices, and forces quorum."""
 
 import time
 from typing import Any, Callable, Optional
@@ -18,7 +18,9 @@ Edit = Callable[[str], str]
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """See and change who votes: nodes, shared partitions and witnesses.
+    """Show the quorum, change quorum devices, or force quorum.
+
+    The voters are the nodes and the quorum devices: quorum disks and witnesses.
 
     \b
     Examples:
@@ -34,10 +36,13 @@ def command() -> None:
 @json_option
 @pass_session
 def status(session: Session) -> None:
-    """Show the vote holders, when each answered last, the majority, and a change that is under way.
+    """Show the voters, and how many votes quorum needs.
 
-    A life is the random id that a vote file, a partition's label or a witness's folder got when it was made. One that
-    ends in '+' replaced one that was lost.
+    The table lists each voter (HOLDER), and when it last answered. A change of voters that is in progress is shown
+    below it.
+
+    LIFE is the store ID: the random ID that a node's vote file, a quorum disk's label or a witness's directory got when
+    it was created. An ID that ends in '+' replaced one that was lost.
 
     \b
     Examples:
@@ -52,23 +57,25 @@ def overview(answer: dict[str, Any]) -> str:
     rows = [
         (
             name,
-            one["kind"],
-            one["life"] or one["seen_life"] or "-",
-            "-" if one["answered_s"] is None else f"{one['answered_s']:.1f} s ago",
-            one["state"],
+            voter["kind"],
+            voter["life"] or voter["seen_life"] or "-",
+            "-" if voter["answered_s"] is None else f"{voter['answered_s']:.1f} s ago",
+            voter["state"],
         )
-        for name, one in answer["holders"].items()
+        for name, voter in answer["holders"].items()
     ]
     lines = [show.table(("HOLDER", "KIND", "LIFE", "ANSWERED", "STATE"), rows), ""]
-    voting = sum(one["votes"] for one in answer["holders"].values())
+    voting = sum(voter["votes"] for voter in answer["holders"].values())
     majority = " and ".join(map(str, answer["majority"])) or "-"
-    lines.append(f"{voting} votes, {majority} are a majority; leader: {answer['leader'] or 'none'}")
+    lines.append(f"{voting} votes, {majority} needed for quorum; leader: {answer['leader'] or 'none'}")
     if answer["changing"]:
-        lines.append("a change is under way: majorities of the old set and of the new one must agree")
+        lines.append("the voters are changing: a majority of both the old and the new voters must agree")
     if answer["waits"]:
         lines.append(answer["waits"] if answer["leader"] is None else f"a change waits: {answer['waits']}")
     if answer["leader"] is None and answer["majority"]:
-        lines.append("if the missing votes are lost, 'sundog quorum force --dry-run' shows how to go on without them")
+        lines.append(
+            "if the missing votes are lost, 'sundog quorum force --dry-run' shows how to continue without them"
+        )
     forced = answer.get("forced")
     if forced and forced["absent"]:
         lines.append(
@@ -86,17 +93,23 @@ def overview(answer: dict[str, Any]) -> str:
     "disks",
     metavar="[NODE=]DEVICE",
     multiple=True,
-    help="A raw partition that all nodes share; once for each node where they have other paths to it.",
+    help="A raw partition that all nodes share. If the nodes have different paths to it, repeat the option for "
+    "each node.",
 )
-@click.option("--witness", metavar="ADDRESS[:PORT]", help="A host where sundogd --witness runs; IPv6 in brackets.")
+@click.option(
+    "--witness",
+    metavar="ADDRESS[:PORT]",
+    help="The host that runs 'sundogd --witness'. Put an IPv6 address in brackets.",
+)
 @comment_option
 @json_option
 @pass_session
 def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[str], comment: str) -> None:
-    """Let a shared partition, or a witness, vote under NAME.
+    """Add a quorum disk or a witness as the quorum device NAME.
 
-    Writes it into quorum.holders of the configuration in force, keeping every comment, applies that, and waits until
-    it votes. A blank partition is labelled by itself; one that holds anything else is refused.
+    The command adds the device to quorum.holders in the active configuration, preserving comments, applies it, and
+    waits until the device votes. A blank partition is labelled automatically. A partition that contains other data is
+    refused.
 
     \b
     Examples:
@@ -107,30 +120,30 @@ def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[s
     from sundog.config.edit import with_holder
 
     if bool(disks) == (witness is not None):
-        raise click.UsageError("name what is to vote: --disk DEVICE or --witness ADDRESS")
+        raise click.UsageError("name the quorum device: --disk DEVICE or --witness ADDRESS")
     spec = disk_spec(disks) if witness is None else witness_spec(witness)
     change(session, lambda text: with_holder(text, name, spec), (name,), (), comment)
 
 
 def disk_spec(disks: tuple[str, ...]) -> str:
-    """A DEVICE, or a NODE=DEVICE for each node, as the value of a holder."""
+    """Return the YAML value of a quorum disk, given as one DEVICE or as NODE=DEVICE for each node."""
     if len(disks) == 1 and disks[0].startswith("/"):
         return f"{{type: disk, device: {disks[0]}}}"
-    pairs = [one.partition("=") for one in disks]
+    pairs = [disk.partition("=") for disk in disks]
     if any(not node or node.startswith("/") or not device for node, _, device in pairs):
         raise click.UsageError("--disk DEVICE for all nodes, or --disk NODE=DEVICE for each of them")
     return f"{{type: disk, devices: {{{', '.join(f'{node}: {device}' for node, _, device in pairs)}}}}}"
 
 
-def witness_spec(where: str) -> str:
-    """ADDRESS, ADDRESS:PORT or [IPV6]:PORT as the value of a holder."""
-    address = where
+def witness_spec(endpoint: str) -> str:
+    """Return the YAML value of a witness, given as ADDRESS, ADDRESS:PORT or [IPV6]:PORT."""
+    address = endpoint
     port = ""
-    if where.startswith("[") or where.count(":") == 1:
+    if endpoint.startswith("[") or endpoint.count(":") == 1:
         address, _, port = (
-            where.strip("[").replace("]", "").rpartition(":")
-            if not where.endswith("]")
-            else (where.strip("[]"), "", "")
+            endpoint.strip("[").replace("]", "").rpartition(":")
+            if not endpoint.endswith("]")
+            else (endpoint.strip("[]"), "", "")
         )
     return f"{{type: witness, address: '{address}'" + (f", port: {port}}}" if port else "}")
 
@@ -141,10 +154,10 @@ def witness_spec(where: str) -> str:
 @json_option
 @pass_session
 def remove(session: Session, name: str, comment: str) -> None:
-    """Take the vote of the holder NAME, a shared partition or a witness.
+    """Remove the quorum device NAME.
 
-    It is refused when the votes that are left and answer would be no majority. A node's vote is taken with 'votes: 0'
-    in the configuration and `sundog apply`. To replace a holder, add the new one under another name first.
+    The command is refused if the remaining reachable voters would have no quorum. To replace a quorum device, first add
+    the new one under another name. To remove a node's vote, set 'votes: 0' in the configuration and run 'sundog apply'.
 
     \b
     Example:
@@ -155,14 +168,14 @@ def remove(session: Session, name: str, comment: str) -> None:
     change(session, lambda text: without_holder(text, name), (), (name,), comment)
 
 
-def change(session: Session, edit: Edit, coming: tuple[str, ...], going: tuple[str, ...], comment: str) -> None:
-    """Edit the configuration in force, apply it, and wait until the ledger has these holders."""
+def change(session: Session, edit: Edit, added: tuple[str, ...], removed: tuple[str, ...], comment: str) -> None:
+    """Edit and apply the active configuration, and wait until the voters in the ledger have changed accordingly."""
     from sundog.cli.here.configuration import brought, in_force, must_be_usable, of_holders
     from sundog.config.limits import must_suit_coordinator
 
     old = in_force(session)
-    new = of_holders(edit(old.source), {*old.holders, *coming} - {*going})
-    for name in coming:
+    new = of_holders(edit(old.source), {*old.holders, *added} - {*removed})
+    for name in added:
         must_be_usable(new, new.holders[name])
     must_suit_coordinator(new.source, new.files, session.control.quorum)
     session.control.apply(new.source, dict(new.files), comment)
@@ -170,38 +183,41 @@ def change(session: Session, edit: Edit, coming: tuple[str, ...], going: tuple[s
     until = time.monotonic() + _WITHIN_S
     while True:
         answer = session.control.quorum()
-        names = {name for name, one in answer["holders"].items() if one["votes"]}
-        if set(coming) <= names and not set(going) & names and not answer["changing"]:
+        names = {name for name, voter in answer["holders"].items() if voter["votes"]}
+        if set(added) <= names and not set(removed) & names and not answer["changing"]:
             break
         if time.monotonic() > until:
-            why = answer["waits"] or "no reason told"
+            reason = answer["waits"] or "no reason given"
             raise TimedOut(
-                f"applied, but the ledger's voters have not changed yet: {why}",
-                "sundog quorum status tells when they have",
+                f"applied, but the ledger's voters have not changed yet: {reason}",
+                "'sundog quorum status' shows when they have",
             )
-        session.step(answer["waits"] or "the voters change")
+        session.step(answer["waits"] or "the voters are changing")
         time.sleep(_LOOK_S)
     warnings = brought(old, new)
     session.say(
-        "\n".join((f"the vote holders are {', '.join(sorted(names))}", *warnings)),
+        "\n".join((f"the voters are {', '.join(sorted(names))}", *warnings)),
         {"ok": True, "voters": sorted(names), "warnings": warnings},
     )
 
 
 @command.command("force", epilog=EXITS)
-@click.option("--yes", is_flag=True, help="Do not ask: the lost nodes are off, and I have made sure of it.")
+@click.option(
+    "--yes", is_flag=True, help="Do not ask for confirmation. You have verified that the lost nodes are powered off."
+)
 @click.option("--dry-run", is_flag=True, help="Show what would be done and the risk, and change nothing.")
 @json_option
 @pass_session
 def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
-    """Go on without the lost nodes and votes, when no majority is left.
+    """Force quorum after a majority of the votes is lost.
 
-    Run it once, on any surviving node. All nodes that answer go on from the newest ledger that one of them has, and
-    start the groups of the lost nodes: without fencing, and with forced imports of their pools. A lost node or vote
-    disk that returns joins by itself, and gets its vote back.
+    Run this once, on any surviving node. All reachable nodes continue from the newest ledger that one of them has. They
+    start the groups of the lost nodes without fencing, and import their pools by force. A lost node or quorum disk that
+    returns rejoins automatically, and gets its vote back.
 
-    Switch the lost nodes off first. If they still run, cut off, groups run twice and their pools can be destroyed. The
-    command is refused while the cluster has quorum, or a lost node is heard on a link or a disk.
+    Power the lost nodes off first. If they are only cut off and still running, the result is a split brain: groups run
+    twice, and their pools can be destroyed. The command is refused while the cluster has quorum, or while a lost node
+    still sends heartbeats on a link or a disk.
 
     \b
     Examples:
@@ -221,7 +237,7 @@ def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
         forcing.confirm(session, plan)
         plan = forcing.ask(session, False, plan["lost_nodes"])
     leader = forcing.wait_for_leader(session, plan)
-    done = f"quorum is forced: the cluster goes on with {', '.join(plan['survivors'])}; leader: {leader}"
+    done = f"quorum is forced: the cluster continues with {', '.join(plan['survivors'])}; leader: {leader}"
     session.say(
         f"{forcing.described(plan)}\n\n{done}" if yes else done,
         {"ok": True, "dry_run": False, **plan, "risks": forcing.risks(plan), "leader": leader},
@@ -234,16 +250,18 @@ def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
     "--force",
     default="",
     metavar="WHAT",
-    help="Give up what it holds, by the name that the refusal tells: zfs, ufs, hsfs, efi, vtoc, pcfs, fdisk, "
-    "sundog (this cluster's votes), sundog:CLUSTER (another's) or unknown.",
+    help="Overwrite the existing contents, named as in the refusal: zfs, ufs, hsfs, efi, vtoc, pcfs, fdisk, sundog "
+    "(this cluster's votes), sundog:CLUSTER (another cluster's) or unknown.",
 )
 @json_option
 @pass_session
 def init_disk(session: Session, device: str, force: str) -> None:
-    """Label the raw partition DEVICE for the cluster of this host's configuration; all votes on it are empty then.
+    """Initialise the raw partition DEVICE as a quorum disk.
 
-    It looks for what the partition holds and refuses to write over it, unless you name it. Votes that another cluster,
-    or this one with another key, writes to now are not given up: disable its coordinators first.
+    The partition is labelled for the cluster in this node's configuration, and all votes stored on it are erased.
+
+    The command refuses to overwrite existing contents unless you name them with --force. It never overwrites votes that
+    another cluster, or this cluster with another key, is still writing: disable those coordinators first.
 
     \b
     Examples:
@@ -257,9 +275,9 @@ def init_disk(session: Session, device: str, force: str) -> None:
 
     cluster = on_disk()
     nodes: list[str] = sorted(cluster.nodes)
-    life = initialise(device, cluster.name, tuple(nodes), load_key(cluster.key_file), force)
+    store_id = initialise(device, cluster.name, tuple(nodes), load_key(cluster.key_file), force)
     session.record_change()
     session.say(
-        f"{device} is labelled for cluster {cluster.name}, life {life}",
-        {"ok": True, "device": device, "cluster": cluster.name, "life": life},
+        f"{device} is labelled for cluster {cluster.name}, store ID {store_id}",
+        {"ok": True, "device": device, "cluster": cluster.name, "life": store_id},
     )

@@ -1,4 +1,4 @@
-"""`sundog rehearse`: this cluster's configuration under thousands of simulated faults."""
+"""`sundog rehearse`: runs the cluster's configuration through thousands of simulated faults."""
 
 import os
 from typing import Any, Mapping, Optional, Sequence
@@ -19,13 +19,13 @@ from sundog.terminal import show
 _MOST_PAIRS = 10
 _SEED = 1
 _WITHIN_S = 300
-#: The coordinator's own limit, and some.
+#: The coordinator's own time limit, plus a margin.
 _ANSWER_S = 180.0
 
 
 @click.command(epilog=EXITS)
 @click.argument("file", type=click.Path(), required=False, callback=names.exported_file)
-@click.option("--faults", type=click.IntRange(1), default=2000, show_default=True, help="How many faults to try.")
+@click.option("--faults", type=click.IntRange(1), default=2000, show_default=True, help="Number of faults to simulate.")
 @click.option(
     "--for",
     "within_s",
@@ -35,22 +35,28 @@ _ANSWER_S = 180.0
     show_default=True,
     help="Stop after this time, and report what was found.",
 )
-@click.option("--seed", type=int, default=_SEED, show_default=True, help="The same seed draws the same faults.")
-@click.option("--directory", metavar="PATH", help=f"The folder with the chronicle.  [default: {read.DIRECTORY}]")
+@click.option(
+    "--seed", type=int, default=_SEED, show_default=True, help="The random seed. The same seed gives the same faults."
+)
+@click.option(
+    "--directory", metavar="PATH", help=f"The directory with the cluster history.  [default: {read.DIRECTORY}]"
+)
 @json_option
 @pass_session
 def command(
     session: Session, file: Optional[str], faults: int, within_s: float, seed: int, directory: Optional[str]
 ) -> int:
-    """Run the configuration, or FILE, through thousands of simulated faults.
+    """Find single points of failure by simulating many faults.
 
-    The cluster is not touched. Sundog's own decision code runs on simulated hosts, with the times that starts, stops
-    and fencing have taken here. Hosts, links, vote holders, coordinators and resources fail, alone and in pairs.
+    The command tests the active configuration, or FILE, and does not touch the cluster. Sundog's real decision code
+    runs on simulated nodes, with the start, stop and fencing times that were measured in this cluster. Nodes, links,
+    quorum devices, coordinators and resources fail, singly and in pairs.
 
-    EXPECTED is a group's mean time away after one fault that hits it. WORST includes pairs of faults. The exit status
-    is 1 if one fault leaves a group down, or if a group never runs or gets two owners.
+    EXPECTED is a group's mean downtime after a single fault that affects it. WORST includes pairs of faults. The exit
+    status is 1 if a single fault leaves a group down, if a group never runs, or if a group runs on two nodes at once
+    (split brain).
 
-    Without FILE, for a user who cannot read the configuration, the coordinator rehearses for 50 s at most.
+    If you give no FILE and cannot read the configuration, the coordinator runs the simulation, for at most 50 s.
 
     \b
     Examples:
@@ -58,13 +64,13 @@ def command(
       sundog rehearse new/cluster.yaml --faults 200
     """
     if file is not None or os.access(IN_FORCE, os.R_OK):
-        found = of_file(session, IN_FORCE if file is None else file, faults, within_s, seed, directory)
+        report = of_file(session, IN_FORCE if file is None else file, faults, within_s, seed, directory)
     elif (within_s, seed, directory) != (_WITHIN_S, _SEED, None):
         raise click.UsageError(f"--for, --seed and --directory need a FILE here: you cannot read {IN_FORCE}")
     else:
-        found = session.ask(_ANSWER_S, op="rehearse", faults=faults)["rehearsal"]
-    ok = not found["single_points"] and not found["two_owners"] and all(one["runs"] for one in found["groups"])
-    session.say(described(found), {"ok": ok, **found})
+        report = session.ask(_ANSWER_S, op="rehearse", faults=faults)["rehearsal"]
+    ok = not report["single_points"] and not report["two_owners"] and all(group["runs"] for group in report["groups"])
+    session.say(described(report), {"ok": ok, **report})
     return 0 if ok else FAILED
 
 
@@ -92,36 +98,40 @@ def of_file(
         )
 
 
-def described(found: Mapping[str, Any]) -> str:
+def described(report: Mapping[str, Any]) -> str:
     rows = [
         (
-            one["group"],
-            *("-" if one[key] is None else about(one[key]) for key in ("expected_s", "worst_s")),
-            "measured" if one["measured"] else f"assumed {found['assumed_s']:g} s",
-            one["worst_fault"] or ("-" if one["runs"] else "it does not start even without a fault"),
+            group["group"],
+            *("-" if group[key] is None else about(group[key]) for key in ("expected_s", "worst_s")),
+            "measured" if group["measured"] else f"assumed {report['assumed_s']:g} s",
+            group["worst_fault"] or ("-" if group["runs"] else "it does not start even without a fault"),
         )
-        for one in found["groups"]
+        for group in report["groups"]
     ]
-    more = len(found["pairs"]) - _MOST_PAIRS
+    more = len(report["pairs"]) - _MOST_PAIRS
     return "\n".join(
         [
-            f"{found['faults']} faults in {found['trials']} trials",
+            f"{report['faults']} faults in {report['trials']} trials",
             show.table(("GROUP", "EXPECTED", "WORST", "TIMES", "WORST CASE"), rows),
-            *listed("faults that give a group two owners", found["two_owners"]),
+            *listed("faults that cause a split brain", report["two_owners"]),
             *(
-                listed("single points of failure", found["single_points"])
+                listed("single points of failure", report["single_points"])
                 or ["", "no single point of failure was found"]
             ),
             *(
-                [f"{found['untried']} single faults were not tried: raise --faults or --for"]
-                if found["untried"]
+                [f"{report['untried']} single faults were not tried: raise --faults or --for"]
+                if report["untried"]
                 else []
             ),
-            *listed("pairs of faults that leave a group down", found["pairs"][:_MOST_PAIRS]),
+            *listed("pairs of faults that leave a group down", report["pairs"][:_MOST_PAIRS]),
             *([f"  and {more} more: see --json"] if more > 0 else []),
         ]
     )
 
 
 def listed(heading: str, causes: Sequence[Mapping[str, Any]]) -> list[str]:
-    return ["", f"{heading}:", *(f"  {one['fault']}: {', '.join(one['groups'])}" for one in causes)] if causes else []
+    return (
+        ["", f"{heading}:", *(f"  {cause['fault']}: {', '.join(cause['groups'])}" for cause in causes)]
+        if causes
+        else []
+    )

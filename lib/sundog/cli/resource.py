@@ -1,4 +1,4 @@
-"""`sundog resource`: list resources; restart or suspend one while the rest of its group runs on."""
+"""`sundog resource`: lists resources, and restarts or suspends one while the rest of its group keeps running."""
 
 import math
 import time
@@ -33,10 +33,10 @@ def command() -> None:
 @json_option
 @pass_session
 def list_resources(session: Session, groups: Sequence[str]) -> None:
-    """List the resources of each GROUP with their states and health checks.
+    """List the resources with their states and health checks.
 
-    GROUP is a name or a shell pattern; the default is all. The node that runs a group is asked. If it does not answer,
-    the state is unknown.
+    GROUP is a name or a shell pattern. The default is all groups. The states come from the node that runs each group,
+    and are unknown if that node does not respond.
 
     \b
     Examples:
@@ -52,12 +52,12 @@ def list_resources(session: Session, groups: Sequence[str]) -> None:
 @click.argument("resource", shell_complete=names.resources)
 @waiting
 def restart(session: Session, resource: str, wait: bool, timeout: float) -> None:
-    """Restart RESOURCE and the resources that depend on it, on the node where they run.
+    """Restart RESOURCE and its dependents on their current node.
 
-    RESOURCE is a name, or GROUP.NAME. The rest of the group runs on, and the restart does not count against
-    recovery.restarts. If it fails, the group is recovered as after any other failure.
+    RESOURCE is a name, or GROUP.NAME. The rest of the group keeps running, and the restart does not count against
+    recovery.restarts. If the restart fails, the group is recovered as after any other failure.
 
-    It is refused if the group is not online, or if something that would stop is suspended or in use.
+    The command is refused if the group is not online, or if a resource that would stop is suspended or in use.
 
     \b
     Examples:
@@ -95,9 +95,9 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
             f"see 'sundog status {group}' and 'sundog log'",
         )
     if answer["result"] == "running" and wait:
-        raise TimedOut(f"{label} is still restarting on {node}", "follow it by 'sundog status --watch'")
+        raise TimedOut(f"{label} is still restarting on {node}", "follow it with 'sundog status --watch'")
     text = f"{label} restarted on {node} in {took:.1f} s" if wait else f"{label} is restarting on {node}"
-    dependents = ", ".join(one for one in answer["resources"] if one != name)
+    dependents = ", ".join(other for other in answer["resources"] if other != name)
     session.say(
         f"{text}; with its dependents {dependents}" if dependents else text,
         {"ok": True, **session.facts, "elapsed_s": round(took, 3)},
@@ -108,10 +108,10 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
 @click.argument("resource", shell_complete=names.resources)
 @freezing.options
 def suspend(session: Session, resource: str, reason: str, for_s: int) -> None:
-    """Do nothing about a failure of RESOURCE for a while.
+    """Put RESOURCE into maintenance for a limited time.
 
-    RESOURCE is a name, or GROUP.NAME. It is still watched, but neither restarted nor a reason to move its group.
-    The group still fails over if its host dies.
+    RESOURCE is a name, or GROUP.NAME. Its health check keeps running, but a failure causes no restart and no failover.
+    The group still fails over if its node fails.
 
     \b
     Example:
@@ -125,7 +125,9 @@ def suspend(session: Session, resource: str, reason: str, for_s: int) -> None:
 @json_option
 @pass_session
 def resume(session: Session, resource: str) -> None:
-    """End the suspension of RESOURCE now. If it is ill, recovery begins at once.
+    """End the maintenance of RESOURCE.
+
+    If the resource is unhealthy, recovery starts immediately.
 
     \b
     Example:

@@ -1,4 +1,4 @@
-"""`sundog restore`: rebuild this host's part of a cluster from a backup."""
+"""`sundog restore`: rebuilds this node from a backup."""
 
 import contextlib
 from typing import TYPE_CHECKING, Optional
@@ -18,22 +18,24 @@ if TYPE_CHECKING:
 @click.command(epilog=EXITS)
 @click.argument("file", type=click.Path())
 @passphrase_option
-@click.option("--list", "list_only", is_flag=True, help="Only verify the backup and show what it holds.")
-@click.option("--dry-run", is_flag=True, help="Make all checks and show the plan; change nothing.")
+@click.option("--list", "list_only", is_flag=True, help="Only verify the backup and list its contents.")
+@click.option("--dry-run", is_flag=True, help="Run all checks and show the plan, without changing anything.")
 @click.option(
     "--keep-votes",
     is_flag=True,
-    help="Restore files only, because nodes that are down still have the "
-    "cluster's state. The default on a host that has its own votes.",
+    help="Restore only files, because nodes that are down still have the cluster's state. This is the default on a "
+    "node that still has its own votes.",
 )
-@click.option("--reset-votes", is_flag=True, help="Discard this host's own votes too, and begin a new cluster.")
+@click.option("--reset-votes", is_flag=True, help="Also discard this node's own votes, and start as a new cluster.")
 @click.option(
     "--force",
     multiple=True,
     metavar="WHAT",
-    help="Override a refusal, by the word that it names: 'addresses', or what the vote disk holds.",
+    help="Override a refusal, named as in its message: 'addresses', or the contents of the quorum disk.",
 )
-@click.option("--yes", is_flag=True, help="Replace files and votes that this host has, without a question.")
+@click.option(
+    "--yes", is_flag=True, help="Replace this node's existing files and votes without asking for confirmation."
+)
 @json_option
 @pass_session
 def command(
@@ -47,10 +49,12 @@ def command(
     force: tuple[str, ...],
     yes: bool,
 ) -> None:
-    """Restore this host from the backup in FILE. Run it on each node, then start Sundog.
+    """Restore this node from the backup in FILE.
 
-    If no node runs the cluster any more, the old votes on vote disks, witnesses and ZooKeeper are cleared, and the
-    restored hosts begin a new cluster. Otherwise only files are restored, and this host rejoins. Nothing is started.
+    Run the command on each node, then start Sundog. The command itself starts nothing.
+
+    If the cluster no longer runs on any node, the old votes on quorum disks, witnesses and ZooKeeper are cleared, and
+    the restored nodes form a new cluster. Otherwise only files are restored, and this node rejoins the cluster.
 
     \b
     Examples:
@@ -76,7 +80,12 @@ def command(
     if list_only:
         session.say("\n".join([f"{file} is {origin}:", *describe(summary)]), {"ok": True, "file": file, **summary})
         return
-    options = restore.Options(restore.KEEP if keep_votes else restore.RESET if reset_votes else "", force)
+    votes = ""
+    if keep_votes:
+        votes = restore.KEEP
+    elif reset_votes:
+        votes = restore.RESET
+    options = restore.Options(votes, force)
     with contextlib.ExitStack() as cleanup:
         plan = restore.make_plan(backup, options, session.control.running() is not None, run, cleanup, session.step)
         session.close()
@@ -105,7 +114,7 @@ def command(
             "node": plan.node,
             "votes": plan.votes,
             "cleared": [holder.name for holder in plan.holders],
-            "written": [one.path for one in plan.files],
+            "written": [entry.path for entry in plan.files],
             "replaced": plan.replaced,
             "warnings": plan.warnings,
             "next": next_steps,
@@ -114,7 +123,7 @@ def command(
 
 
 def _losses(plan: "Plan") -> list[str]:
-    """What the restore takes away of this host's own."""
+    """Describe the files and votes of this node that the restore replaces."""
     from sundog.backup.placing import KEPT
 
     losses = [f"replace {path}, and keep the old file as {path}{KEPT}" for path in plan.replaced]
@@ -135,7 +144,7 @@ def _actions(plan: "Plan") -> list[str]:
 
 
 def _confirm(session: Session, plan: "Plan") -> None:
-    """A freshly installed host has nothing to lose, and is not asked."""
+    """Ask before existing files or votes are replaced. A freshly installed host has none, so no question is needed."""
     losses = _losses(plan)
     if not losses:
         return

@@ -1,4 +1,4 @@
-"""`sundog resume`: the end of `sundog suspend`."""
+"""`sundog resume`: ends the maintenance that `sundog suspend` began."""
 
 import click
 
@@ -10,12 +10,14 @@ from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 @json_option
 @pass_session
 def command(session: Session) -> None:
-    """End 'sundog suspend' now: what is down or ill is seen to at once.
+    """Take the cluster out of maintenance mode.
 
-    Every node first checks for resources that were started by hand. Their group is adopted on that node, or waits
-    until they are stopped.
+    This undoes 'sundog suspend'. Recovery of groups that are down or unhealthy starts immediately.
 
-    Groups that were suspended by themselves, and nodes that are drained, stay so.
+    Every node first checks for resources that were started by hand. Their group is adopted on that node, or waits until
+    they are stopped.
+
+    Groups that were suspended individually stay suspended, and drained nodes stay drained.
 
     \b
     Example:

@@ -1,4 +1,4 @@
-"""`sundog rollback`: put an earlier configuration in force again."""
+"""`sundog rollback`: activates an earlier configuration again."""
 
 from datetime import datetime
 from functools import partial
@@ -16,8 +16,8 @@ _CHANGE_COLUMNS = 32
 
 @click.command(epilog=EXITS)
 @click.argument("version", type=click.IntRange(1), required=False)
-@click.option("--list", "listed", is_flag=True, help="List the kept versions, with author and comment.")
-@click.option("-n", "--dry-run", is_flag=True, help="Only say what it would do.")
+@click.option("--list", "listed", is_flag=True, help="List the stored versions, with author and comment.")
+@click.option("-n", "--dry-run", is_flag=True, help="Only show what would change.")
 @changes.confirming
 @changes.checking
 @comment_option
@@ -26,9 +26,10 @@ _CHANGE_COLUMNS = 32
 def command(
     session: Session, version: Optional[int], listed: bool, dry_run: bool, yes: bool, check: bool, comment: str
 ) -> int:
-    """Go back to the previous configuration, or to VERSION.
+    """Return to the previous configuration, or to VERSION.
 
-    It is checked and applied like any other, and gets a new version number. So a second rollback undoes the first.
+    The earlier configuration is checked and applied like any other, and gets a new version number. A second rollback
+    therefore undoes the first.
 
     \b
     Examples:
@@ -36,34 +37,34 @@ def command(
       sundog rollback --list
       sundog rollback 7 --dry-run
     """
-    kept = session.control.ask(op="versions", previous=version is None and not listed)
-    base = kept["version"]
+    history = session.control.ask(op="versions", previous=version is None and not listed)
+    base = history["version"]
     if listed:
-        # At a terminal a change of many groups would push author and comment out of sight.
+        # At a terminal, a change of many groups would push the author and comment off the screen.
         shown = partial(show.shortened, room=_CHANGE_COLUMNS) if show.page().width else str
         rows = [
             (
-                f"{one['version']}{' (in force)' * (one['version'] == base)}",
-                f"{datetime.fromtimestamp(one['time']):%Y-%m-%d %H:%M:%S}",
-                shown(one["change"] or "-"),
-                one.get("author") or "-",
-                one.get("comment") or "-",
+                f"{entry['version']}{' (active)' * (entry['version'] == base)}",
+                f"{datetime.fromtimestamp(entry['time']):%Y-%m-%d %H:%M:%S}",
+                shown(entry["change"] or "-"),
+                entry.get("author") or "-",
+                entry.get("comment") or "-",
             )
-            for one in kept["versions"]
+            for entry in history["versions"]
         ]
-        session.say(show.table(("VERSION", "SAVED", "CHANGE", "AUTHOR", "COMMENT"), rows), kept)
+        session.say(show.table(("VERSION", "SAVED", "CHANGE", "AUTHOR", "COMMENT"), rows), history)
         return 0
     if version is None and base < 2:
-        raise Failed("there is no earlier configuration: the first one is in force")
-    words = {"version": version or kept.get("previous", base - 1), "base_version": base}
-    change = changes.foretold(session, **words, check=check)
+        raise Failed("there is no earlier configuration: the first one is active")
+    params = {"version": version or history.get("previous", base - 1), "base_version": base}
+    change = changes.foretold(session, **params, check=check)
     if dry_run:
         session.record_change(False)
         return changes.show_only(session, change, unified=True)
-    stop = changes.agreed(session, change, f"configuration {words['version']}", yes)
-    changes.report(session, changes.carry_out(session, op="rollback", **words, stop=stop, comment=comment))
+    stop = changes.agreed(session, change, f"configuration {params['version']}", yes)
+    changes.report(session, changes.carry_out(session, op="rollback", **params, stop=stop, comment=comment))
     if not session.json and not change["same"]:
         session.say(
-            f"it is a copy of configuration {words['version']}; another 'sundog rollback' returns to {base}", None
+            f"it is a copy of configuration {params['version']}; another 'sundog rollback' returns to {base}", None
         )
     return 0

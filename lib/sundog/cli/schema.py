@@ -1,4 +1,4 @@
-"""`sundog schema`: what cluster.yaml may hold, for an editor."""
+"""`sundog schema`: prints the JSON Schema of cluster.yaml, for editors."""
 
 import click
 
@@ -8,10 +8,11 @@ from sundog.cli.parts.session import EXITS, as_json, json_option
 @click.command(epilog=EXITS)
 @json_option
 def command() -> None:
-    """Print the JSON Schema of cluster.yaml, by which an editor completes its keys and marks mistakes.
+    """Print the JSON Schema of cluster.yaml.
 
-    It is JSON with and without --json. An editor that has the YAML language server (VS Code, Vim, Emacs) finds it by
-    the first line of cluster.yaml:
+    The output is the same with and without --json. With the schema, an editor can complete keys and mark errors. An
+    editor that uses the YAML language server (VS Code, Vim, Emacs) finds the schema through this first line in
+    cluster.yaml:
 
     \b
       # yaml-language-server: $schema=cluster.schema.json

@@ -1,4 +1,4 @@
-"""`sundog secret`: keep password files the same on every node."""
+"""`sundog secret`: keeps password files identical on all nodes."""
 
 import os
 from typing import Any, Optional
@@ -13,14 +13,14 @@ from sundog.secret.values import parse_name
 from sundog.terminal import show
 
 _WITHIN_S = 180.0
-_dry_run = click.option("--dry-run", is_flag=True, help="Check the request and the nodes; change nothing.")
+_dry_run = click.option("--dry-run", is_flag=True, help="Check the request and the nodes, without changing anything.")
 
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """Keep password files the same on every node.
+    """Keep password files identical on all nodes.
 
-    The secret NAME is the file /etc/sundog/NAME, which only root can read. Name that path in cluster.yaml.
+    The secret NAME is the file /etc/sundog/NAME, which only root can read. Refer to that path in cluster.yaml.
 
     \b
     Examples:
@@ -36,7 +36,7 @@ def command() -> None:
     "--file",
     type=click.Path(allow_dash=True, readable=False),
     metavar="FILE",
-    help="Read the value from FILE, or from standard input if that is '-'.",
+    help="Read the value from FILE, or from standard input if FILE is '-'.",
 )
 @_dry_run
 @json_option
@@ -44,8 +44,8 @@ def command() -> None:
 def set_secret(session: Session, name: str, file: Optional[str], dry_run: bool) -> None:
     """Write the password file /etc/sundog/NAME on every node.
 
-    The value is asked for at a terminal, and read from standard input otherwise. A node that is down, joins later or
-    is replaced gets it when it joins.
+    At a terminal the command prompts for the value. Otherwise it reads the value from standard input. A node that is
+    down, is added later or is replaced receives the secret when it joins.
 
     \b
     Examples:
@@ -53,7 +53,7 @@ def set_secret(session: Session, name: str, file: Optional[str], dry_run: bool) 
       sundog secret set db-password --file /root/db-password
       openssl rand -hex 16 | sundog secret set community --json
     """
-    # click would repeat the extra words in its message, and they may be the password.
+    # click would repeat the extra arguments in its error message, and they may be the password.
     if click.get_current_context().args or "=" in name:
         raise click.UsageError(
             "the value is not accepted on the command line, where other users can read it; "
@@ -65,12 +65,14 @@ def set_secret(session: Session, name: str, file: Optional[str], dry_run: bool) 
 
 @command.command(epilog=EXITS)
 @click.argument("name")
-@click.option("--force", is_flag=True, help="Remove it although the configuration names its file.")
+@click.option("--force", is_flag=True, help="Remove the secret even if the configuration refers to its file.")
 @_dry_run
 @json_option
 @pass_session
 def remove(session: Session, name: str, force: bool, dry_run: bool) -> None:
-    """Delete the secret NAME from every node. A node that is down deletes it when it returns.
+    """Delete the secret NAME from every node.
+
+    A node that is down deletes the secret when it rejoins.
 
     \b
     Example:
@@ -96,12 +98,12 @@ def _change(session: Session, name: str, value: Optional[str], force: bool, dry_
     if failed:
         raise Failed(
             f"secret {name} cannot be changed on {', '.join(failed)}",
-            "correct the cause; the cluster tries again by itself",
+            "correct the cause; the cluster retries automatically",
         )
 
 
 def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool) -> dict[str, Any]:
-    """Without a coordinator. It sends the secret to the other nodes when it starts."""
+    """Change the secret while no coordinator runs. The coordinator distributes it when it starts."""
     from sundog.backup.audit import record
     from sundog.cli.here import configuration
     from sundog.secret.named import check_against
@@ -135,9 +137,10 @@ def _describe(answer: dict[str, Any], removes: bool, dry_run: bool) -> str:
 @json_option
 @pass_session
 def list_secrets(session: Session) -> None:
-    """Show the secrets and which nodes have them. Values are never shown.
+    """List the secrets, and their state on each node.
 
-    On a node a secret is ok, missing, outdated, modified (by hand), or unknown if the node does not answer.
+    Values are never shown. On each node a secret is ok, missing, outdated, modified (by hand), or unknown if the node
+    does not respond.
 
     \b
     Examples:

@@ -1,4 +1,4 @@
-"""`sundog simulate`: where the groups would go if hosts, links or vote holders failed."""
+"""`sundog simulate`: predicts where groups would run if nodes, links or quorum devices failed."""
 
 from typing import Any, Mapping
 
@@ -16,7 +16,7 @@ from sundog.support.host_check import read
 from sundog.terminal import show
 
 _EXITS = """\b
-Exit status: 0 every group would run; 1 a group would be without a home;
+Exit status: 0 every group would run; 1 a group would have no node to run on;
 2 wrong usage, or no forecast is possible; 3 the coordinator on this host does not answer."""
 
 
@@ -26,21 +26,22 @@ Exit status: 0 every group would run; 1 a group would be without a home;
     multiple=True,
     metavar="NAME",
     shell_complete=names.nodes,
-    help="A host, a link, a vote holder, or one host's path as HOST:LINK. May be repeated.",
+    help="A node, a link, a quorum device, or one node's connection to a link as NODE:LINK. May be repeated.",
 )
 @click.option(
     "--config",
     type=click.Path(),
     metavar="FILE",
     callback=names.exported_file,
-    help="Use a new cluster with this configuration instead of the running one.",
+    help="Simulate a new cluster with this configuration, instead of the running cluster.",
 )
 @json_option
 @pass_session
 def command(session: Session, fail: tuple[str, ...], config: str) -> None:
-    """Show where groups would go after a failure, and which would be without a home.
+    """Predict the failovers after a given failure.
 
-    Nothing is changed. All that is named fails at once, in addition to what is out of order now.
+    The command shows where each group would run, and which groups no node could run. It changes nothing. Everything
+    that --fail names fails at the same time, in addition to any current failures.
 
     \b
     Examples:
@@ -64,27 +65,28 @@ def of_cluster(session: Session, failing: list[str]) -> dict[str, Any]:
     try:
         return dict(session.control.ask(op="simulate", fail=",".join(failing))["simulate"])
     except Refused as refused:
-        # Status 1 is kept for groups without a home.
+        # Exit status 1 is reserved for groups that no node could run.
         raise ConfigProblem(refused.what, refused.remedy) from refused
 
 
 def text(answer: Mapping[str, Any]) -> str:
     quorum = answer["quorum"]
-    homeless = answer["homeless"]
-    failed = ", ".join(one["name"] for one in answer["failed"])
-    verdict = f"no home for {', '.join(homeless)}" if homeless else "every group has a home"
+    unplaced = answer["homeless"]
+    failed = ", ".join(entry["name"] for entry in answer["failed"])
+    conclusion = f"no node can run {', '.join(unplaced)}" if unplaced else "every group can run"
     head = [
-        f"{f'Without {failed}' if failed else 'With no failure'}: {verdict}.",
+        f"{f'Without {failed}' if failed else 'With no failure'}: {conclusion}.",
         f"Votes: {quorum['votes']} of {quorum['of']}, {quorum['needed']} needed."
-        + ("" if quorum["holds"] else " Every host that runs a group resets itself."),
+        + ("" if quorum["holds"] else " No quorum: every node that runs a group resets itself."),
     ]
     groups = [
-        (name, one["from"] or "-", one["to"] or "nowhere", one["why"])
-        for name, one in sorted(answer["groups"].items(), key=lambda item: item[0] not in homeless)
-        if not failed or one["outcome"] not in ("stays", "offline")
+        (name, entry["from"] or "-", entry["to"] or "nowhere", entry["why"])
+        for name, entry in sorted(answer["groups"].items(), key=lambda item: item[0] not in unplaced)
+        if not failed or entry["outcome"] not in ("stays", "offline")
     ]
     nodes = [
-        (name, one["state"], load(one) if one["state"] == outage.UP else "-") for name, one in answer["nodes"].items()
+        (name, entry["state"], load(entry) if entry["state"] == outage.UP else "-")
+        for name, entry in answer["nodes"].items()
     ]
     return "\n\n".join(
         filter(

@@ -1,4 +1,4 @@
-"""`sundog status`: the whole cluster at a glance, once or at every change."""
+"""`sundog status`: shows an overview of the cluster, once or at every change."""
 
 import sys
 from typing import Any, Mapping, Sequence
@@ -16,30 +16,35 @@ from sundog.terminal import show
 from sundog.terminal.overview import overview
 
 CLEAR = "\x1b[H\x1b[2J"
-#: The leader's word on standbys is left out when it takes longer.
+#: The leader's report on standbys is omitted if it takes longer than this.
 STANDBYS_S = 2.0
 
 
 @click.command(epilog=EXITS)
 @click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.groups)
-@click.option("--watch", "-w", is_flag=True, help="Show it again at every change, until control-C.")
-@click.option("--all", "every", is_flag=True, help="A line for each group and problem, however many there are.")
+@click.option("--watch", "-w", is_flag=True, help="Refresh the display at every change, until Ctrl-C.")
+@click.option("--all", "every", is_flag=True, help="List every group and problem, however many there are.")
 @click.option(
-    "--from", "node", default="", metavar="NODE", shell_complete=names.nodes, help="Show what that host knows; as root."
+    "--from",
+    "node",
+    default="",
+    metavar="NODE",
+    shell_complete=names.nodes,
+    help="Show the status as that node sees it. Requires root.",
 )
-@click.option("--local", is_flag=True, help="Ask no other host.")
+@click.option("--local", is_flag=True, help="Do not ask other nodes.")
 @json_option
 @pass_session
 def command(session: Session, groups: Sequence[str], watch: bool, every: bool, node: str, local: bool) -> int:
-    """Show the health, what is wrong, what is under way, and what runs where.
+    """Show the cluster's health, problems, nodes and groups.
 
-    GROUP is a name or a shell pattern. It leaves out the other groups, and adds a table of the resources
-    unless --watch, --from, --local or --json is given.
+    GROUP is a name or a shell pattern. It hides the other groups, and adds a table of the resources unless --watch,
+    --from, --local or --json is given.
 
-    The leader has a '*'. A group that is off was taken offline by an operator.
+    The leader is marked with '*'. The group state 'off' means that an operator took the group offline.
 
-    If this host's coordinator is down or out of the cluster, root is shown what another host knows. The exit status is
-    still 3 if it is down. --json and --watch keep to this host.
+    If this node's coordinator is down or outside the cluster, root sees the status from another node. The exit status
+    is still 3 if the coordinator is down. --json and --watch use only this node.
 
     \b
     Examples:
@@ -50,7 +55,7 @@ def command(session: Session, groups: Sequence[str], watch: bool, every: bool, n
     """
     if node:
         if watch or local:
-            raise click.UsageError("--from does not go with --watch or --local")
+            raise click.UsageError("--from cannot be combined with --watch or --local")
         status = narrowed(elsewhere.status(node), groups)
         session.say(overview(status, {}, show.page(), every, remote=True), status)
         return 0
@@ -66,18 +71,18 @@ def command(session: Session, groups: Sequence[str], watch: bool, every: bool, n
     return 0
 
 
-def narrowed(status: Mapping[str, Any], words: Sequence[str]) -> Mapping[str, Any]:
-    """The status with only the groups that the words name; all of it without words. Raises Failed.
+def narrowed(status: Mapping[str, Any], patterns: Sequence[str]) -> Mapping[str, Any]:
+    """Return the status with only the groups that match the patterns, or unchanged if there are none. Raises Failed.
 
-    Each node gets the names of all its `groups`, so that a busy node does not look empty.
+    Each node gets the names of all its `groups`, so that a busy node does not appear empty.
     """
-    if not words:
+    if not patterns:
         return status
-    groups = {name: status["groups"][name] for name in matching(words, status["groups"])}
-    failures = [one for one in status.get("layout_failures", ()) if not one["group"] or one["group"] in groups]
-    held = show.groups_by_owner(status)
-    nodes = {name: {**node, "groups": held.get(name, [])} for name, node in status["nodes"].items()}
-    problems = [one for one in status.get("problems", ()) if not one["group"] or one["group"] in groups]
+    groups = {name: status["groups"][name] for name in matching(patterns, status["groups"])}
+    failures = [entry for entry in status.get("layout_failures", ()) if not entry["group"] or entry["group"] in groups]
+    by_owner = show.groups_by_owner(status)
+    nodes = {name: {**node, "groups": by_owner.get(name, [])} for name, node in status["nodes"].items()}
+    problems = [entry for entry in status.get("problems", ()) if not entry["group"] or entry["group"] in groups]
     return {
         **status,
         "groups": groups,
@@ -94,8 +99,8 @@ def once(session: Session, groups: Sequence[str], every: bool, local: bool) -> i
         if local or not from_another(session, groups, str(error), every):
             raise
         return NO_DAEMON
-    why = f"{status['node']} is out of the cluster; 'sundog status --local' shows what it knows"
-    if local or elsewhere.is_inside(status) or not from_another(session, groups, why, every):
+    reason = f"{status['node']} is out of the cluster; 'sundog status --local' shows its own view"
+    if local or elsewhere.is_inside(status) or not from_another(session, groups, reason, every):
         shown = narrowed(status, groups)
         text = seen(session, shown, every)
         if groups and not local:
@@ -105,32 +110,32 @@ def once(session: Session, groups: Sequence[str], every: bool, local: bool) -> i
 
 
 def resource_table(session: Session, groups: Sequence[str]) -> str:
-    """Empty with a coordinator of an earlier version."""
+    """Return the table of resources, or "" if the coordinator is too old to list them."""
     try:
         return "\n\n" + resources.table(resources.listed(session, groups))
     except Failed:
         return ""
 
 
-def from_another(session: Session, groups: Sequence[str], why: str, every: bool) -> bool:
-    """Show the status of a host that is in the cluster; False if none answers."""
+def from_another(session: Session, groups: Sequence[str], reason: str, every: bool) -> bool:
+    """Print the status from a node that is in the cluster. Return False if no such node responds."""
     status = elsewhere.better_status(session.path)
     if status is not None:
         session.close()
-        click.echo(harmless(f"sundog: {why}"), err=True)
+        click.echo(harmless(f"sundog: {reason}"), err=True)
         session.say(overview(narrowed(status, groups), {}, show.page(), every, remote=True), status)
     return status is not None
 
 
 def seen(session: Session, status: Mapping[str, Any], every: bool) -> str:
-    """As text; "" where JSON is wanted."""
+    """Return the status as text, or "" with --json."""
     if session.json:
         return ""
-    alone: Mapping[str, str] = {}
+    without_standby: Mapping[str, str] = {}
     if status.get("leader") and "problems" not in status:
         try:
-            alone = Control(session.path, STANDBYS_S).standbys()
+            without_standby = Control(session.path, STANDBYS_S).standbys()
         except SundogError:  # a coordinator of an earlier version, or one that has just lost its leader
             pass
-    alone = {name: why for name, why in alone.items() if name in status["groups"]}
-    return overview(status, alone, show.page(), every)
+    without_standby = {name: reason for name, reason in without_standby.items() if name in status["groups"]}
+    return overview(status, without_standby, show.page(), every)

@@ -1,4 +1,4 @@
-"""`sundog suspend`: everything runs on, and nothing is done about it."""
+"""`sundog suspend`: puts the whole cluster into maintenance mode."""
 
 import click
 
@@ -9,12 +9,16 @@ from sundog.cli.parts.session import EXITS, Session
 @click.command(epilog=EXITS)
 @suspending
 def command(session: Session, reason: str, for_s: int, fail_over: bool) -> None:
-    """Leave all groups as they are for a while.
+    """Put the cluster into maintenance mode for a limited time.
 
-    They run on, none is moved, restarted or started; monitors look and tell. If a host dies meanwhile its groups stay
-    down until 'sundog resume', which the journal says as an error; --fail-over has them start elsewhere. Coordinators
-    may be restarted, upgraded and reconfigured, and without --fail-over disabled, while the groups run on.
-    One group alone: 'sundog group suspend'.
+    All groups keep running, but Sundog does not move, restart or start any of them. Health checks still run, and report
+    their results. If a node fails, its groups stay down until 'sundog resume', and the journal logs an error. With
+    --fail-over they fail over as usual.
+
+    You can restart, upgrade and reconfigure coordinators while the groups keep running. Without --fail-over you can
+    also disable them.
+
+    To suspend a single group, use 'sundog group suspend'. To empty a node, use 'sundog node drain'.
 
     \b
     Examples:

@@ -1,4 +1,4 @@
-"""`sundog timeline`: how long each phase of a group's moves took, the last one as bars."""
+"""`sundog timeline`: shows how long each phase of a group's failovers and switchovers took."""
 
 from datetime import datetime
 from typing import Any, Optional, Sequence, Union
@@ -16,7 +16,7 @@ from sundog.support.journals import report_skipped
 from sundog.terminal import show
 
 HEAD = ("WHEN", "FROM", "TO", *(kind.upper() for kind in KINDS), "AWAY", "WHY")
-#: Of a pipe, which has no width.
+#: The width of the chart when the output is not a terminal.
 WIDTH = 100
 _TIME = 9
 
@@ -30,14 +30,14 @@ _TIME = 9
     type=click.IntRange(1, 1000),
     default=10,
     show_default=True,
-    help="How many of the last moves.",
+    help="Number of most recent moves to show.",
 )
 @click.option(
     "--directory",
     default=DIRECTORY,
     show_default=True,
     metavar="PATH",
-    help="The folder with history, chronicle and journal, of this host or copied from another.",
+    help="The directory with the files 'history', 'chronicle' and 'journal', of this node or copied from another.",
 )
 @click.option(
     "--file",
@@ -45,16 +45,18 @@ _TIME = 9
     multiple=True,
     metavar="FILE",
     shell_complete=names.files,
-    help="Read this journal of another host besides.",
+    help="Also read this journal file from another node.",
 )
 @json_option
 @pass_session
 def command(session: Session, group: str, count: int, directory: str, files: Sequence[str]) -> None:
-    """Show how GROUP moved and how long each phase took: the last move as bars, beside earlier ones.
+    """Show how long the failovers and switchovers of GROUP took.
 
-    How long each resource took is asked of the host where it stopped or started. AWAY is the downtime: from the
-    last good health check or heartbeat until the group was online again. FIRST ANSWER is the time from there until
-    all its monitors were answered well; a group without monitors has none.
+    The phases of the latest move are drawn as bars, followed by a table with the earlier moves. The time of each
+    resource comes from the node where it stopped or started.
+
+    AWAY is the downtime: from the last good health check or heartbeat until the group was online again. FIRST ANSWER is
+    the time from then until all its monitors passed. It is empty for a group without monitors.
 
     \b
     Examples:
@@ -65,7 +67,7 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
     answer = answer or queries.timeline(directory, group, count, files)
     report_skipped(answer.get("skipped", []))
     if not answer["moves"]:
-        raise Failed(f"nothing is known of a move of {group}", "'sundog status' names the groups")
+        raise Failed(f"no move of {group} is recorded", "'sundog status' lists the groups")
     session.say(
         told(group, list(map(from_plain, answer["moves"])), show.page().width or WIDTH),
         {"ok": True, "group": group, **answer},
@@ -73,7 +75,7 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
 
 
 def asked(session: Session, group: str, count: int) -> Optional[dict[str, Any]]:
-    """None where the coordinator is down, or of an earlier version."""
+    """Return the timeline from the coordinator, or None if it is down or of an earlier version."""
     try:
         return session.control.ask(op="timeline", group=group, moves=count)
     except NoDaemon:
@@ -84,10 +86,10 @@ def asked(session: Session, group: str, count: int) -> Optional[dict[str, Any]]:
         raise
 
 
-def told(group: str, found: Sequence[Move], width: int) -> str:
+def told(group: str, moves: Sequence[Move], width: int) -> str:
     lines = [
-        show.shortened(f"{group}, {when(found[-1])}, {whither(found[-1])}: {found[-1].why}", width),
-        *bars(found[-1], width),
+        show.shortened(f"{group}, {when(moves[-1])}, {whither(moves[-1])}: {moves[-1].why}", width),
+        *bars(moves[-1], width),
     ]
     rows = [
         (
@@ -98,7 +100,7 @@ def told(group: str, found: Sequence[Move], width: int) -> str:
             took(move.away_s),
             move.why or "-",
         )
-        for move in reversed(found)
+        for move in reversed(moves)
     ]
     return "\n".join([*lines, "", show.table(HEAD, rows, cut=True)])
 
@@ -114,22 +116,24 @@ def when(move: Move) -> str:
 
 
 def took(seconds: Optional[float]) -> str:
-    return "-" if seconds is None else f"{seconds:.2f} s" if seconds < 120 else show.age(seconds)
+    if seconds is None:
+        return "-"
+    return f"{seconds:.2f} s" if seconds < 120 else show.age(seconds)
 
 
 def bars(move: Move, width: int) -> list[str]:
-    """A line for each phase, and below it one for each of its resources."""
+    """Return the chart: a bar for each phase, followed by a bar for each of its resources."""
     rows: list[Union[Phase, Step]] = []
     for phase in move.phases:
         rows += [phase, *phase.steps]
     names = ["  " * (1 + isinstance(row, Step)) + show.printable(row.text) for row in rows]
-    room = max(width - max(map(len, names)) - _TIME - 3, show.LEAST)
+    bar_width = max(width - max(map(len, names)) - _TIME - 3, show.LEAST)
     begin = move.phases[0].begin
-    scale = room / max(move.phases[-1].end - begin, 0.001)
+    scale = bar_width / max(move.phases[-1].end - begin, 0.001)
     lines = []
     for name, row in zip(names, rows):
-        left = min(max(int((row.begin - begin) * scale), 0), room - 1)
-        long = min(max(round(row.took_s * scale), 1), room - left)
-        bar = " " * left + ("-" if isinstance(row, Step) else "=") * long
-        lines.append(f"{name.ljust(max(map(len, names)))}  {bar.ljust(room)} {took(row.took_s).rjust(_TIME)}")
+        left = min(max(int((row.begin - begin) * scale), 0), bar_width - 1)
+        length = min(max(round(row.took_s * scale), 1), bar_width - left)
+        bar = " " * left + ("-" if isinstance(row, Step) else "=") * length
+        lines.append(f"{name.ljust(max(map(len, names)))}  {bar.ljust(bar_width)} {took(row.took_s).rjust(_TIME)}")
     return lines

@@ -1,4 +1,4 @@
-"""`sundog timeouts`: longer time-outs for a while."""
+"""`sundog timeouts`: sets, resets and shows a temporary timeout multiplier."""
 
 import click
 
@@ -11,7 +11,7 @@ from sundog.terminal.overview import maintenance
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """Stretch time-outs for a while, or show them.
+    """Lengthen timeouts for a limited time, or show them.
 
     \b
     Examples:
@@ -24,16 +24,24 @@ def command() -> None:
 @click.argument("factor", type=FACTOR)
 @click.argument("group", default="", shell_complete=names.groups)
 @click.option(
-    "--for", "for_s", required=True, metavar="DURATION", callback=lasting, help="When it ends by itself: 30m, 4h."
+    "--for",
+    "for_s",
+    required=True,
+    metavar="DURATION",
+    callback=lasting,
+    help="How long the multiplier applies, such as 30m or 4h.",
 )
-@click.option("--reason", default="", metavar="TEXT", help="Why; shown in every status until it is over.")
+@click.option(
+    "--reason", default="", metavar="TEXT", help="The reason, which 'sundog status' shows until the multiplier expires."
+)
 @json_option
 @pass_session
 def stretch(session: Session, factor: float, group: str, for_s: int, reason: str) -> None:
-    """Make time-outs FACTOR times as long, while all groups run.
+    """Multiply timeouts by FACTOR, while groups keep running.
 
-    Heartbeats, methods and monitors get that much more time on all hosts, so a failover takes longer too. With GROUP
-    only that group's methods and monitors do. FACTOR is from 1 to 100, and replaces an earlier one.
+    The multiplier applies to heartbeats, start and stop methods, and health checks on all nodes, so a failover also
+    takes longer. With GROUP it applies only to the methods and health checks of that group. FACTOR is from 1 to 100,
+    and replaces an earlier multiplier.
 
     \b
     Examples:
@@ -44,7 +52,7 @@ def stretch(session: Session, factor: float, group: str, for_s: int, reason: str
     text = stretched(session, factor, for_s, group, reason)
     session.record_change(changed)
     now = timeouts_of(session.control.status())
-    more = "" if group else f"; a silent host loses its groups after {now['wait_s']:g} s"
+    more = "" if group else f"; failover starts when a node is silent for {now['wait_s']:g} s"
     session.say(text + more, {"ok": True, "text": text, **now})
 
 
@@ -53,9 +61,9 @@ def stretch(session: Session, factor: float, group: str, for_s: int, reason: str
 @json_option
 @pass_session
 def reset(session: Session, group: str) -> None:
-    """End the stretch of the cluster, or that of GROUP, now.
+    """Remove the timeout multiplier of the cluster, or of GROUP.
 
-    Takeovers wait the longer time until the last long lease has run out.
+    Failovers still wait for the longer timeout until the last long lease has expired.
 
     \b
     Examples:
@@ -66,7 +74,9 @@ def reset(session: Session, group: str) -> None:
     text = stretched(session, 1, 0, group)
     session.record_change(changed)
     others = [
-        one for one in session.control.status().get("maintenance", ()) if "factor" in one and one["group"] != group
+        entry
+        for entry in session.control.status().get("maintenance", ())
+        if "factor" in entry and entry["group"] != group
     ]
     session.say(
         "\n".join([text, *(f"note: {line}" for line in maintenance({"maintenance": others}))]),
@@ -78,7 +88,7 @@ def reset(session: Session, group: str) -> None:
 @json_option
 @pass_session
 def show(session: Session) -> None:
-    """Show the heartbeat time-out in force, and what is stretched.
+    """Show the current heartbeat timeout and any multipliers.
 
     \b
     Examples:
@@ -87,15 +97,16 @@ def show(session: Session) -> None:
     """
     status = session.control.status()
     now = timeouts_of(status)
-    rows = [one for one in status.get("maintenance", ()) if "factor" in one]
-    head = f"timing.timeout is {now['timeout_s']:g} s; a silent host loses its groups after {now['wait_s']:g} s"
+    rows = [entry for entry in status.get("maintenance", ()) if "factor" in entry]
+    head = f"timing.timeout is {now['timeout_s']:g} s; failover starts when a node is silent for {now['wait_s']:g} s"
     if now["wait_s"] > now["lease_s"]:
-        head += ", until the last long lease is over"
+        head += ", until the last long lease has expired"
     session.say(
-        "\n".join([head, *(maintenance({"maintenance": rows}) or ["nothing is stretched"])]), {**now, "stretches": rows}
+        "\n".join([head, *(maintenance({"maintenance": rows}) or ["no timeout multiplier is set"])]),
+        {**now, "stretches": rows},
     )
 
 
 def ends_stretch(session: Session, group: str) -> bool:
-    """Is there a stretch to end? Only --json needs to know, so only it asks."""
+    """Return whether a multiplier is set. Only --json needs the result, so the status is fetched only then."""
     return session.json and find_stretch(session.control.status(), group) is not None

@@ -1,4 +1,4 @@
-"""`sundog trial`: prove on hosts that may be played with that a pool, a zone and an address move as Sundog expects."""
+"""`sundog trial`: a self-test that checks on test hosts that a pool, a zone and an address move as Sundog expects."""
 
 import os
 import signal
@@ -24,7 +24,7 @@ from sundog.trial.together import together
 
 
 class Here:
-    """This host, as one that plays along."""
+    """This host, as a participant in the self-test."""
 
     def __init__(self, log: Log) -> None:
         self.run = Recorder()
@@ -36,15 +36,15 @@ class Here:
         try:
             return self.player.do(name, **given)
         finally:
-            self.log += [(self.name, done) for done in self.run.take()]
+            self.log += [(self.name, result) for result in self.run.take()]
 
     def close(self) -> None:
-        """The notes and the lock go if nothing is left."""
+        """Remove the record of created objects and the lock, if no object is left."""
         self.player.made.close()
 
 
 Hosts = Sequence[Union[Here, Far]]
-#: More than a report has.
+#: Disk space to reserve for the report, which is always smaller.
 ROOM = 1 << 20
 
 
@@ -61,33 +61,46 @@ def free_address(context: click.Context, option: click.Parameter, value: str) ->
     default="",
     metavar="ADDRESS/PREFIX",
     callback=free_address,
-    help="A free address of your network. Without it, one on a network within this host.",
+    help="An unused address on your network. Default: an address on a private network inside this host.",
 )
 @click.option(
     "--with",
     "other",
     default="",
     metavar="HOST",
-    help="Have them move between this host and that one, which 'ssh HOST' reaches as root.",
+    help="Test moves between this host and HOST, which 'ssh HOST' must reach as root.",
 )
-@click.option("--ssh", default="ssh", show_default=True, metavar="COMMAND", help="What reaches the other host.")
-@click.option("--zone-brand", default="", metavar="BRAND", help="Without it, the one that is installed fastest.")
+@click.option(
+    "--ssh", default="ssh", show_default=True, metavar="COMMAND", help="The command that connects to the other host."
+)
+@click.option(
+    "--zone-brand",
+    default="",
+    metavar="BRAND",
+    help="The brand of the test zone. Default: the one that installs fastest.",
+)
 @click.option(
     "--zone-install",
     default="",
     metavar="WORDS",
-    help="More words for 'zoneadm install', as '-c /root/zone.xml' or '-s /tank/image.zfs.gz'.",
+    help="Extra arguments for 'zoneadm install', such as '-c /root/zone.xml' or '-s /tank/image.zfs.gz'.",
 )
-@click.option("--no-zone", is_flag=True, help="Try the pool and the address alone.")
+@click.option("--no-zone", is_flag=True, help="Test only the pool and the address.")
 @click.option(
     "--publish",
     multiple=True,
     metavar="WORD",
-    help="A name or address that the report may tell. May be given several times.",
+    help="A name or address that may appear unchanged in the report. May be repeated.",
 )
-@click.option("--report", "path", default="", metavar="FILE", help="Without it, sundog-trial-DATE.txt in this folder.")
-@click.option("--yes", is_flag=True, help="Do not ask at a terminal.")
-@click.option("--clean", is_flag=True, help="Only take away what a trial that was killed has left on this host.")
+@click.option(
+    "--report",
+    "path",
+    default="",
+    metavar="FILE",
+    help="The report to write. Default: sundog-trial-DATE.txt in the current directory.",
+)
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@click.option("--clean", is_flag=True, help="Only remove what a killed self-test left on this host.")
 @click.option("--serve", is_flag=True, hidden=True)
 @json_option
 @pass_session
@@ -105,15 +118,15 @@ def command(
     clean: bool,
     serve: bool,
 ) -> int:
-    """Try on this host, or between two, whether a pool, a zone and an address move as Sundog expects.
+    """Run a self-test of pool, zone and IP failover on test hosts.
 
-    Do this on a host that may be played with. The trial makes a pool in a file, a zone on it and an address, all of its
-    own, and starts, stops, moves and takes them over by the very code that a cluster runs. On a host without a
-    configuration it then starts the coordinator, which runs them as a group of SMF instances. It needs no cluster, and
-    leaves nothing behind but a report, also after control-C.
+    Do not run this on a production host. The self-test creates its own file-backed pool, a zone on that pool, and an
+    address. It starts, stops, switches over and fails over these resources with the same code that a cluster uses. On a
+    host without a configuration, it then starts the coordinator, which runs them as a group of SMF instances. The
+    self-test needs no cluster, and leaves nothing behind but a report, even after Ctrl-C.
 
-    The report has every command that ran, with its output and time. Names and addresses are replaced by stand-ins, so
-    that you can send it in.
+    The report lists every command that ran, with its output and duration. Names and addresses are replaced with
+    placeholders, so that you can share it.
 
     \b
     Examples:
@@ -124,7 +137,7 @@ def command(
       sundog trial --clean
     """
     if os.geteuid():
-        raise Failed("a trial makes pools, zones and addresses, which only root may do", "run it as root")
+        raise Failed("only root may run the self-test, because it creates pools, zones and addresses", "run it as root")
     log: Log = []
     here = Here(log)
     if clean:
@@ -142,14 +155,16 @@ def command(
         facts = [host.do("facts") for host in hosts]
         wanted = chosen(brands_of(facts), address, zone_brand, zone_install, no_zone)
         wanted = wanted._replace(
-            coordinators=tuple(host.name for host, one in zip(hosts, facts) if not one.get("coordinator_obstacle"))
+            coordinators=tuple(
+                host.name for host, host_facts in zip(hosts, facts) if not host_facts.get("coordinator_obstacle")
+            )
         )
         begin(hosts, facts, wanted)
-        asks = not yes and sys.stdin.isatty()
-        if asks or not session.json:
+        is_interactive = not yes and sys.stdin.isatty()
+        if is_interactive or not session.json:
             click.echo(plan(facts, wanted), err=session.json)
-        if asks and not click.confirm("Begin?", err=True):
-            raise Failed("it was not done")
+        if is_interactive and not click.confirm("Begin?", err=True):
+            raise Failed("cancelled; nothing was changed")
         path = path or time.strftime("sundog-trial-%Y%m%d-%H%M%S.txt")
         with reporting(path) as file:
             with ended_by_signals(here.run):
@@ -158,46 +173,47 @@ def command(
                 outcomes.append(last(here, hosts))
                 told(session, outcomes[-1])
             ours = [address.partition("/")[0]] if address else []
-            about = {str(one["name"]): one for one in facts}
+            about = {str(host_facts["name"]): host_facts for host_facts in facts}
             file.write(report.written(outcomes, about, StandIns(publish), ours, [*not_tried(facts), *assumed()]))
     return said(session, outcomes, path, not_tried(facts))
 
 
 def not_tried(facts: Sequence[dict[str, Any]]) -> list[str]:
-    """Return a line for each host whose coordinator the trial leaves alone."""
+    """Return a line for each host on which the self-test does not run the coordinator."""
     return [
-        f"The coordinator and SMF instances are not tried on {one['name']}: {one['coordinator_obstacle']}."
-        for one in facts
-        if one.get("coordinator_obstacle")
+        f"The coordinator and SMF instances are not tried on {host_facts['name']}: "
+        f"{host_facts['coordinator_obstacle']}."
+        for host_facts in facts
+        if host_facts.get("coordinator_obstacle")
     ]
 
 
 def brands_of(facts: Sequence[dict[str, Any]]) -> list[str]:
-    """Those that each host has."""
-    return [name for name in facts[0]["brands"] if all(name in one["brands"] for one in facts)]
+    """Return the zone brands that all hosts have."""
+    return [name for name in facts[0]["brands"] if all(name in host_facts["brands"] for host_facts in facts)]
 
 
 def begin(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: Wanted) -> None:
-    """See that nothing is in the way, and that no other trial begins. Raises Failed, TrialFailed."""
+    """Check the prerequisites, and lock the hosts against another self-test. Raises Failed, TrialFailed."""
     if len(hosts) > 1:
-        one, other = facts
-        if one["name"] == other["name"]:
+        first, second = facts
+        if first["name"] == second["name"]:
             raise Failed(f"{hosts[1].name} is this host, or has its name", "name another host: --with HOST")
-        if one["hostid"] == other["hostid"]:
+        if first["hostid"] == second["hostid"]:
             raise Failed(
-                f"both hosts have the hostid {one['hostid']}, by which a pool knows its owner",
+                f"both hosts have the hostid {first['hostid']}, which ZFS uses to identify a pool's owner",
                 "remove /etc/hostid on one of them, svcadm restart svc:/system/hostid, and reboot it",
             )
-        if one["sundog"] != other["sundog"]:
+        if first["sundog"] != second["sundog"]:
             raise Failed(
-                f"{hosts[1].name} has sundog {other['sundog']}, and this host {one['sundog']}",
-                "install the same on both",
+                f"{hosts[1].name} has sundog {second['sundog']}, and this host {first['sundog']}",
+                "install the same version on both",
             )
     try:
         for host in hosts:
             host.do("open")
             host.do("room", size=wanted.size // 4 if wanted.brand else wanted.size, zone=bool(wanted.brand))
-            if wanted.address:  # before a zone is installed for as long as that takes
+            if wanted.address:  # check now, before the slow installation of a zone
                 host.do("free", cidr=wanted.address)
     except OSError as error:
         raise Failed(f"{error.filename or FOLDER}: {error.strerror}") from None
@@ -205,10 +221,10 @@ def begin(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: Wanted) -> None
 
 @contextmanager
 def reporting(path: str) -> Iterator[TextIO]:
-    """Opened before anything is done: who has waited for a report wants one. Raises Failed."""
+    """Open the report before the test starts, so that a bad path is found early. Raises Failed."""
     try:
         with open(path, "w", encoding="utf-8") as file:
-            file.write(" " * ROOM)  # so that a full disk is not found at the end
+            file.write(" " * ROOM)  # detect a full disk now, not at the end
             file.flush()
             file.seek(0)
             file.truncate()
@@ -218,22 +234,22 @@ def reporting(path: str) -> Iterator[TextIO]:
 
 
 def assumed() -> list[str]:
-    """What 'sundog check --here' finds on this host, for the report."""
+    """Return the results of 'sundog check --here' on this host, for the report."""
     from sundog.resource import names
     from sundog.solaris.host import Host
     from sundog.support.host import table
 
-    found = table.looked_at(Host(), names())
-    others = [f"  {one}" for one in found if one.state != table.AS_ASSUMED]
+    results = table.looked_at(Host(), names())
+    others = [f"  {result}" for result in results if result.state != table.AS_ASSUMED]
     return [
         "",
-        f"sundog check --here: {len(found) - len(others)} of {len(found)} things are as Sundog assumes them",
+        f"sundog check --here: {len(results) - len(others)} of {len(results)} checks passed",
         *others,
     ]
 
 
 def chosen(known: Sequence[str], address: str, brand: str, install: str, no_zone: bool) -> Wanted:
-    """Raises Failed."""
+    """Choose the zone brand and the other settings of the self-test. Raises Failed."""
     if no_zone:
         return Wanted("", "", zone.BARE, address)
     if brand and known and brand not in known:
@@ -241,42 +257,43 @@ def chosen(known: Sequence[str], address: str, brand: str, install: str, no_zone
     if brand and brand not in zone.WAYS and not install:
         raise Failed(
             f"a zone of brand {brand} is installed from an image",
-            "name that: --zone-install '-s FILE', as 'zoneadm install' takes it; or choose another brand: "
+            "name the image: --zone-install '-s FILE', as 'zoneadm install' takes it; or choose another brand: "
             + ", ".join(name for name in zone.WAYS if name in known or not known),
         )
     brand = brand or zone.quickest(known)
     if not brand:
         raise Failed(
-            "this host has no brand of zones that a trial can install by itself",
-            "name one with what it is installed from: --zone-brand BRAND --zone-install WORDS; or --no-zone",
+            "this host has no zone brand that the self-test can install without an image",
+            "name a brand and its image with --zone-brand BRAND --zone-install WORDS, or use --no-zone",
         )
     return Wanted(brand, install, zone.WAYS.get(brand, zone.OTHER).size, address)
 
 
 def plan(facts: Sequence[dict[str, Any]], wanted: Wanted) -> str:
-    names = [str(one["name"]) for one in facts]
+    names = [str(host_facts["name"]) for host_facts in facts]
     lines = [
-        f"On this host ({names[0]}) {f'and on {names[1]} ' if names[1:] else ''}the trial makes, and takes away again:",
+        f"On this host ({names[0]}) {f'and on {names[1]} ' if names[1:] else ''}the self-test creates, and later "
+        "removes:",
         f"  a pool {NAME} in a file in {FOLDER}, which grows up to {wanted.size >> 20} MB",
     ]
     if wanted.brand:
-        takes = "as long as that takes" if wanted.install else zone.WAYS.get(wanted.brand, zone.OTHER).takes
+        takes = "an unknown time" if wanted.install else zone.WAYS.get(wanted.brand, zone.OTHER).takes
         lines.append(f"  a zone {NAME} of brand {wanted.brand} on it; to install it takes {takes}")
     lines.append(
-        f"  the address {wanted.address}, if nobody has it"
+        f"  the address {wanted.address}, if it is not in use"
         if wanted.address
         else "  an address on a network within this host (etherstub sdtrial0 with two VNICs)"
     )
     if wanted.coordinators:
         lines.append(f"  a configuration in /etc/sundog, with which Sundog's services run these as group {NAME}")
-    lines += ["Nothing else is changed. Do this on hosts that may be played with.", *not_tried(facts)]
+    lines += ["Nothing else is changed. Do not run this on production hosts.", *not_tried(facts)]
     return "\n".join(
         [
             *lines,
             *(
-                f"Careful: {one['name']} is in a cluster, and runs {', '.join(one['groups'])}."
-                for one in facts
-                if one["groups"]
+                f"Careful: {host_facts['name']} is in a cluster, and runs {', '.join(host_facts['groups'])}."
+                for host_facts in facts
+                if host_facts["groups"]
             ),
         ]
     )
@@ -284,49 +301,49 @@ def plan(facts: Sequence[dict[str, Any]], wanted: Wanted) -> str:
 
 @contextmanager
 def ended_by_signals(run: Recorder) -> Iterator[None]:
-    """Control-C, a lost terminal or a kill ends the command that runs; then all that was made is taken away."""
-    before = {one: signal.signal(one, run.end) for one in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)}
+    """Make Ctrl-C, a hangup or SIGTERM end only the running command, so that the cleanup still takes place."""
+    before = {number: signal.signal(number, run.end) for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)}
     try:
         yield
     finally:
-        for one, handler in before.items():
-            signal.signal(one, handler)
+        for number, handler in before.items():
+            signal.signal(number, handler)
 
 
 def last(here: Here, hosts: Hosts) -> Outcome:
-    """Take all away, whatever has happened; who asks for the end once more has it when nothing is left."""
+    """Remove everything that the self-test created, whatever has happened. Further signals do not interrupt this."""
     here.run.finish()
     begun = time.monotonic()
-    wrong: list[str] = []
+    errors: list[str] = []
     for host in hosts:
         try:
-            wrong += [f"{host.name}: {text}" for text in host.do("clean")]
+            errors += [f"{host.name}: {text}" for text in host.do("clean")]
         except TrialFailed as error:
-            wrong.append(str(error))
+            errors.append(str(error))
     return Outcome(
         "take away all that was made",
-        FAILED if wrong else PASSED,
-        f"{'; '.join(wrong)}; try again: {CLEAN}" if wrong else "",
+        FAILED if errors else PASSED,
+        f"{'; '.join(errors)}; try again: {CLEAN}" if errors else "",
         time.monotonic() - begun,
         tuple(here.log),
     )
 
 
 def cleaned(session: Session, here: Here) -> int:
-    """Raises Failed."""
+    """Remove what a killed self-test left behind. Return the exit status. Raises Failed."""
     try:
         here.player.made.open()
-        things = list(here.player.made.things)
+        objects = list(here.player.made.things)
     except OSError as error:
         raise Failed(f"{FOLDER}: {error.strerror}") from None
     here.run.finish()
-    wrong = here.do("clean")
-    if wrong:
-        raise Failed("; ".join(wrong))
-    session.record_change(bool(things))
+    errors = here.do("clean")
+    if errors:
+        raise Failed("; ".join(errors))
+    session.record_change(bool(objects))
     session.say(
-        f"taken away: {', '.join(things)}" if things else "no trial has left anything on this host",
-        {"ok": True, "removed": things},
+        f"removed: {', '.join(objects)}" if objects else "no self-test has left anything on this host",
+        {"ok": True, "removed": objects},
     )
     return 0
 
@@ -336,21 +353,25 @@ def tell(session: Session, text: str) -> None:
         click.echo("\n".join(map(show.printable, text.split("\n"))))
 
 
-def told(session: Session, one: Outcome) -> None:
-    tell(session, f"{one.verdict:7s} {one.took_s:6.1f} s  {one.text}" + (f": {one.said}" if one.said else ""))
+def told(session: Session, outcome: Outcome) -> None:
+    tell(
+        session,
+        f"{outcome.verdict:7s} {outcome.took_s:6.1f} s  {outcome.text}" + (f": {outcome.said}" if outcome.said else ""),
+    )
 
 
 def said(session: Session, outcomes: list[Outcome], path: str, left_out: Sequence[str] = ()) -> int:
-    """The end of it; the exit status."""
-    ok = all(one.verdict == PASSED for one in outcomes)
+    """Print the summary, and return the exit status."""
+    ok = all(outcome.verdict == PASSED for outcome in outcomes)
     steps: list[dict[str, Any]] = [
-        {"step": one.text, "verdict": one.verdict, "said": one.said, "took_s": round(one.took_s, 3)} for one in outcomes
+        {"step": outcome.text, "verdict": outcome.verdict, "said": outcome.said, "took_s": round(outcome.took_s, 3)}
+        for outcome in outcomes
     ]
     text = f"{report.summary(outcomes)}; the report is in {path}"
-    ended = any(one.is_ended for one in outcomes)
+    ended = any(outcome.is_ended for outcome in outcomes)
     session.record_change()
     session.say(
-        text if ok or ended else f"{text}; send it in, and read there what failed",
+        text if ok or ended else f"{text}; it shows what failed, so attach it to a bug report",
         {"ok": ok, "steps": steps, "report": path, "not_tried": list(left_out)},
     )
     return 0 if ok else Failed.exit

@@ -1,4 +1,4 @@
-"""`sundog upgrade`: a new package on one host after the other, while all groups run."""
+"""`sundog upgrade`: a rolling upgrade of the package, one node at a time, while groups keep running."""
 
 import shlex
 import subprocess
@@ -20,7 +20,7 @@ from sundog.solaris.log import harmless
 Status = Mapping[str, Any]
 
 _NOTHING_TO_DO = 4  # exit status of pkg(1)
-#: By exit status of pkg(1), and of ssh(1).
+#: Remedies by the exit status of pkg(1) or ssh(1).
 _REMEDIES = {
     1: "see its output above; on a host with zones pkg takes a file only with -I, see docs/install.md",
     5: "pkg needs a new boot environment: drain the host, update it by hand, and reboot it",
@@ -28,7 +28,7 @@ _REMEDIES = {
     255: "ssh has failed; where root may not log in, name a user in --via and begin --run with pfexec",
 }
 _LOOK_S = 0.1
-_INSTALL_S = 1800  # a host's share of the stretch, which must end even if this command is killed
+_INSTALL_S = 1800  # each node's share of the multiplier's duration, which must expire even if this command is killed
 _STDERR = 2
 
 
@@ -49,14 +49,16 @@ def _words(context: click.Context, option: click.Parameter, value: str) -> list[
     default="pkg update --deny-new-be sundog",
     show_default=True,
     metavar="COMMAND",
-    help="What upgrades one host and restarts its coordinator. Status 4 means that it is up to date.",
+    help="The command that upgrades one node and restarts its coordinator. Exit status 4 means that the node is up "
+    "to date.",
 )
 @click.option(
     "--via",
     default="",
     metavar="COMMAND",
     callback=_words,
-    help="How every host is reached; it gets --run as its last word.  [default: ssh {node}, and sh here]",
+    help="The command that connects to a node; it gets --run as its last argument.  [default: ssh {node}, and sh on "
+    "this node]",
 )
 @click.option(
     "--stretch",
@@ -65,7 +67,7 @@ def _words(context: click.Context, option: click.Parameter, value: str) -> list[
     default=5,
     show_default=True,
     metavar="FACTOR",
-    help="Stretch timeouts for the whole upgrade. With 1, each host stretches them only for its restart.",
+    help="The timeout multiplier for the whole upgrade. With 1, each node lengthens timeouts only for its own restart.",
 )
 @click.option(
     "--timeout",
@@ -74,18 +76,19 @@ def _words(context: click.Context, option: click.Parameter, value: str) -> list[
     show_default=True,
     metavar="DURATION",
     callback=lasting,
-    help="How long to wait after each host until all is well.",
+    help="How long to wait after each node until the cluster is healthy.",
 )
-@click.option("--dry-run", "-n", is_flag=True, help="Say what would be done, and do nothing.")
+@click.option("--dry-run", "-n", is_flag=True, help="Only show the commands that would run.")
 @json_option
 @pass_session
 def command(
     session: Session, nodes: tuple[str, ...], line: str, via: list[str], factor: float, within_s: int, dry_run: bool
 ) -> None:
-    """Upgrade Sundog host by host, while all groups run.
+    """Upgrade Sundog node by node, while groups keep running.
 
-    Hosts with few groups go first, and this one last. After each it waits until the new coordinator has joined and
-    every group serves as before. It stops at the first host that fails; name the remaining hosts to go on.
+    Nodes with the fewest groups are upgraded first, and this node last. After each node, the command waits until the
+    new coordinator has joined and every group is as healthy as before. It stops at the first node that fails. To
+    continue, run it again with the remaining nodes.
 
     \b
     Examples:
@@ -107,34 +110,34 @@ def command(
     session.facts["hosts"] = done
     with _patience(session, first, factor, len(order) * _INSTALL_S):
         for node, call in calls.items():
-            go_on = f"to go on, with the same options: sundog upgrade {' '.join(order[len(done) :])}"
+            continue_hint = f"to continue, with the same options: sundog upgrade {' '.join(order[len(done) :])}"
             try:
-                done.append(_upgrade(session, node, call, within_s, go_on))
+                done.append(_upgrade(session, node, call, within_s, continue_hint))
             except KeyboardInterrupt:
-                raise Failed(f"interrupted at {node}", go_on) from None
-    count = sum(one["upgraded"] for one in done)
+                raise Failed(f"interrupted at {node}", continue_hint) from None
+    count = sum(result["upgraded"] for result in done)
     if not count:
-        _tell(session, "pkg knows no newer package; one in a file needs --run 'pkg install -I -g FILE sundog'")
-    session.say(f"{count} of {len(done)} hosts upgraded; all is well", {"ok": True, "hosts": done})
+        _tell(session, "pkg found no newer package; for a package file, use --run 'pkg install -I -g FILE sundog'")
+    session.say(f"{count} of {len(done)} nodes upgraded; the cluster is healthy", {"ok": True, "hosts": done})
 
 
 def in_order(status: Status) -> list[str]:
-    """A package that does not work shows first where it costs least."""
+    """Return the nodes in upgrade order, so that a broken package shows first where it does the least harm."""
     owners = [group["owner"] for group in status["groups"].values() if group["state"] != "offline"]
     return sorted(status["nodes"], key=lambda node: (node == status["node"], owners.count(node), node))
 
 
 def troubles(status: Status, before: Status) -> list[str]:
-    """Why no further host may be touched."""
-    found = [] if status["leader"] else ["there is no leader"]
+    """Return the reasons why no further node may be upgraded."""
+    problems = [] if status["leader"] else ["there is no leader"]
     for name, node in status["nodes"].items():
         links = node.get("links", {}).values()
         if node["state"] != "up" or node.get("detached") or (links and "up" not in links):
-            found.append(f"{name} is not up")
+            problems.append(f"{name} is not up")
     for name, group in status["groups"].items():
         if group["state"] not in ("online", "offline") or _serves(before["groups"].get(name)) > _serves(group):
-            found.append(f"group {name} is {group['state']} ({group['why']})")
-    return found
+            problems.append(f"group {name} is {group['state']} ({group['why']})")
+    return problems
 
 
 def _serves(group: Optional[Status]) -> bool:
@@ -146,9 +149,12 @@ def _must_be_ready(status: Status, order: Sequence[str]) -> None:
     for node in order:
         if node not in status["nodes"]:
             raise click.BadParameter(f"there is no node {node}; there are {', '.join(status['nodes'])}")
-    wrong = troubles(status, status)
-    if wrong:
-        raise Failed(f"nothing is upgraded: {'; '.join(wrong)}", "see sundog status, and try again when all is well")
+    problems = troubles(status, status)
+    if problems:
+        raise Failed(
+            f"nothing is upgraded: {'; '.join(problems)}",
+            "see 'sundog status', and try again when the cluster is healthy",
+        )
 
 
 def _way(via: Sequence[str], node: str, here: str) -> list[str]:
@@ -166,42 +172,44 @@ def _tell(session: Session, text: str) -> None:
 
 @contextmanager
 def _patience(session: Session, status: Status, factor: float, for_s: int) -> Iterator[None]:
-    """A stretch that the operator has ordered stays as it is."""
+    """Set a timeout multiplier for the duration of the upgrade, unless an operator has already set one."""
     ours = factor > 1 and find_stretch(status) is None
     try:
         if ours:
             stretched(session, factor, for_s, reason="sundog upgrade")
     except Refused as refused:
         ours = False
-        _tell(session, f"time-outs are not stretched: {refused.what}")
+        _tell(session, f"the timeout multiplier was not set: {refused.what}")
     try:
         yield
     finally:
         if ours:
-            with suppress(NoDaemon, Refused):  # it ends by itself then, and status shows it
+            with suppress(NoDaemon, Refused):  # the multiplier then expires on its own, and the status shows it
                 stretched(session, 1, 0)
 
 
-def _upgrade(session: Session, node: str, call: Sequence[str], within_s: float, go_on: str) -> dict[str, Any]:
+def _upgrade(session: Session, node: str, call: Sequence[str], within_s: float, continue_hint: str) -> dict[str, Any]:
     before = session.control.status()
     began = time.monotonic()
     _tell(session, f"{node}: upgrading")
     try:
         exit_status = subprocess.run(call, stdout=_STDERR, check=False).returncode
     except OSError as error:
-        raise Failed(f"{node}: {call[0]}: {error.strerror}", f"name another way with --via; {go_on}") from None
+        raise Failed(
+            f"{node}: {call[0]}: {error.strerror}", f"give another command with --via; {continue_hint}"
+        ) from None
     if exit_status not in (0, _NOTHING_TO_DO):
         raise Failed(
             f"{node}: {shlex.join(call)} ended with status {exit_status}",
-            f"{_REMEDIES.get(exit_status, 'see its output above')}; {go_on}",
+            f"{_REMEDIES.get(exit_status, 'see its output above')}; {continue_hint}",
         )
     upgraded = exit_status == 0
     session.record_change(upgraded)
-    after = _until_well(session, node, before, within_s, go_on) if upgraded else before
+    after = _until_well(session, node, before, within_s, continue_hint) if upgraded else before
     took_s = time.monotonic() - began
     _tell(
         session,
-        f"{node}: {_version(before, node)} -> {_version(after, node)}, well after {took_s:.1f} s"
+        f"{node}: {_version(before, node)} -> {_version(after, node)}, healthy after {took_s:.1f} s"
         if upgraded
         else f"{node}: up to date",
     )
@@ -213,11 +221,14 @@ def _upgrade(session: Session, node: str, call: Sequence[str], within_s: float, 
     }
 
 
-def _until_well(session: Session, node: str, before: Status, within_s: float, go_on: str) -> Status:
-    """The status when one new coordinator has run there for two time-outs, in which one that dies would show."""
-    well_since = time.monotonic()
+def _until_well(session: Session, node: str, before: Status, within_s: float, continue_hint: str) -> Status:
+    """Wait until the cluster is healthy and the new coordinator has run for two timeouts, in which a crash would show.
+
+    Return the status at that time.
+    """
+    healthy_since = time.monotonic()
     run = before["nodes"][node]["run"]
-    until = well_since + within_s
+    until = healthy_since + within_s
     old = run
     while True:
         last = run
@@ -225,17 +236,17 @@ def _until_well(session: Session, node: str, before: Status, within_s: float, go
         try:
             status = session.control.status()
             run = status["nodes"][node]["run"]
-            wrong = troubles(status, before) + ([f"no new coordinator has joined from {node}"] if run == old else [])
+            problems = troubles(status, before) + ([f"no new coordinator has joined from {node}"] if run == old else [])
         except NoDaemon as error:
-            wrong = [error.what]
-        if wrong or run != last:
+            problems = [error.what]
+        if problems or run != last:
             if now >= until:
                 raise TimedOut(
-                    f"{within_s:g} s after {node}: {'; '.join(wrong) or 'its coordinator keeps restarting'}",
-                    f"see 'svcs -x' there, and whether pkg made a new boot environment; {go_on}",
+                    f"{within_s:g} s after {node}: {'; '.join(problems) or 'its coordinator keeps restarting'}",
+                    f"see 'svcs -x' there, and whether pkg made a new boot environment; {continue_hint}",
                 )
-            well_since = now
-        elif now >= well_since + 2 * timeouts_of(status)["timeout_s"]:
+            healthy_since = now
+        elif now >= healthy_since + 2 * timeouts_of(status)["timeout_s"]:
             return status
-        session.step(f"{node}: {'; '.join(wrong) or 'watching its new coordinator'}")
+        session.step(f"{node}: {'; '.join(problems) or 'watching its new coordinator'}")
         time.sleep(_LOOK_S)

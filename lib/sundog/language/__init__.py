@@ -1,9 +1,9 @@
-"""Sundog's messages in the reader's language, from the catalogue that also serves the console.
+"""Translates Sundog's messages into the user's language, with the catalogue that the console also uses.
 
-Code, journal and JSON are English; a finished sentence is translated where it is shown. A catalogue is a folder of JSON
-files that map English to the language. In a key, {why} and {age} stand for a phrase that is translated in turn, {text}
-for any text, {names} for a list, and every other {name} for one word. What a catalogue lacks stays English.
-console/static/base/language.js does the same in the browser.
+Code, journal and JSON are in English; a finished sentence is translated where it is displayed. A catalogue is a
+directory of JSON files that map English to the language. In a key, {why} and {age} match a phrase that is translated in
+turn, {text} matches any text, {names} a list, and any other {name} one word. Text that is not in the catalogue stays
+English. console/static/base/language.js does the same in the browser.
 """
 
 import os
@@ -13,17 +13,19 @@ from functools import lru_cache
 from typing import Mapping, Pattern
 
 ENGLISH = "en"
-#: Each language by its own name.
+#: The name of each language, in that language.
 LANGUAGES = {ENGLISH: "English", "ja": "日本語"}
 _PHRASES = ("why", "age")
 _MATCHES = {"why": ".+?", "age": ".+?", "text": ".+?", "names": "[^ ]+?(?:, [^ ]+?)*"}
 _PLACE = r"\{(\w+)\}"
-#: A longer text is some program's output, and would take long to match.
+#: A longer text is the output of some program, and would be slow to match.
 _LONGEST = 600
 
 
 def chosen(environment: Mapping[str, str], encoding: str) -> str:
-    """The language of the locale (environ(7)), if there is a catalogue and the output's encoding can hold it."""
+    """Return the language of the locale (environ(7)), or English if it has no catalogue or does not fit the
+    encoding.
+    """
     locale = environment.get("LC_ALL") or environment.get("LC_MESSAGES") or environment.get("LANG") or ""
     code = locale.partition("_")[0].partition(".")[0].lower()
     try:
@@ -35,19 +37,19 @@ def chosen(environment: Mapping[str, str], encoding: str) -> str:
 
 @lru_cache(maxsize=None)
 def catalogue(code: str) -> Mapping[str, str]:
-    """English -> the language; empty for English."""
+    """Return the mapping from English to the language. It is empty for English."""
     import json
     from pathlib import Path
 
-    found: dict[str, str] = {}
+    entries: dict[str, str] = {}
     for path in sorted(Path(__file__).with_name(code).glob("*.json")):
-        found.update(json.loads(path.read_text(encoding="utf-8")))
-    # Advice is Markdown in the table of codes, and has plain quotes where it is printed.
-    return {**{key.replace("`", "'"): text.replace("`", "'") for key, text in found.items()}, **found}
+        entries.update(json.loads(path.read_text(encoding="utf-8")))
+    # Advice is Markdown in the table of journal codes, but is printed with plain quotes.
+    return {**{key.replace("`", "'"): text.replace("`", "'") for key, text in entries.items()}, **entries}
 
 
 def local(text: str) -> str:
-    """`text` in the language of this process, line by line."""
+    """Translate `text` into the language of this process, line by line."""
     code = chosen(os.environ, getattr(sys.stdout, "encoding", None) or "ascii")
     if code == ENGLISH:
         return text
@@ -55,7 +57,7 @@ def local(text: str) -> str:
 
 
 def translated(text: str, code: str) -> str:
-    """One line. Clauses between semicolons are translated one by one."""
+    """Translate one line. Clauses between semicolons are translated separately."""
     if len(text) > _LONGEST:
         return text
     return catalogue(code).get(text) or "; ".join(_clause(clause, code) for clause in text.split("; "))
@@ -65,17 +67,20 @@ def _clause(text: str, code: str) -> str:
     if text in catalogue(code):
         return catalogue(code)[text]
     for literal, key in _templates(code):
-        found = _pattern(key).fullmatch(text) if literal in text else None
-        if found:
+        match = _pattern(key).fullmatch(text) if literal in text else None
+        if match:
             return catalogue(code)[key].format_map(
-                {name: _clause(value, code) if name in _PHRASES else value for name, value in found.groupdict().items()}
+                {name: _clause(value, code) if name in _PHRASES else value for name, value in match.groupdict().items()}
             )
     return text
 
 
 @lru_cache(maxsize=None)
 def _templates(code: str) -> list[tuple[str, str]]:
-    """Keys with places, the most specific first, each behind its longest literal part."""
+    """Return each key that has placeholders, paired with its longest literal part.
+
+    The most specific keys come first.
+    """
     keys = sorted((key for key in catalogue(code) if "{" in key), key=lambda key: -len(re.sub(_PLACE, "", key)))
     return [(max(re.split(_PLACE, key)[::2], key=len), key) for key in keys]
 

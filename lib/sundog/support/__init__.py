@@ -1,4 +1,4 @@
-"""Diagnostics of one host: the host check, the journal of all nodes, and the support bundle.
+"""Diagnostics: the host check, the merged journal of all nodes, and the support bundle.
 
 The command runs them directly. The coordinator runs them in a child process, for the console.
 """

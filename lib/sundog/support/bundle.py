@@ -26,7 +26,7 @@ ETC = "/etc/sundog"
 VAR = "/var/sundog"
 LOGS = "/var/svc/log"
 COMMAND_S = 20.0
-#: Of each log of SMF: its end.
+#: Only this many bytes from the end of each SMF log are included.
 LOG_BYTES = 256 << 10
 COMMANDS = (
     ("services", "/usr/bin/svcs", "-xv"),
@@ -40,59 +40,63 @@ COMMANDS = (
     ("zones", "/usr/sbin/zoneadm", "list", "-cv"),
 )
 
-#: The lines of 'zpool list' and 'zoneadm list -cv' that name one: a host may have some that no group has.
+#: Patterns that find names in the output of 'zpool list' and 'zoneadm list -cv', because a host may have pools and
+#: zones that belong to no group.
 LISTED = {
     "pool": ("pools.txt", r"^([A-Za-z]\S*) +(?:[\d.,]+[BKMGTPE]?|-) "),
     "zone": ("zones.txt", r"^ *(?:\d+|-) +(\S+) +[a-z_]+ +/"),
 }
-#: The parts that only name releases. They stay as they are in an anonymous archive.
+#: The parts that contain only version information. They are not anonymised.
 RELEASES = ("about.txt", "release", "os-release")
 
 Part = tuple[str, Callable[[], str]]
 
 
 def for_download(control: str, anonymous: bool) -> dict[str, Any]:
-    """The answer to the operation `collect`."""
+    """Return the reply to the operation `collect`."""
     name, texts, missing = gathered(SilentClient(control), anonymous)
-    with tempfile.TemporaryDirectory() as folder:
-        path = os.path.join(folder, name)
+    with tempfile.TemporaryDirectory() as directory:
+        path = os.path.join(directory, name)
         write(path, name, texts)
         with open(path, "rb") as file:
             return {"file": f"{name}.tar.gz", "content": base64.b64encode(file.read()).decode(), "missing": missing}
 
 
 def gathered(session: DiagnosticClient, anonymous: bool) -> tuple[str, dict[str, str], dict[str, str]]:
-    """The archive's name, its texts without secrets, and why parts are missing."""
+    """Collect all parts. Return the archive's name, its texts without secrets, and the reason for each missing part."""
     host = os.uname().nodename.partition(".")[0]
     name = f"sundog-{'host' if anonymous else host}-{time.strftime('%Y%m%d-%H%M%S')}"
-    had: dict[str, str] = {}
+    contents: dict[str, str] = {}
     missing: dict[str, str] = {}
     with closing(session):
-        for part, look in parts(session):
-            session.step(f"looks for {part}")
+        for part, read_part in parts(session):
+            session.step(f"collecting {part}")
             try:
-                had[part] = had.get(part, "") + look()
+                contents[part] = contents.get(part, "") + read_part()
             except (SundogError, OSError) as error:
                 missing[part] = str(error)
-                had[part] = had.get(part, "") + f"not to be had: {error}\n"
-        session.step("takes secrets out")
-        clean = cleaner(anonymous, host, had)
+                contents[part] = contents.get(part, "") + f"not available: {error}\n"
+        session.step("removing secrets")
+        clean = cleaner(anonymous, host, contents)
         if anonymous and "cluster.yaml" not in missing:
             from sundog.support.anonymous.anonymizer import without_comments
 
-            had["cluster.yaml"] = without_comments(had["cluster.yaml"])
+            contents["cluster.yaml"] = without_comments(contents["cluster.yaml"])
         return (
             name,
             {
                 clean(part) if part.startswith("log/") else part: text if part in RELEASES else clean(text)
-                for part, text in had.items()
+                for part, text in contents.items()
             },
             missing,
         )
 
 
 def parts(session: DiagnosticClient) -> list[Part]:
-    """Name in the archive, and what brings its text; several may add to one."""
+    """Return each part's name in the archive, and the function that reads it.
+
+    Parts with the same name are concatenated.
+    """
     control = session.control
     files = [
         os.path.join(ETC, "cluster.yaml"),
@@ -155,7 +159,7 @@ def overview(status: dict[str, Any]) -> str:
 
 
 def check() -> str:
-    """What 'sundog check --here' says."""
+    """Return the output of 'sundog check --here'."""
     from sundog.support.host_check import looked_at, read
 
     path = os.path.join(ETC, "cluster.yaml")
@@ -164,23 +168,31 @@ def check() -> str:
     return "\n".join([*map(str, reading.problems if reading else ()), *host.lines, host.verdict, ""])
 
 
-def content(path: str, most: int = 0) -> str:
-    """`most`: only so many bytes of its end. Raises OSError."""
+def content(path: str, max_bytes: int = 0) -> str:
+    """Read a file, or only its last `max_bytes` bytes. Raises OSError."""
     with open(path, "rb") as file:
-        if most:
-            file.seek(max(os.path.getsize(path) - most, 0))
+        if max_bytes:
+            file.seek(max(os.path.getsize(path) - max_bytes, 0))
         return file.read().decode("utf-8", "replace")
 
 
 def answer(argv: list[str]) -> str:
-    """Raises CommandNotRun."""
-    done = run_command(argv, timeout_s=COMMAND_S)
-    how = "" if done.ok else "    [did not end in time]" if done.timed_out else f"    [status {done.rc}]"
-    return f"# {' '.join(argv)}{how}\n{done.out}{done.err}\n"
+    """Run a command, and return its command line and output. Raises CommandNotRun."""
+    result = run_command(argv, timeout_s=COMMAND_S)
+    if result.ok:
+        note = ""
+    elif result.timed_out:
+        note = "    [timed out]"
+    else:
+        note = f"    [status {result.rc}]"
+    return f"# {' '.join(argv)}{note}\n{result.out}{result.err}\n"
 
 
-def cleaner(anonymous: bool, host: str, had: Mapping[str, str] = {}) -> Callable[[str], str]:
-    """`had`: the parts of the archive."""
+def cleaner(anonymous: bool, host: str, contents: Mapping[str, str] = {}) -> Callable[[str], str]:
+    """Return a function that removes secrets from a text and, if `anonymous`, names.
+
+    `contents` holds the archive's parts.
+    """
     path = os.path.join(ETC, "cluster.yaml")
     try:
         source = content(path)
@@ -190,12 +202,12 @@ def cleaner(anonymous: bool, host: str, had: Mapping[str, str] = {}) -> Callable
     secrets += hidden.secrets_of_alerts(source)
     if not anonymous:
         return lambda text: hidden.without(text, secrets)
-    anonymizer = _anonymizer(path, host, had, secrets)
+    anonymizer = _anonymizer(path, host, contents, secrets)
     return lambda text: anonymizer.anonymize(hidden.without(text, secrets))
 
 
 def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: list[str]) -> "Anonymizer":
-    """Return one that knows the names in the configuration at `path`, and in the parts of the archive."""
+    """Return an Anonymizer that knows the names in the configuration at `path` and in the parts of the archive."""
     from sundog.support.anonymous import sources
     from sundog.support.anonymous.anonymizer import Anonymizer
     from sundog.support.host_check import read
@@ -228,8 +240,8 @@ def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: list[st
     return anonymizer
 
 
-def write(path: str, folder: str, texts: dict[str, str]) -> None:
-    """Nothing is left of one that could not be written. Raises SundogError."""
+def write(path: str, directory: str, texts: dict[str, str]) -> None:
+    """Write the archive, and delete it again if that fails. Raises SundogError."""
     try:
         file = os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb")
     except OSError as error:
@@ -238,9 +250,9 @@ def write(path: str, folder: str, texts: dict[str, str]) -> None:
         with file, tarfile.open(fileobj=file, mode="w:gz") as archive:
             for name, text in texts.items():
                 data = text.encode("utf-8", "replace")
-                one = tarfile.TarInfo(f"{folder}/{name}")
-                one.size, one.mtime, one.mode = len(data), int(time.time()), 0o600
-                archive.addfile(one, io.BytesIO(data))
+                member = tarfile.TarInfo(f"{directory}/{name}")
+                member.size, member.mtime, member.mode = len(data), int(time.time()), 0o600
+                archive.addfile(member, io.BytesIO(data))
     except BaseException as error:
         os.unlink(path)
         if isinstance(error, OSError):

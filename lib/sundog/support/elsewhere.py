@@ -1,4 +1,4 @@
-"""Asks other hosts directly, for root on a host whose coordinator is down or out of the cluster."""
+"""Queries other nodes directly, for root on a node whose coordinator is down or outside the cluster."""
 
 import os
 from typing import Any, Mapping, Optional
@@ -11,12 +11,15 @@ WITHIN_S = 3.0
 
 
 def possible(control: str) -> bool:
-    """Another socket than the usual one may belong to another cluster than /etc/sundog."""
+    """Return whether other nodes can be queried.
+
+    A non-default socket may belong to another cluster than /etc/sundog.
+    """
     return control == CONTROL and os.geteuid() == 0 and os.path.exists(CLUSTER)
 
 
 def status(node: str = "") -> Answer:
-    """The status of that node, or of the first that hears a leader. Raises SundogError."""
+    """Return the status of `node` or, by default, of the first node that has a leader. Raises SundogError."""
     import asyncio
 
     from sundog.peers import of_this_host
@@ -29,6 +32,7 @@ def status(node: str = "") -> Answer:
 
 
 def better_status(control: str) -> Optional[Answer]:
+    """Return the status of a node that is in the cluster, or None if there is none to be reached."""
     try:
         return status() if possible(control) else None
     except SundogError:
@@ -40,7 +44,7 @@ def is_inside(status: Mapping[str, Any]) -> bool:
 
 
 def all_hosts(control: str, request: Mapping[str, Any]) -> dict[str, Answer]:
-    """The answers of the other nodes; none where they cannot be asked."""
+    """Return the replies of the other nodes, or none if they cannot be queried."""
     if not possible(control):
         return {}
     import asyncio

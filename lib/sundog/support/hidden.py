@@ -1,4 +1,4 @@
-"""Takes secrets out of what is sent to others: by what stands before them, and those that this host's files have."""
+"""Removes secrets from text that leaves the host: values after keywords such as "password", and known file contents."""
 
 import json
 import os
@@ -7,15 +7,15 @@ import stat
 from typing import Callable, Iterable, Match, Pattern, Sequence, Union
 
 REMOVED = "(removed)"
-#: Shorter ones are found in any text.
+#: A shorter secret would match in any text.
 LEAST = 4
 LARGEST = 4096
 
 _SECOND_KEY = re.compile(r"^[A-Za-z0-9+/]{43}=$")  # while the cluster's key changes
 _NAMED = r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|(?:api|secret)[-_]?key|community|credential|_kg)s?"
-#: svc.startd writes each method into its log as the shell gets it, with a backslash before blanks and quotes.
+#: svc.startd logs each method as the shell receives it, with a backslash before blanks and quotes.
 _BLANK = r"(?:\\?[ \t])"
-#: A variable, the output of a command, or a path is none.
+#: A variable, a command substitution or a path is not a secret.
 _VALUE = (
     r"(?!\\?['\"]?(?:[$`/<@{\[]|file:|env:|\(removed\)))"
     r"(?:\\?\"[^\"\n]*\"|\\?'[^'\n]*'|(?:\\[;&,}'\"]|[^\s'\",;}&])+)"
@@ -55,41 +55,41 @@ _PATTERNS: tuple[tuple[Pattern[str], Union[str, Callable[[Match[str]], str]]], .
 
 
 def without(text: str, secrets: Sequence[str] = ()) -> str:
-    """`secrets`: to be removed wherever they stand."""
+    """Return `text` without recognisable secrets, and without any occurrence of `secrets`."""
     for secret in sorted(secrets, key=len, reverse=True):
         text = text.replace(secret, REMOVED)
-    for pattern, instead in _PATTERNS:
-        text = pattern.sub(instead, text)
+    for pattern, replacement in _PATTERNS:
+        text = pattern.sub(replacement, text)
     return text
 
 
 def secrets_in(paths: Iterable[str]) -> list[str]:
-    """What private files have in their first line, where keys and passwords are read from."""
-    found = []
+    """Return the first line of each private file, which is where keys and passwords are stored."""
+    secrets = []
     for path in paths:
         try:
-            about = os.stat(path)
-            if not stat.S_ISREG(about.st_mode) or about.st_mode & 0o077 or about.st_size > LARGEST:
+            info = os.stat(path)
+            if not stat.S_ISREG(info.st_mode) or info.st_mode & 0o077 or info.st_size > LARGEST:
                 continue
             with open(path, encoding="utf-8-sig", errors="replace") as file:
                 first, second = file.readline().strip(), file.readline().strip()
         except OSError:
             continue
-        # A PEM key is found by its first line, which has to stay until then.
+        # A PEM key is recognised by its first line, so that line must remain until the pattern is applied.
         if len(first) >= LEAST and not first.startswith(("-----BEGIN", "#!")) and ".yaml" not in os.path.basename(path):
-            found += [first, json.dumps(first)[1:-1], *_SECOND_KEY.findall(second)]
-    return found
+            secrets += [first, json.dumps(first)[1:-1], *_SECOND_KEY.findall(second)]
+    return secrets
 
 
 def named_files(source: str) -> list[str]:
-    """Paths that a configuration names: files with passwords are among them."""
+    """Return the paths in a configuration, which include its password files."""
     return re.findall(r"[:\[,]\s*['\"]?(/[^\s'\",}\]]+)", source)
 
 
 def secrets_of_alerts(source: str) -> list[str]:
-    """What follows the server in the URLs of a configuration's alerts: to a chat server that is the password.
+    """Return the path and query of each alert URL in a configuration. For a chat server, that part is the password.
 
-    The text is searched, as it may not parse.
+    The text is searched with patterns, because it may not be valid YAML.
     """
     alerts = "".join(re.findall(r"""^['"]?alerts['"]? *:.*?(?=^\w|\Z)""", source, re.MULTILINE | re.DOTALL))
     return re.findall(rf"https?://[^\s/?]+([/?][^\s'\",}}]{{{2 * LEAST},}})", alerts)

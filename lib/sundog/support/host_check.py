@@ -13,7 +13,7 @@ IN_FORCE = "/etc/sundog/cluster.yaml"
 
 
 class Host(NamedTuple):
-    """What was found on this host: what it lacks, what is worth a thought, and each thing that was looked at."""
+    """The result of the host check: missing prerequisites, warnings, and the result for each requirement."""
 
     lacks: list[str] = []
     warnings: list[str] = []
@@ -28,37 +28,39 @@ class Host(NamedTuple):
 
     @property
     def lacking(self) -> str:
-        return f"lacks {len(self.lacks)} thing{'s' if len(self.lacks) > 1 else ''}"
+        return f"has {len(self.lacks)} missing prerequisite{'s' if len(self.lacks) > 1 else ''}"
 
     @property
     def verdict(self) -> str:
         can = self.lacking if self.lacks else "can be a node"
-        return f"this host {can}: {len(self.assumptions)} things were looked at"
+        return f"this host {can}: {len(self.assumptions)} requirements were checked"
 
 
 def looked_at(cluster: Optional[Cluster]) -> Host:
-    """This host, as a node of `cluster`; as one that may run anything where there is none yet."""
+    """Check this host as a node of `cluster` or, if there is no configuration yet, for every resource type."""
     from sundog.resource import names as type_names
     from sundog.solaris.host import Host as ThisHost
     from sundog.support.host import table
 
     types = (
-        type_names() if cluster is None else {one.type for group in cluster.groups.values() for one in group.resources}
+        type_names()
+        if cluster is None
+        else {entry.type for group in cluster.groups.values() for entry in group.resources}
     )
-    found = table.looked_at(ThisHost(), types)
-    lacks = [str(one) for one in found if one.lacks]
-    warnings = [str(one) for one in found if one.state != table.AS_ASSUMED and not one.lacks]
-    if cluster and len(found) > 1:  # on another system nothing but that is looked at
+    results = table.looked_at(ThisHost(), types)
+    missing = [str(entry) for entry in results if entry.lacks]
+    warnings = [str(entry) for entry in results if entry.state != table.AS_ASSUMED and not entry.lacks]
+    if cluster and len(results) > 1:  # on another operating system nothing else is checked
         try:
             name = cluster.name if cluster.single else os.uname().nodename.split(".")[0]
             warnings += refused(cluster, name, ThisHost())
         except SundogError as error:
             warnings.append(str(error))
-    return Host((objections(cluster) if cluster else []) + lacks, warnings, [one.plain() for one in found])
+    return Host((objections(cluster) if cluster else []) + missing, warnings, [entry.plain() for entry in results])
 
 
 def of_this_host() -> dict[str, Any]:
-    """The answer to the operation `check-host`."""
+    """Return the reply to the operation `check-host`."""
     reading = read(IN_FORCE)
     host = looked_at(reading.cluster)
     return {"lacks": host.lacks, "warnings": [*map(str, reading.problems), *host.warnings], "text": host.verdict}

@@ -1,4 +1,4 @@
-"""Where `sundog log` gets its entries: this host's coordinator, its files, or the other hosts."""
+"""Fetches the entries for `sundog log`, from this node's coordinator, from its files, or from the other nodes."""
 
 import os
 import time
@@ -20,9 +20,9 @@ POLL_S = 1.0
 
 
 def of_cluster(session: DiagnosticClient, lines: int, follow: bool, choice: Choice) -> Iterator[Entry]:
-    """Raises NoDaemon, Refused."""
+    """Yield the merged entries of all nodes. Raises NoDaemon, Refused."""
     try:
-        # Following needs to know where each host's journal ends.
+        # To follow the journals, the position of the end of each is needed.
         answer = session.control.ask(**choice.request(min(max(lines, RECENT * follow), MOST_LINES)))
     except Refused as error:
         from sundog.core.cause import legacy
@@ -38,15 +38,15 @@ def of_cluster(session: DiagnosticClient, lines: int, follow: bool, choice: Choi
     session.close()
     report_missing(answer["missing"])
     if answer.get("truncated") or lines > len(answer["entries"]) == MOST_LINES:
-        _warn("older lines are left out: ask for them with --until, or with --local on each host")
+        _warn("older entries are omitted; use --until, or --local on each node")
     yield from replace(choice, since="").last(answer["entries"], lines)
     if follow:
         yield from _following(session, choice, answer)
 
 
 def report_missing(missing: Mapping[str, str]) -> None:
-    for node, why in missing.items():
-        _warn(f"lines of {node} are missing: {why}")
+    for node, reason in missing.items():
+        _warn(f"lines of {node} are missing: {reason}")
 
 
 def report_skipped(skipped: list[str]) -> None:
@@ -55,11 +55,13 @@ def report_skipped(skipped: list[str]) -> None:
 
 
 def _following(session: DiagnosticClient, choice: Choice, answer: Mapping[str, Any]) -> Iterator[Entry]:
-    """Each host is followed by its cursor, or by time if it runs an earlier version or has not answered yet."""
+    """Yield new entries. A node is followed by its cursor, or by time if it is of an earlier version or has not
+    replied.
+    """
     oldest = answer["entries"][0]["time"] if answer["entries"] else ""
     after: dict[str, str] = dict.fromkeys(answer["hosts"], oldest)
     cursors: dict[str, str] = {}
-    # Hosts that are followed by time repeat entries, and so do the last words of a host.
+    # Entries can arrive twice: from nodes that are followed by time, and among the final lines before a self-reset.
     seen: dict[tuple[str, ...], None] = {}
     while True:
         for entry in answer["entries"]:
@@ -73,18 +75,18 @@ def _following(session: DiagnosticClient, choice: Choice, answer: Mapping[str, A
         missed = answer["missing"]
         answer = session.control.ask(**choice.request(MOST_LINES), after=after, cursors=cursors)
         session.close()
-        report_missing({node: why for node, why in answer["missing"].items() if node not in missed})
+        report_missing({node: reason for node, reason in answer["missing"].items() if node not in missed})
         yield from [entry for entry in answer["entries"] if entries.identity(entry) not in seen]
 
 
 def of_files(paths: Sequence[str], lines: int, choice: Choice) -> list[Entry]:
-    """The last entries of journal files, which are read line by line. Raises NoJournal."""
+    """Return the last entries of journal files, which are read line by line. Raises NoJournal."""
     damages = {path: Damage() for path in paths}
-    found = choice.last_merged((entries.each(path, damage) for path, damage in damages.items()), lines)
+    merged = choice.last_merged((entries.each(path, damage) for path, damage in damages.items()), lines)
     for path, damage in damages.items():
         if damage:
             _warn(f"{path}: {damage}")
-    return found
+    return merged
 
 
 def _without_coordinator(session: DiagnosticClient, lines: int, choice: Choice, error: NoDaemon) -> dict[str, Any]:
@@ -100,32 +102,32 @@ def _without_coordinator(session: DiagnosticClient, lines: int, choice: Choice, 
             raise error from None
         own = []
     if not choice:
-        _warn(f"{error.what}: this is what it has written before" + (", and the other hosts" if answers else ""))
+        _warn(f"{error.what}: showing its stored journal" + (", and those of the other nodes" if answers else ""))
     here = {"ok": True, "entries": own, "clock": time.time(), "at": time.monotonic()}
     return entries.of_cluster({name: here, **answers}, lines, lines)
 
 
 def of_this_host(session: DiagnosticClient, lines: int, follow: bool, choice: Choice) -> Iterator[Entry]:
-    """Raises NoDaemon."""
+    """Yield the entries of this node only. Raises NoDaemon."""
     if not follow and (choice or lines > RECENT):
         try:
             yield from choice.last(entries.with_audit(), lines)
             return
-        except NoJournal:  # The coordinator answers users who may not read its files.
+        except NoJournal:  # The coordinator serves users who may not read its files.
             pass
     asked = min(lines, RECENT) if follow or not choice else RECENT
     try:
-        fitting = (entry for _, entry in choice.select(session.control.log(asked, follow)))
-        yield from fitting if follow or not choice else Choice().last(fitting, lines)
+        matching = (entry for _, entry in choice.select(session.control.log(asked, follow)))
+        yield from matching if follow or not choice else Choice().last(matching, lines)
     except NoDaemon as error:
         if follow:
             raise
         try:
-            kept = choice.last(entries.with_audit(), lines)
+            stored = choice.last(entries.with_audit(), lines)
         except NoJournal:
             raise error from None
-        _warn(f"{error.what}: this is what it has written before")
-        yield from kept
+        _warn(f"{error.what}: showing its stored journal")
+        yield from stored
 
 
 def _warn(text: str) -> None:

@@ -1,10 +1,10 @@
-"""Colours for a terminal, by rich. It is imported at the first coloured word, so a pipe never waits for it."""
+"""Colours text for a terminal. rich is imported on first use, so output to a pipe never pays for the import."""
 
 import os
 
 
 def coloured(text: str, style: str) -> str:
-    """`style` as rich writes it: "bold red". Plain with NO_COLOR, at a dumb terminal, and without rich."""
+    """Apply a rich style such as "bold red". Return plain text with NO_COLOR, at a dumb terminal, or without rich."""
     if os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb":
         return text
     try:

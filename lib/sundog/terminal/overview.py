@@ -1,6 +1,7 @@
-"""The whole cluster at a glance: what is wrong first, then what runs where. Pure: from the status alone.
+"""Renders the output of `sundog status`: first the problems, then the nodes and groups. It uses only the status.
 
-The coordinator says what is wrong. Only for one of an earlier version, which has no `problems`, does `wrong` find out.
+The coordinator reports the problems. A coordinator of an earlier version sends no `problems`, and only then does
+`wrong` derive them from the other fields.
 """
 
 from datetime import datetime, timezone
@@ -12,9 +13,9 @@ from sundog.terminal.colour import coloured
 from sundog.terminal.show import Page, printable
 
 Status = Mapping[str, Any]
-#: Group -> what speaks against every other host.
+#: For each group without a ready standby, the reason why no other node can run it.
 Alone = Mapping[str, str]
-#: Lines of a terminal that are not the answer's: the command, and the next prompt.
+#: Terminal lines that the output cannot use: the command line and the next prompt.
 TAKEN = 3
 MOST_NAMES = 6
 #: Problems for which the overview has a more detailed line from another field of the status.
@@ -22,83 +23,91 @@ _SHOWN_IN_DETAIL = ("maintenance", "node-detached", "stale-mirror")
 _HEALTH_COLOURS = {"ok": "green", "critical": "red"}
 
 
-def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote: bool = False) -> str:
-    """`every`: a line for each group, even where a terminal has no room for that. `remote`: of another host."""
+def overview(status: Status, without_standby: Alone, page: Page, every: bool = False, remote: bool = False) -> str:
+    """Render the status.
+
+    With `every`, list each group even if the terminal is too short. `remote` means that the status is from another
+    node.
+    """
     lease = status.get("lease_s")
     first = (
         f"cluster {status['cluster']}, configuration {status.get('config_version')}, "
         f"ledger {status.get('version')}; leader {status.get('leader') or 'none'}; "
-        f"{'told by' if remote else 'this is'} {status['node']}, "
+        f"{'reported by' if remote else 'this is'} {status['node']}, "
         + (f"lease {lease:.1f} s" if isinstance(lease, (int, float)) else "no lease")
     )
     if status.get("mode") == "single":
         first = f"single host {status['node']}, configuration {status.get('config_version')}"
-        alone = {}
-    lines = [line for text in (first, status.get("waits")) if text for line in show.wrapped(local(text), on.width)]
+        without_standby = {}
+    lines = [line for text in (first, status.get("waits")) if text for line in show.wrapped(local(text), page.width)]
     troubled: Collection[str]
     if "problems" in status:
         troubled = [name for name, group in status["groups"].items() if not group.get("serving")]
-        lines += verdict(status, on, every)
+        lines += verdict(status, page, every)
         notes = [*dropped(status), *never_good(status), *untrusted_probes(status)]
     else:
         troubled = troubles = {
             name: text for name, group in status["groups"].items() if (text := unheard(status, group) or trouble(group))
         }
-        lines += section("WRONG", wrong(status, troubles, alone), on, "red")
+        lines += section("PROBLEMS", wrong(status, troubles, without_standby), page, "red")
         notes = warnings(status)
-    lines += section("MAINTENANCE", [*maintenance(status), *detached(status)], on, "yellow")
+    lines += section("MAINTENANCE", [*maintenance(status), *detached(status)], page, "yellow")
     moving = [show.under_way(name, group) for name, group in status["groups"].items()]
-    lines += section("UNDER WAY", [line for line in moving if line], on, "yellow")
-    lines += ["", *show.table(show.NODE_HEAD, nodes(status, on), on).split("\n")]
+    lines += section("UNDER WAY", [line for line in moving if line], page, "yellow")
+    lines += ["", *show.table(show.NODE_HEAD, nodes(status, page), page).split("\n")]
     end = [
         line
         for text in (*versions(status), *notes, *arbiter(status))
-        for line in show.wrapped(local(text), on.width, "  ")
+        for line in show.wrapped(local(text), page.width, "  ")
     ]
     end = ["", *end] if end else []
-    room = on.height - TAKEN - len(lines) - len(end) - 2
-    table = groups(status, troubled, on, 0 if every else max(room, 1) if on.height else 0)
+    room = page.height - TAKEN - len(lines) - len(end) - 2
+    max_lines = max(room, 1) if page.height and not every else 0
+    table = groups(status, troubled, page, max_lines)
     return "\n".join([*lines, "", *table, *end])
 
 
-def verdict(status: Status, on: Page, every: bool) -> list[str]:
-    """The health, and the problems that no other section has."""
+def verdict(status: Status, page: Page, every: bool) -> list[str]:
+    """Return the health line, and the problems that no other section shows."""
     health = status["health"]
     moving = {name for name, group in status["groups"].items() if show.under_way(name, group)}
     shown = [
-        one
-        for one in status["problems"]
-        if one["code"] not in _SHOWN_IN_DETAIL and not (one["code"] == "group-in-transition" and one["group"] in moving)
+        problem
+        for problem in status["problems"]
+        if problem["code"] not in _SHOWN_IN_DETAIL
+        and not (problem["code"] == "group-in-transition" and problem["group"] in moving)
     ]
     stale = [line for name, group in status["groups"].items() for line in show.stale_pools(name, group)]
-    known = problems.lines((one for one in shown if one["severity"] != "unknown"), every)
-    unknown = problems.lines((one for one in shown if one["severity"] == "unknown"), every)
+    known = problems.lines((problem for problem in shown if problem["severity"] != "unknown"), every)
+    unknown = problems.lines((problem for problem in shown if problem["severity"] == "unknown"), every)
     line = local(f"health: {health}")
     return [
-        coloured(line, _HEALTH_COLOURS.get(health, "yellow")) if on.width else line,
-        *section("WRONG", [*known, *stale], on, "red"),
-        *section("UNKNOWN", unknown, on, "yellow"),
+        coloured(line, _HEALTH_COLOURS.get(health, "yellow")) if page.width else line,
+        *section("PROBLEMS", [*known, *stale], page, "red"),
+        *section("UNKNOWN", unknown, page, "yellow"),
     ]
 
 
-def section(head: str, said: Sequence[str], on: Page, colour: str) -> list[str]:
-    """Nothing where there is nothing to say."""
-    lines = [line for text in said for line in show.wrapped(f"  {printable(local(text))}", on.width, "    ")]
-    return ["", coloured(local(head), f"bold {colour}") if on.width else local(head), *lines] if lines else []
+def section(head: str, items: Sequence[str], page: Page, colour: str) -> list[str]:
+    """Return a heading with its indented items, or no lines if there are no items."""
+    lines = [line for text in items for line in show.wrapped(f"  {printable(local(text))}", page.width, "    ")]
+    return ["", coloured(local(head), f"bold {colour}") if page.width else local(head), *lines] if lines else []
 
 
 def maintenance(status: Status) -> list[str]:
-    """What is drained or suspended: why, by whom, until when."""
+    """Return a line for each maintenance record, with its reason, author and expiry."""
     return [
-        f"{one['what']} is {one['done']} {'until ' + when(one['until']) if one['until'] else 'until it is resumed'}"
-        f", since {when(one['since'])}: {one['reason']} ({one['by']})"
-        for one in status.get("maintenance") or ()
+        f"{entry['what']} is {entry['done']} "
+        f"{'until ' + when(entry['until']) if entry['until'] else 'until it is resumed'}"
+        f", since {when(entry['since'])}: {entry['reason']} ({entry['by']})"
+        for entry in status.get("maintenance") or ()
     ]
 
 
 def detached(status: Status) -> list[str]:
     return [
-        f"{name} runs its groups without a coordinator, and nothing watches or moves them: 'svcadm enable -r "
+        f"{name} runs its groups without a coordinator, so they have no health checks and no failover: 'svcadm "
+        "enable -r "
         f"sundog' there; if it is off, 'sundog fence confirm {name}'"
         for name, node in status["nodes"].items()
         if node.get("detached")
@@ -106,22 +115,22 @@ def detached(status: Status) -> list[str]:
 
 
 def versions(status: Status) -> list[str]:
-    """Each host's Sundog, in one line."""
+    """Return one line with the Sundog version of each node."""
     hosts: dict[str, list[str]] = {}
     for name, node in status["nodes"].items():
         if "version" in node:
             hosts.setdefault(node["version"] or "unknown", []).append(name)
-    said = [f"{version} on {'all hosts' if len(hosts) == 1 else ', '.join(names)}" for version, names in hosts.items()]
-    return [printable(f"version {'; '.join(said)}")] if said else []
+    parts = [f"{version} on {'all hosts' if len(hosts) == 1 else ', '.join(names)}" for version, names in hosts.items()]
+    return [printable(f"version {'; '.join(parts)}")] if parts else []
 
 
 def when(seconds: float) -> str:
-    """An instant of a wall clock, as this host shows it."""
+    """Format a Unix time in this host's time zone."""
     return show.clock(datetime.fromtimestamp(seconds, timezone.utc).isoformat())
 
 
 def nodes(status: Status, on: Page) -> list[show.Row]:
-    """Where many links would leave the groups no room, those that are up are counted."""
+    """Return the rows of the node table. If the links would take too much width, those that are up are only counted."""
     rows = show.node_rows(status)
     if on.width and any(len(row[3]) > on.width // 3 for row in rows):
         return [
@@ -139,18 +148,21 @@ def links(states: Mapping[str, str]) -> str:
     )
 
 
-def groups(status: Status, troubled: Collection[str], on: Page, room: int) -> list[str]:
-    """The table of groups. Where more than `room` lines are needed, those that are well are counted (0: no bound)."""
+def groups(status: Status, troubled: Collection[str], page: Page, max_lines: int) -> list[str]:
+    """Return the table of groups.
+
+    If it needs more than `max_lines` lines, healthy groups are only counted; 0 means no limit.
+    """
     shown = status["groups"]
-    if room and len(shown) > room:
+    if max_lines and len(shown) > max_lines:
         shown = {name: group for name, group in shown.items() if name in troubled or not at_rest(group)}
-    # At a terminal, what is to say of single resources stands further up.
-    rows = show.group_rows({"groups": shown}, brief=bool(on.width))
+    # At a terminal, the details of single resources are already shown among the problems.
+    rows = show.group_rows({"groups": shown}, brief=bool(page.width))
     more = len(status["groups"]) - len(shown)
-    told = f"{more} {'more ' if rows else ''}groups are online and well: 'sundog status --all' has a line for each"
+    summary = f"{more} {'more ' if rows else ''}groups are online and healthy: 'sundog status --all' lists them"
     return [
-        *(show.table(show.GROUP_HEAD, rows, on, cut=True).split("\n") if rows or not more else []),
-        *([local(told)] if more else []),
+        *(show.table(show.GROUP_HEAD, rows, page, cut=True).split("\n") if rows or not more else []),
+        *([local(summary)] if more else []),
     ]
 
 
@@ -158,14 +170,17 @@ def at_rest(group: Mapping[str, Any]) -> bool:
     return bool(group["state"] == "online" and not group.get("doing"))
 
 
-def wrong(status: Status, troubles: Mapping[str, str], alone: Alone) -> list[str]:
-    """What an operator should see to, the worst first."""
+def wrong(status: Status, troubles: Mapping[str, str], without_standby: Alone) -> list[str]:
+    """Derive the problems, worst first, from the status of a coordinator that does not report them."""
     of_groups = status["groups"].items()
     outside = status["nodes"].get(status["node"], {}).get("state") == "out"
     lost = (
         []
         if status.get("leader")
-        else [f"{status['node']} hears no leader: what it shows of other hosts may be old; ask one of them, too"]
+        else [
+            f"no quorum: {status['node']} has no leader, so its view of other nodes may be out of date; check on "
+            "another node too"
+        ]
     )
     return [
         *lost,
@@ -189,8 +204,8 @@ def wrong(status: Status, troubles: Mapping[str, str], alone: Alone) -> list[str
         *sick(status),
         *failures(status),
         *together(
-            (name, f"no other host could take it: {why}")
-            for name, why in alone.items()
+            (name, f"no other node can run it: {reason}")
+            for name, reason in without_standby.items()
             if not status["groups"].get(name, {}).get("strays")
         ),
         *together(
@@ -204,20 +219,25 @@ def wrong(status: Status, troubles: Mapping[str, str], alone: Alone) -> list[str
 
 
 def strays(status: Status, troubles: Mapping[str, str]) -> list[str]:
-    """Resources that are active without a permit, unless the group's own line has said so."""
+    """Return a line for each resource that is active without a permit, unless the group's own line mentions it."""
     return [
-        f"{name}: {one['text']}; it starts on no other node meanwhile"
+        f"{name}: {stray['text']}; it starts on no other node meanwhile"
         for name, group in status["groups"].items()
-        for one in group.get("strays") or ()
-        if one["text"] not in troubles.get(name, "")
+        for stray in group.get("strays") or ()
+        if stray["text"] not in troubles.get(name, "")
     ]
 
 
 def layout_failures(answer: Mapping[str, Any]) -> list[str]:
-    """From a status or the answer to an apply. Groups that fail on a node for the same cause share a line."""
+    """Describe the SMF setup failures in a status or an apply reply.
+
+    Groups with the same node and cause share a line.
+    """
     groups: dict[tuple[str, str], list[str]] = {}
-    for one in answer.get("layout_failures") or ():
-        groups.setdefault((one["node"], one["cause"]), []).extend([one["group"]] if one["group"] else [])
+    for failure in answer.get("layout_failures") or ():
+        groups.setdefault((failure["node"], failure["cause"]), []).extend(
+            [failure["group"]] if failure["group"] else []
+        )
     return [
         f"{node} cannot set up the SMF instances of {named(names)}: {printable(cause)}"
         if names
@@ -227,20 +247,20 @@ def layout_failures(answer: Mapping[str, Any]) -> list[str]:
 
 
 def never_good(status: Status) -> list[str]:
-    """Of this host's groups: only the owner has the findings."""
-    frozen = {one["what"] for one in status.get("maintenance") or ()}
+    """Return a warning for each unverified monitor of this node's groups. Only the owner has the check results."""
+    frozen = {entry["what"] for entry in status.get("maintenance") or ()}
     lines = (
-        show.never_good(name, monitor, status["node"], one)
+        show.never_good(name, monitor, status["node"], entry)
         for name, group in status["groups"].items()
-        for monitor, one in (group.get("monitors") or {}).items()
+        for monitor, entry in (group.get("monitors") or {}).items()
         if f"{name}.{monitor}" not in frozen
     )
     return [line for line in lines if line]
 
 
 def not_emptied(status: Status) -> list[str]:
-    """An operator who reads only "drained" reboots the host under its groups."""
-    drained = {one["what"] for one in status.get("maintenance") or () if one["done"] == "drained"}
+    """List the groups that still run on a drained node, so that an operator does not reboot it under them."""
+    drained = {entry["what"] for entry in status.get("maintenance") or () if entry["done"] == "drained"}
     return together(
         (name, f"still on {group['owner']}, which is drained")
         for name, group in status["groups"].items()
@@ -249,41 +269,46 @@ def not_emptied(status: Status) -> list[str]:
 
 
 def set_aside(status: Status) -> list[str]:
-    """The maintenance that keeps groups from moving."""
+    """Return the maintenance records that keep groups from moving."""
     kinds = ("the cluster", "group ", "node ")
     return maintenance(
-        {"maintenance": [one for one in status.get("maintenance") or () if one["what"].startswith(kinds)]}
+        {"maintenance": [entry for entry in status.get("maintenance") or () if entry["what"].startswith(kinds)]}
     )
 
 
 def unheard(status: Status, group: Mapping[str, Any]) -> str:
-    """The ledger has a group online until it is taken over, which a stretch or a fence can put off for long."""
+    """Return a warning if the group's owner is down, else "".
+
+    The ledger lists the group as online until the failover, which a timeout multiplier or fencing can delay for long.
+    """
     owner = status["nodes"].get(group.get("owner"), {})
     silent = group["state"] == "online" and owner.get("state") == "down" and not owner.get("detached")
     return f"may not be serving: {group['owner']} is down" if silent else ""
 
 
 def trouble(group: Mapping[str, Any]) -> str:
-    """Why its users are not served, or not by all of it."""
+    """Return why the group is fully or partly out of service, or ""."""
     if group["state"] == "stop-failed":
         return f"does not stop on {group['owner']}: {show.reason(group)}"
     if group["state"] == "offline" and group.get("wanted") == "online":
         return f"offline: {show.reason(group) or 'no reason is known'}"
-    said = list(show.odd(group).values()) if group["state"] == "online" and not group.get("doing") else []
-    said += [
-        f"{name} says: {one['said']}" for name, one in (group.get("monitors") or {}).items() if one["state"] == "bad"
+    details = list(show.odd(group).values()) if group["state"] == "online" and not group.get("doing") else []
+    details += [
+        f"monitor {name} failed: {result['said']}"
+        for name, result in (group.get("monitors") or {}).items()
+        if result["state"] == "bad"
     ]
-    # Only the owner has the findings; other hosts learn of an ill group from the ledger.
-    return ", ".join(said) or (show.reason(group) if group.get("ill") else "")
+    # Only the owner has the check results. Other nodes learn from the ledger that a group is unhealthy.
+    return ", ".join(details) or (show.reason(group) if group.get("ill") else "")
 
 
-def together(said: Iterable[tuple[str, str]]) -> list[str]:
-    """ "web, db: offline": names of which the same is said share a line; nothing is said of those with no text."""
+def together(entries: Iterable[tuple[str, str]]) -> list[str]:
+    """Merge names that have the same text into one line, such as "web, db: offline". Skip names without a text."""
     names: dict[str, list[str]] = {}
-    for name, text in said:
+    for name, text in entries:
         if text:
             names.setdefault(text, []).append(name)
-    return [f"{named(found)}: {text}" for text, found in names.items()]
+    return [f"{named(members)}: {text}" for text, members in names.items()]
 
 
 def named(names: Sequence[str]) -> str:
@@ -296,62 +321,63 @@ def failures(status: Status) -> list[str]:
     return [
         f"{name} failed on {failure['node']}"
         + (f" {failure['count']} times" if failure.get("count", 1) > 1 else "")
-        + f": {printable(failure.get('reason') or 'no reason given')}; 'sundog group clear {name}' forgets it"
+        + f": {printable(failure.get('reason') or 'no reason given')}; to clear the failure, run 'sundog group "
+        f"clear {name}'"
         for name, group in status["groups"].items()
         for failure in group.get("failures") or ()
     ]
 
 
 def warnings(status: Status) -> list[str]:
-    """What serves, and an operator should know of all the same; and whether anybody looks."""
+    """Return the warnings of health checks, and a line if the checks are not running."""
     lines = [
-        f"{name}: {looked_at}: {printable(one['warning'])}"
+        f"{name}: {check}: {printable(result['warning'])}"
         for name, group in status["groups"].items()
-        for looked_at, one in {**(group.get("watch") or {}), **(group.get("monitors") or {})}.items()
-        if one.get("warning")
+        for check, result in {**(group.get("watch") or {}), **(group.get("monitors") or {})}.items()
+        if result.get("warning")
     ]
     lines += [
-        f"{status['node']}: {name}: {printable(one['warning'])}"
-        for name, one in (status.get("monitors") or {}).items()
-        if one.get("warning")
+        f"{status['node']}: {name}: {printable(result['warning'])}"
+        for name, result in (status.get("monitors") or {}).items()
+        if result.get("warning")
     ]
     lines += untrusted_probes(status)
-    unseen = {
-        one["said"]
+    reasons = {
+        result["said"]
         for group in status["groups"].values()
-        for one in (group.get("watch") or {}).values()
-        if one["state"] == "waiting" and one.get("said")
+        for result in (group.get("watch") or {}).values()
+        if result["state"] == "waiting" and result.get("said")
     }
-    return lines + [f"what runs on {status['node']} is not looked at: {said}" for said in sorted(unseen)]
+    return lines + [f"health checks are not running on {status['node']}: {reason}" for reason in sorted(reasons)]
 
 
 def untrusted_probes(status: Status) -> list[str]:
     return [
-        f"{name}: {resource}: its probe says yes where it is stopped, so a second copy would go unnoticed"
+        f"{name}: {resource}: its probe succeeds even where it is stopped, so a second copy would go unnoticed"
         for name, group in status["groups"].items()
         for resource in group.get("untrusted_probes") or ()
     ]
 
 
 def arbiter(status: Status) -> list[str]:
-    """How the ping arbiter's targets look from here."""
+    """Return the state of the tie-breaker's ping targets, as seen from this node."""
     targets = (status.get("arbiter") or {}).get("targets") or {}
-    said = ", ".join(f"{name} {'answers' if one['answers'] else 'is silent'}" for name, one in targets.items())
-    return [f"arbiter: {said}; {status['arbiter']['threshold']} must answer"] if targets else []
+    states = ", ".join(f"{name} {'answers' if target['answers'] else 'is silent'}" for name, target in targets.items())
+    return [f"ping tie-breaker: {states}; {status['arbiter']['threshold']} must answer"] if targets else []
 
 
 def sick(status: Status) -> list[str]:
-    """What the probes of this host have found, and the state of its watchdog if that is bad."""
+    """Return the failed health checks of this host, and a failing hardware watchdog."""
     host = dict(status.get("host") or {})
     failfast = host.pop("failfast", None) or {}
-    lines = [f"{status['node']} is not well: {printable(text)}" for text in host.values() if text != "well"]
+    lines = [f"{status['node']} is unhealthy: {printable(text)}" for text in host.values() if text != "well"]
     lines += [
-        f"{status['node']}: {name} says: {printable(one['said'])}"
-        for name, one in (status.get("monitors") or {}).items()
-        if one["state"] == "bad"
+        f"{status['node']}: monitor {name} failed: {printable(result['said'])}"
+        for name, result in (status.get("monitors") or {}).items()
+        if result["state"] == "bad"
     ]
     if failfast.get("watchdog") == "failing":
-        lines.append(f"{status['node']}: its controller's watchdog does not take its commands")
+        lines.append(f"{status['node']}: the hardware watchdog does not accept commands")
     return lines
 
 
@@ -366,8 +392,8 @@ def fence_troubles(status: Status) -> list[str]:
 
 def dropped(status: Status) -> list[str]:
     counts = (status.get("counters") or {}).get("dropped") or {}
-    said = (
+    reasons = (
         ("key", "with a wrong key (another cluster on this network, or another key file)"),
-        ("garbage", "that were garbage"),
+        ("garbage", "that were malformed"),
     )
-    return [f"{counts[kind]} frames dropped {why}" for kind, why in said if counts.get(kind)]
+    return [f"{counts[kind]} frames dropped {reason}" for kind, reason in reasons if counts.get(kind)]

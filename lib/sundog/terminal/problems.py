@@ -1,4 +1,4 @@
-"""The coordinator's problems as lines of text, for `sundog status` and `sundog health`. It judges nothing."""
+"""Formats the problems that the coordinator reports, for `sundog status` and `sundog health`."""
 
 from itertools import groupby
 from typing import Any, Callable, Iterable, Mapping
@@ -9,7 +9,7 @@ from sundog.terminal import show
 
 Problem = Mapping[str, Any]
 
-#: Of more problems with one code, as when a node with many groups is down, the rest share a line.
+#: If more problems have the same code, as when a node with many groups is down, the rest share a line.
 MOST_OF_A_CODE = 4
 
 
@@ -20,13 +20,13 @@ def describe(problem: Problem) -> str:
 
 
 def lines(problems: Iterable[Problem], every: bool, prefix: Callable[[Problem], str] = lambda problem: "") -> list[str]:
-    """Return a line for each problem. They come worst first, so those of one code are adjacent."""
-    found = []
+    """Return a line for each problem. Problems are sorted worst first, so those with the same code are adjacent."""
+    result = []
     for _, run in groupby(problems, key=lambda problem: problem["code"]):
         alike = list(run)
         shown = len(alike) if every or len(alike) <= MOST_OF_A_CODE else MOST_OF_A_CODE - 1
-        found += [prefix(problem) + describe(problem) for problem in alike[:shown]]
+        result += [prefix(problem) + describe(problem) for problem in alike[:shown]]
         if alike[shown:]:
             names = listed(list(dict.fromkeys(problem["subject"]["name"] for problem in alike[shown:])))
-            found.append(prefix(alike[0]) + local(f"{len(alike) - shown} more of this kind: {names}"))
-    return found
+            result.append(prefix(alike[0]) + local(f"{len(alike) - shown} more of this kind: {names}"))
+    return result

@@ -1,4 +1,4 @@
-"""How answers look: tables, ages, reasons. A terminal gets colours and lines that fit, a pipe plain columns."""
+"""Formats tables, ages and reasons. A terminal gets colours and wrapped lines; a pipe gets plain columns."""
 
 import re
 import sys
@@ -13,7 +13,7 @@ from sundog.text import printable as printable
 from sundog.text import shorten
 
 Row = Sequence[str]
-LEAST = 20  # what the last column of a table has at least
+LEAST = 20  # minimum width of a table's last column
 COLOURS: Mapping[str, str] = {
     "up": "green",
     "online": "green",
@@ -27,22 +27,22 @@ COLOURS: Mapping[str, str] = {
     "chosen": "green",
 }
 
-#: Columns that hold Sundog's own words. The others hold names, which are never translated.
+#: Columns that contain Sundog's own text. The others contain names, which are never translated.
 _WORDY = frozenset(("STATE", "FOR", "WHY", "VERDICT", "WHAT", "CAUSE", "LASTED", "AWAY"))
-#: Stands before each character of double width during layout, so that a text's length is its width.
+#: Inserted before each double-width character during layout, so that a text's length equals its width.
 _HALF = "\uffff"
 
-#: What colours our own words: bold, red, green, yellow, and the end of it.
+#: The escape sequences that Sundog itself emits: bold, red, green, yellow and reset.
 _DRAWN = re.compile(r"(\x1b\[(?:0|1|31|32|33)(?:;(?:1|31|32|33))*m)")
 
 
 def fit(text: str) -> str:
-    """`text` as it may go to a terminal, which obeys nothing in it but our colours: it may quote anything."""
+    """Remove all control sequences except Sundog's own colours, because `text` may quote untrusted output."""
     return "".join(part if place % 2 else harmless(part) for place, part in enumerate(_DRAWN.split(text)))
 
 
 class Page(NamedTuple):
-    """What an answer is written on. A pipe has no width, no height and no colours."""
+    """The size of the terminal. Both values are 0 for a pipe, which also gets no colours."""
 
     width: int = 0
     height: int = 0
@@ -57,8 +57,8 @@ def page() -> Page:
 
 
 def table(head: Row, rows: Sequence[Row], on: Optional[Page] = None, cut: bool = False) -> str:
-    """The rows under their heads, the columns aligned. `cut`: the last column is cut, rather than wrapped."""
-    worded = lru_cache(maxsize=None)(local)  # hundreds of rows say the same
+    """Format a table with aligned columns. With `cut`, the last column is truncated instead of wrapped."""
+    worded = lru_cache(maxsize=None)(local)  # hundreds of rows may have the same text
     rows = [_laid_out([worded(cell) if name in _WORDY else cell for name, cell in zip(head, row)]) for row in rows]
     head = [_widened(local(name)) for name in head]
     width = (on or page()).width
@@ -88,23 +88,23 @@ def widths_of(head: Row, rows: Sequence[Row]) -> list[int]:
 
 
 def drawn(head: Row, rows: Sequence[Row], width: int, cut: bool = False) -> str:
-    """In colour, and no wider than the terminal as far as the last column can give way."""
+    """Format a table in colour. The last column is narrowed to fit `width`, as far as possible."""
     *before, _ = widths_of(head, rows)
-    room = max(width - sum(before) - 2 * len(before), LEAST)
+    max_width = max(width - sum(before) - 2 * len(before), LEAST)
     lines = [
         "  ".join(
             coloured(cell, "bold") + " " * (wide - len(cell)) for cell, wide in zip(head, [*before, len(head[-1])])
         )
     ]
     for *cells, last in rows:
-        first, *more = [shortened(last, room)] if cut else wrapped(last, room)
+        first, *more = [shortened(last, max_width)] if cut else wrapped(last, max_width)
         begin = "".join(painted(cell) + " " * (wide - len(cell) + 2) for cell, wide in zip(cells, before))
         lines += [(begin + painted(first)).rstrip(), *(" " * (sum(before) + 2 * len(before)) + line for line in more)]
     return "\n".join(lines)
 
 
 def painted(cell: str) -> str:
-    word = cell if cell.isascii() else next((one for one in COLOURS if local(one) == cell.replace(_HALF, "")), "")
+    word = cell if cell.isascii() else next((state for state in COLOURS if local(state) == cell.replace(_HALF, "")), "")
     return coloured(cell, COLOURS[word]) if word in COLOURS else cell
 
 
@@ -113,7 +113,7 @@ def shortened(text: str, room: int) -> str:
 
 
 def wrapped(text: str, width: int, indent: str = "") -> list[str]:
-    """At least one line; a width of 0 has room for all."""
+    """Wrap `text` into at least one line. A width of 0 means no limit."""
     if not width:
         return [text]
     if len(text) <= width and text.isascii() and text.isprintable():
@@ -127,7 +127,7 @@ def wrapped(text: str, width: int, indent: str = "") -> list[str]:
 
 
 def age(seconds: Any) -> str:
-    """How long something has lasted, in one unit: 45 s, 12 min, 3 h, 9 d."""
+    """Format a duration in a single unit: 45 s, 12 min, 3 h, 9 d."""
     if not isinstance(seconds, (int, float)):
         return "-"
     for unit, length in (("d", 86400), ("h", 3600), ("min", 60)):
@@ -137,7 +137,7 @@ def age(seconds: Any) -> str:
 
 
 def clock(instant: Optional[str]) -> str:
-    """When something was, as this host's clock shows it: 12:03:10, or with its date if that is not today."""
+    """Format an ISO time in this host's time zone, as 12:03:10, with the date if it is not today."""
     try:
         at = datetime.fromisoformat((instant or "").replace("Z", "+00:00")).astimezone()
     except ValueError:
@@ -148,20 +148,20 @@ def clock(instant: Optional[str]) -> str:
 
 
 def groups_by_owner(status: Mapping[str, Any]) -> dict[Optional[str], list[str]]:
-    held: dict[Optional[str], list[str]] = {}
+    by_owner: dict[Optional[str], list[str]] = {}
     for name, group in status["groups"].items():
         if group["state"] != "offline":
-            held.setdefault(group.get("owner"), []).append(name)
-    return held
+            by_owner.setdefault(group.get("owner"), []).append(name)
+    return by_owner
 
 
 def node_rows(status: Mapping[str, Any]) -> list[Row]:
-    """NODE STATE FOR LINKS GROUPS"""
-    held = groups_by_owner(status)
+    """Return the rows of the node table, for the columns in `NODE_HEAD`."""
+    by_owner = groups_by_owner(status)
     rows: list[Row] = []
     for name, node in status["nodes"].items():
         links = ", ".join(f"{link} {state}" for link, state in node.get("links", {}).items()) or "-"
-        groups = " ".join(node.get("groups", held.get(name, ()))) or "-"
+        groups = " ".join(node.get("groups", by_owner.get(name, ()))) or "-"
         mark = "*" if name == status.get("leader") else ""
         rows.append((name + mark, node["state"], age(node.get("since_s")), links, groups))
     return rows
@@ -172,7 +172,7 @@ GROUP_HEAD = ("GROUP", "STATE", "FOR", "NODE", "RESOURCES", "WHY")
 
 
 def group_rows(status: Mapping[str, Any], brief: bool = False) -> list[Row]:
-    """`brief`: resources are only counted."""
+    """Return the rows of the group table. With `brief`, resources are only counted."""
     rows: list[Row] = []
     for name, group in status["groups"].items():
         owner = group.get("owner") if group["state"] != "offline" else None
@@ -185,77 +185,79 @@ def group_rows(status: Mapping[str, Any], brief: bool = False) -> list[Row]:
 
 
 def is_unconfirmed(group: Mapping[str, Any]) -> bool:
-    """Is the group online only by the ledger, while its owner is down or this node has no quorum?"""
+    """Return whether only the ledger lists the group as online, while its owner is down or this node has no quorum."""
     return group["state"] == "online" and set((group.get("resources") or {}).values()) == {"unknown"}
 
 
 def reason(group: Mapping[str, Any]) -> str:
-    """Why it is as it is, and since when that is so."""
-    why = str(group.get("why") or "")
+    """Return the reason for the group's state, and the time since which it applies."""
+    text = str(group.get("why") or "")
     since = clock(group.get("why_since"))
-    return f"{why} ({since})" if why and since and not group.get("why_earlier") else why
+    return f"{text} ({since})" if text and since and not group.get("why_earlier") else text
 
 
 def resources(group: Mapping[str, Any], brief: bool = False) -> str:
-    """ "2/3": so many are online and well; and what is to say of the others, unless it is to be `brief`."""
+    """Return the count of healthy online resources, such as "2/3", and unless `brief` the details of the others."""
     states: dict[str, str] = group.get("resources") or {}
     if not states or group["state"] == "offline" and set(states.values()) <= {"offline", "disabled"}:
         return "-"
     if is_unconfirmed(group):
         return f"?/{len(states)}"
-    strange = odd(group)
-    well = f"{len(states) - len(strange)}/{len(states)}"
-    said = [] if brief else [*strange.values(), *asides(group, strange)]
-    return f"{well} ({', '.join(said)})" if said else well
+    abnormal = odd(group)
+    count = f"{len(states) - len(abnormal)}/{len(states)}"
+    details = [] if brief else [*abnormal.values(), *asides(group, abnormal)]
+    return f"{count} ({', '.join(details)})" if details else count
 
 
 def odd(group: Mapping[str, Any]) -> dict[str, str]:
-    """What is to say of each resource that is not online, or does not serve."""
+    """Return a description of each resource that is not online or is unhealthy."""
     states: dict[str, str] = group.get("resources") or {}
-    found = {name: f"{name} {state}" for name, state in states.items() if state != "online"}
-    for name, one in (group.get("watch") or {}).items():
-        if one["state"] == "bad" and states.get(name) == "online":
-            found[name] = f"{name} ill: {printable(one.get('said') or 'it does not serve')}"
-    return found
+    abnormal = {name: f"{name} {state}" for name, state in states.items() if state != "online"}
+    for name, result in (group.get("watch") or {}).items():
+        if result["state"] == "bad" and states.get(name) == "online":
+            abnormal[name] = f"{name} unhealthy: {printable(result.get('said') or 'its health check failed')}"
+    return abnormal
 
 
-def asides(group: Mapping[str, Any], strange: Mapping[str, str]) -> Iterator[str]:
-    """Resources that nobody looks at, other than the `strange` ones, and what monitors say."""
-    for name, one in (group.get("watch") or {}).items():
-        if one["state"] == "off" and name in group["resources"] and name not in strange:
-            yield f"{name} not watched"
-    for name, one in (group.get("monitors") or {}).items():
-        if one["state"] == "bad":
-            yield f"{name} says: {printable(one['said'])}"
+def asides(group: Mapping[str, Any], abnormal: Mapping[str, str]) -> Iterator[str]:
+    """Yield a note for each failed monitor, and for each resource without a health check that is not in `abnormal`."""
+    for name, result in (group.get("watch") or {}).items():
+        if result["state"] == "off" and name in group["resources"] and name not in abnormal:
+            yield f"{name} has no health check"
+    for name, result in (group.get("monitors") or {}).items():
+        if result["state"] == "bad":
+            yield f"monitor {name} failed: {printable(result['said'])}"
 
 
 def never_good(group: str, monitor: str, node: str, row: Mapping[str, Any]) -> str:
-    """What to do about a monitor that counts only from its group's next start; empty for any other monitor."""
+    """Return a warning if the monitor is unverified, else "". Such a monitor takes effect at its group's next start."""
     from sundog.core.cause.legacy import is_unverified
 
     name = f"{group}.{monitor}"
     return (
-        f"monitor {name} has never been good, and may restart and move {group} after its next start; try it: "
-        f"'sundog monitor test {name} --node {node}'; then correct it, or 'sundog monitor freeze {name}'"
+        f"monitor {name} has never passed, and may restart or fail over {group} after its next start; test it with "
+        f"'sundog monitor test {name} --node {node}'; then correct it, or run 'sundog monitor freeze {name}'"
         if is_unverified(row)
         else ""
     )
 
 
 def stale_pools(name: str, group: Mapping[str, Any]) -> list[str]:
-    """A line for each pool of the group that has a stale device."""
+    """Return a line for each pool of the group that has a stale device."""
     rule = "the group starts only where a current one is visible"
     if group["state"] == "offline":
         rule += f", or by 'sundog group online {name} --accept-loss'"
     return [
-        f"{name}: pool {one['pool']} has had a stale device for {age(one['since_s'])}; "
-        + ("an operator has accepted the loss for the next start" if one["loss_accepted"] else rule)
-        for one in group.get("stale_pools", ())
+        f"{name}: pool {pool['pool']} has had a stale device for {age(pool['since_s'])}; "
+        + ("an operator has accepted the loss for the next start" if pool["loss_accepted"] else rule)
+        for pool in group.get("stale_pools", ())
     ]
 
 
 def under_way(name: str, group: Mapping[str, Any]) -> str:
-    """ "web is stopping on n1 for 12 s: zone web1 shuts down"; empty where nothing is under way."""
+    """Describe the operation in progress, such as "web is stopping on n1 for 12 s: zone web1 shuts down",
+    or return "".
+    """
     if group.get("waits_for_groups"):
         step = "start" if group["state"] == "offline" else "stop"
         return f"the {step} of {name} waits for {', '.join(group['waits_for_groups'])}"
@@ -268,7 +270,7 @@ def under_way(name: str, group: Mapping[str, Any]) -> str:
 
 
 def entry(entry: Mapping[str, Any]) -> str:
-    """One line of the journal."""
+    """Format one journal entry as a line."""
     about = " ".join(word for word in (entry.get("group"), entry.get("node")) if word)
     about = f"[{entry['host']}] {about:<12}" if entry.get("host") else about
     line = f"{entry['time']}  {entry['severity']:<7}  {entry['code']:<16}  {about:<12}  {entry['text']}"

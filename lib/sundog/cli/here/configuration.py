@@ -1,6 +1,6 @@
-"""This host's copy of the configuration in force, for the commands that edit it.
+"""Reads this node's cluster.yaml and validates edits of it, for the commands that change the configuration.
 
-It takes long to import: a command that also has subcommands that only look imports it where it edits.
+This module is slow to import. A command that also has read-only subcommands imports it inside the function that edits.
 """
 
 import os
@@ -20,41 +20,44 @@ def path() -> str:
 
 
 def on_disk() -> Cluster:
-    """Raises ConfigError."""
+    """Load this node's cluster.yaml. Raises ConfigError."""
     return read(text_of(Path(path())), path())
 
 
 def in_force(session: Session) -> Cluster:
-    """The configuration of the cluster, if that is what this host's file says. Raises ConfigError, CannotEdit."""
-    found = on_disk()
-    if found.digest != session.control.quorum()["config_digest"]:
-        raise CannotEdit(f"{path()} is not the configuration in force", "sundog apply it first, or put the other back")
-    return found
+    """Load this node's cluster.yaml, which must be the active configuration. Raises ConfigError, CannotEdit."""
+    cluster = on_disk()
+    if cluster.digest != session.control.quorum()["config_digest"]:
+        raise CannotEdit(
+            f"{path()} is not the active configuration", "apply it with 'sundog apply' first, or restore the active one"
+        )
+    return cluster
 
 
 def of_nodes(text: str, nodes: set[str]) -> Cluster:
-    """What was edited, if it has these nodes. Raises ConfigError, CannotEdit."""
-    found = read(text, f"{path()} as changed")
-    if set(found.nodes) != nodes:
+    """Parse the edited text, which must have exactly these nodes. Raises ConfigError, CannotEdit."""
+    cluster = read(text, f"{path()} as changed")
+    if set(cluster.nodes) != nodes:
         raise CannotEdit(
-            "the nodes are written in a way that is not understood", "change the file by hand, and sundog apply it"
+            "the nodes section has a layout that this command cannot edit",
+            "edit the file by hand, and run 'sundog apply'",
         )
-    return found
+    return cluster
 
 
 def of_holders(text: str, holders: set[str]) -> Cluster:
-    """What was edited, if it has these vote holders. Raises ConfigError, CannotEdit."""
-    found = read(text, f"{path()} as changed")
-    if set(found.holders) != holders:
+    """Parse the edited text, which must have exactly these quorum devices. Raises ConfigError, CannotEdit."""
+    cluster = read(text, f"{path()} as changed")
+    if set(cluster.holders) != holders:
         raise CannotEdit(
-            f"{path()}: the quorum section is written in a way that is not understood",
-            "change quorum.holders by hand, and sundog apply it",
+            f"{path()}: the quorum section has a layout that this command cannot edit",
+            "edit quorum.holders by hand, and run 'sundog apply'",
         )
-    return found
+    return cluster
 
 
 def must_be_usable(cluster: Cluster, holder: PassiveHolder) -> None:
-    """Raises DiskUnusable, DiskFailed, CannotEdit for a partition that this host has and that would not vote."""
+    """Check that a quorum disk which this host can see is able to vote. Raises DiskUnusable, DiskFailed, CannotEdit."""
     here = os.uname().nodename.split(".")[0]
     if not isinstance(holder, DiskHolder) or not os.path.exists(holder.on(here)):
         return
@@ -64,13 +67,13 @@ def must_be_usable(cluster: Cluster, holder: PassiveHolder) -> None:
 
     key = load_key(cluster.key_file)
     initdisk.must_be_usable(device, cluster.name, tuple(cluster.nodes), key)
-    life = initdisk.life(device, cluster.name, key)
+    store_id = initdisk.life(device, cluster.name, key)
     for other in cluster.holders.values():
         if (
-            life
+            store_id
             and other != holder
             and isinstance(other, DiskHolder)
-            and initdisk.life(other.on(here), cluster.name, key) == life
+            and initdisk.life(other.on(here), cluster.name, key) == store_id
         ):
             raise CannotEdit(
                 f"{device} is the same partition as {other.on(here)}, which votes as {other.name}",
@@ -79,7 +82,7 @@ def must_be_usable(cluster: Cluster, holder: PassiveHolder) -> None:
 
 
 def read(text: str, name: str) -> Cluster:
-    """A configuration with the files beside the one in force. Raises ConfigError."""
+    """Parse a configuration whose files are in the directory of the active one. Raises ConfigError."""
     reading = examined(text, name)
     if reading.cluster is None:
         raise ConfigError(reading.problems)
@@ -93,18 +96,18 @@ def examined(text: str, name: str) -> Reading:
 
 
 def brought(old: Cluster, new: Cluster) -> list[str]:
-    """Warnings that a change brings with it: of three votes two are left, for instance."""
+    """Return the warnings that `new` has and `old` has not, for example because only two of three votes are left."""
     before, after = (
         [
-            f"{one.severity}: {one.text}; {one.remedy}"
-            for one in examined(cluster.source, "").problems
-            if one.severity == WARNING
+            f"{warning.severity}: {warning.text}; {warning.remedy}"
+            for warning in examined(cluster.source, "").problems
+            if warning.severity == WARNING
         ]
         for cluster in (old, new)
     )
-    return [one for one in after if one not in before]
+    return [warning for warning in after if warning not in before]
 
 
 def removal_warnings(old: Cluster, new: Cluster) -> list[str]:
-    """As `brought`, but votes that tolerate no failure are named even if they tolerated none before."""
+    """Return the warnings of `brought`, plus that the quorum tolerates no failure, even if that was already so."""
     return brought(old, new) + ([f"warning: {text}" for text in fragile(new)] if fragile(old) else [])

@@ -1,1 +1,1 @@
-"""What the subcommands share."""
+"""Options, output and requests that several subcommands share."""

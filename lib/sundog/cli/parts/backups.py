@@ -1,4 +1,4 @@
-"""What `sundog backup` and `sundog restore` share."""
+"""The passphrase option, root check and summary that `sundog backup` and `sundog restore` share."""
 
 import os
 from typing import Any
@@ -11,7 +11,7 @@ from sundog.solaris.log import harmless
 passphrase_option = click.option(
     "--passphrase-file",
     metavar="FILE",
-    help="Read the passphrase from FILE, or from standard input if that is '-'. At a terminal it is asked for.",
+    help="Read the passphrase from FILE, or from standard input if FILE is '-'. Default at a terminal: prompt for it.",
 )
 _LABELS = {
     "configuration": "configuration",
@@ -31,7 +31,7 @@ def require_root(command: str) -> None:
 
 
 def describe(summary: dict[str, Any]) -> list[str]:
-    """Lines that say what a backup holds, and what it does not."""
+    """Return lines that list the contents of a backup, and the items that it omits."""
     lines = [f"  {_LABELS[kind]}: {', '.join(names)}" for kind, names in summary["contents"].items() if names]
-    lines += [f"not included: {what}: {why}" for what, why in summary["omitted"].items()]
+    lines += [f"not included: {item}: {reason}" for item, reason in summary["omitted"].items()]
     return [harmless(line) for line in lines]

@@ -1,10 +1,13 @@
-"""The codes by which commands decide. An earlier coordinator sends only sentences; core/cause/legacy.py reads those."""
+"""The cause and error codes on which commands branch.
+
+A coordinator of an earlier version sends only sentences, from which core/cause/legacy.py derives the codes.
+"""
 
 from typing import Any, Mapping
 
 from sundog.errors import SundogError
 
-# As in core/cause/codes.py, which a command does not import unless it has to: it starts faster.
+# Copied from core/cause/codes.py, so that a command can start without importing the core.
 UNKNOWN_OP = "unknown-op"
 UNKNOWN_REQUEST = "unknown-request"
 UNKNOWN_GROUP = "unknown-group"
@@ -35,10 +38,13 @@ def code_of(refused: SundogError) -> str:
 
 
 def is_older(refused: SundogError) -> bool:
-    """Does the coordinator's version lack the operation?"""
+    """Return whether the coordinator refused because its version does not have the operation."""
     return code_of(refused) == UNKNOWN_OP
 
 
 def has_older_leader(refused: SundogError, group: str = "") -> bool:
-    """Does the leader's version lack the request? It looks for the request's group first, also if there is none."""
+    """Return whether the leader refused because its version does not have the request.
+
+    Such a leader looks up the request's group first, so it refuses a request without a group as an unknown group.
+    """
     return code_of(refused) in (UNKNOWN_REQUEST, *(() if group else (UNKNOWN_GROUP,)))

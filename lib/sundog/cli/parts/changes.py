@@ -1,4 +1,4 @@
-"""What `diff`, `apply` and `rollback` share: showing a change, asking the operator, and putting it in force."""
+"""Previews, confirms and applies a configuration change, for `sundog diff`, `apply` and `rollback`."""
 
 import sys
 import time
@@ -24,7 +24,7 @@ from sundog.terminal.overview import layout_failures
 _LOOK_S = 0.2
 _MOST_REASONS = 3
 _LEAVE_WITHIN_S = 120.0
-#: The coordinator's own limits for the checks, and for stopping and starting groups twice, and some.
+#: The coordinator's own time limit for the checks on the nodes, plus a margin.
 _CHECKED_WITHIN_S = 120.0
 #: The coordinator limits each step of a change itself, by the timeouts of the resources, which may be many hours.
 _APPLIED_WITHIN_S = 7 * 86400.0
@@ -32,18 +32,21 @@ _APPLIED_WITHIN_S = 7 * 86400.0
 
 def checking(handler: Callable[..., Any]) -> Callable[..., Any]:
     return click.option(
-        "--check/--no-check", default=True, show_default=True, help="Ask every host whether it could run what is new."
+        "--check/--no-check",
+        default=True,
+        show_default=True,
+        help="Ask every node whether it could run the new configuration.",
     )(handler)
 
 
 def confirming(handler: Callable[..., Any]) -> Callable[..., Any]:
     return click.option(
-        "--yes", is_flag=True, help="Do not ask; interrupt the groups that need it, and take nodes out."
+        "--yes", is_flag=True, help="Do not ask for confirmation before interrupting groups or removing nodes."
     )(handler)
 
 
 def from_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
-    """The configuration, and the version that it was exported from. Raises ConfigError."""
+    """Load a configuration file. Return it, and the version that it was exported from. Raises ConfigError."""
     from sundog.resource import parameters
 
     reading = examine_file(file, parameters())
@@ -60,12 +63,13 @@ def texts(cluster: Cluster) -> Plain:
     return {"source": cluster.source, "files": dict(cluster.files)}
 
 
-def foretold(session: Session, **words: Any) -> Plain:
-    return dict(session.ask(_CHECKED_WITHIN_S, op="diff", **words)["diff"])
+def foretold(session: Session, **params: Any) -> Plain:
+    """Ask the coordinator for the effects of a change, without applying it."""
+    return dict(session.ask(_CHECKED_WITHIN_S, op="diff", **params)["diff"])
 
 
 def show_only(session: Session, change: Mapping[str, Any], unified: bool) -> int:
-    """The exit status."""
+    """Print the preview of a change. Return the exit status, which is 1 if the change would be refused."""
     refusal = [f"it would be refused: {change['refusal']}"] if change["refusal"] else []
     session.say(
         "\n".join([*(change["lines"] if unified else ()), described(change), *refusal]), {"ok": not refusal, **change}
@@ -75,25 +79,25 @@ def show_only(session: Session, change: Mapping[str, Any], unified: bool) -> int
 
 def described(change: Mapping[str, Any]) -> str:
     if change["same"]:
-        return f"this is configuration {change['version']}, which is in force"
+        return f"this is configuration {change['version']}, which is already active"
     rows = [
         (
-            one["group"],
-            one["action"],
-            " -> ".join(dict.fromkeys(filter(None, (one["node"], one["to"])))) or "-",
-            "-" if one["action"] in ("keep", "extend") else about(one["seconds"]),
-            one["why"],
+            impact["group"],
+            impact["action"],
+            " -> ".join(dict.fromkeys(filter(None, (impact["node"], impact["to"])))) or "-",
+            "-" if impact["action"] in ("keep", "extend") else about(impact["seconds"]),
+            impact["why"],
         )
-        for one in change["groups"]
+        for impact in change["groups"]
     ]
     lines = [show.table(("GROUP", "ACTION", "NODE", "TAKES", "WHY"), rows)] if rows else []
-    lines += [f"{one['group']}: {_partial_restart(one)}" for one in change["groups"] if one.get("keeps")]
+    lines += [f"{impact['group']}: {_partial_restart(impact)}" for impact in change["groups"] if impact.get("keeps")]
     lines += [
         f"{key.replace('_', ' ')}: {', '.join(change[key])}"
         for key in ("settings", "nodes_added", "nodes_removed")
         if change[key]
     ]
-    checked = [node for node, verdict in change["hosts"].items() if verdict["checked"]]
+    checked = [node for node, result in change["hosts"].items() if result["checked"]]
     return "\n".join(
         [
             *(lines or ["only comments or layout differ"]),
@@ -113,11 +117,11 @@ def _partial_restart(impact: Mapping[str, Any]) -> str:
         "starts": [name for name in starts if name not in stops],
         "keeps running": impact["keeps"],
     }
-    return "; ".join(f"{what} {', '.join(names)}" for what, names in parts.items() if names)
+    return "; ".join(f"{action} {', '.join(names)}" for action, names in parts.items() if names)
 
 
 def warnings(change: Mapping[str, Any]) -> list[str]:
-    return [f"{node}: warning: {text}" for node, verdict in change["hosts"].items() for text in verdict["warnings"]]
+    return [f"{node}: warning: {text}" for node, result in change["hosts"].items() for text in result["warnings"]]
 
 
 def is_interactive(session: Session) -> bool:
@@ -125,31 +129,39 @@ def is_interactive(session: Session) -> bool:
 
 
 def agreed(session: Session, change: Mapping[str, Any], name: str, yes: bool) -> bool:
-    """May groups stop for the configuration `name`? Raises Failed where it is not to be applied at all."""
+    """Get the operator's confirmation for the configuration `name`, and return whether groups may be stopped.
+
+    Raises Failed if the change must not be applied.
+    """
     session.facts["diff"] = change
     session.close()
     if change["refusal"]:
-        raise Failed(change["refusal"], "--no-check skips the hosts' checks" if change["hosts"] else "")
-    asks = not yes and is_interactive(session)
+        raise Failed(change["refusal"], "--no-check skips the checks on the nodes" if change["hosts"] else "")
+    should_ask = not yes and is_interactive(session)
     for text in [described(change)] if change["interrupts"] and not session.json else warnings(change):
         click.echo(show.fit(text), err=True)
-    gone = ", ".join(change["nodes_removed"])
-    if not yes and not asks and (gone or change["interrupts"]):
-        raise Failed(f"nothing was applied: {name} would {_harm(change)}", "add --yes if that is meant")
-    if asks and gone and not click.confirm(f"{name} does not name {gone}. Take that out of the cluster?", err=True):
+    removed = ", ".join(change["nodes_removed"])
+    if not yes and not should_ask and (removed or change["interrupts"]):
+        raise Failed(f"nothing was applied: {name} would {_harm(change)}", "add --yes to confirm")
+    if (
+        should_ask
+        and removed
+        and not click.confirm(f"{name} does not list {removed}. Remove from the cluster?", err=True)
+    ):
         raise Failed(
             "nothing was applied",
             f"if {name} is an old copy, make your change in a new one of {DIRECTORY}/cluster.yaml",
         )
-    if asks and change["interrupts"] and not click.confirm("Interrupt these groups?", err=True):
+    if should_ask and change["interrupts"] and not click.confirm("Interrupt these groups?", err=True):
         raise Failed("nothing was applied")
-    return yes or asks and bool(change["interrupts"])
+    return yes or should_ask and bool(change["interrupts"])
 
 
 def _harm(change: Mapping[str, Any]) -> str:
-    gone = [f"take {node} out of the cluster" for node in change["nodes_removed"]]
+    removals = [f"remove {node} from the cluster" for node in change["nodes_removed"]]
     return ", ".join(
-        gone + [_interruption(one) for one in change["groups"] if one["action"] in ("stop", "restart", "move")]
+        removals
+        + [_interruption(impact) for impact in change["groups"] if impact["action"] in ("stop", "restart", "move")]
     )
 
 
@@ -159,12 +171,12 @@ def _interruption(impact: Mapping[str, Any]) -> str:
 
 
 def carry_out(session: Session, **request: Any) -> Plain:
-    """Apply or roll back.
+    """Send an apply or rollback request, and return the reply.
 
-    A coordinator of this version finishes the removal of a node by itself, and replies with `leaving` only when its
+    A coordinator of this version finishes the removal of a node on its own, and replies with `leaving` only when its
     time is up. An earlier one replies at once, and needs the request repeated until the node is empty.
 
-    Raises SundogError; TimedOut where a group or a vote stays for long.
+    Raises SundogError, or TimedOut if a node that is being removed keeps a group or its vote for too long.
     """
     if not request.get("comment"):
         request.pop("comment", None)
@@ -174,7 +186,7 @@ def carry_out(session: Session, **request: Any) -> Plain:
         try:
             answer = session.ask(_APPLIED_WITHIN_S, by=asker(), **request)
         except KeyboardInterrupt:
-            raise Failed("the change goes on without this command", "follow it by 'sundog status --watch'") from None
+            raise Failed("the change continues in the background", "follow it with 'sundog status --watch'") from None
         if not answer.get("leaving"):
             return answer
         if time.monotonic() > until:
@@ -188,7 +200,7 @@ def carry_out(session: Session, **request: Any) -> Plain:
 
 
 def report(session: Session, answer: Plain) -> None:
-    """Raises Failed where the configuration is in force, but something of it does not run."""
+    """Print the result of a change. Raises Failed if it was rolled back, or is active but a group has failed."""
     session.record_change(answer["version"] != session.facts.get("diff", {}).get("version"))
     failed = answer.get("failed")
     if answer.get("rolled_back") or answer.get("not_rolled_back"):
@@ -196,25 +208,27 @@ def report(session: Session, answer: Plain) -> None:
     refused = layout_failures(answer)
     if refused:
         session.facts.update(version=answer["version"], failed=failed, layout_failures=answer["layout_failures"])
-        named = {one["group"] for one in answer["layout_failures"]}
-        refused += [f"see to group {name}: {why}" for name, why in (failed or {}).items() if name not in named]
+        named = {failure["group"] for failure in answer["layout_failures"]}
+        refused += [
+            f"group {name} needs attention: {reason}" for name, reason in (failed or {}).items() if name not in named
+        ]
         raise Failed(
-            f"configuration {answer['version']} is in force, but {'; '.join(refused)}",
+            f"configuration {answer['version']} is active, but {'; '.join(refused)}",
             "fix the cause and apply it again, or run 'sundog rollback'",
         )
     if failed:
         session.facts.update(version=answer["version"], failed=failed)
-        said = [f"see to group {name}: {why}" for name, why in failed.items()][:_MOST_REASONS]
-        said += [f"and to {', '.join(list(failed)[len(said) :])}"] if len(failed) > len(said) else []
+        details = [f"group {name} needs attention: {reason}" for name, reason in failed.items()][:_MOST_REASONS]
+        details += [f"also {', '.join(list(failed)[len(details) :])}"] if len(failed) > len(details) else []
         raise Failed(
-            f"configuration {answer['version']} is in force, but {'; '.join(said)}",
-            "'sundog log' has the cause; 'sundog rollback' goes back",
+            f"configuration {answer['version']} is active, but {'; '.join(details)}",
+            "see 'sundog log' for the cause, or undo the change with 'sundog rollback'",
         )
     session.say(answer["text"], {**answer, "hosts": session.facts.get("diff", {}).get("hosts", {})})
 
 
 def _unhealthy(session: Session, answer: Plain) -> Failed:
-    """The error of a change that the coordinator has rolled back, or has tried to."""
+    """Return the error for a change that the coordinator rolled back, or tried to roll back."""
     session.facts.update(
         {key: answer[key] for key in ("version", "failed", "rolled_back", "not_rolled_back") if key in answer}
     )
@@ -225,15 +239,15 @@ def _unhealthy(session: Session, answer: Plain) -> Failed:
             f"back: {answer['not_rolled_back']}",
             "see 'sundog status' and 'sundog rollback --list'",
         )
-    what = (
+    message = (
         f"configuration {undone['version']} was rolled back: {_causes(answer['failed'])}; "
-        f"configuration {answer['version']}, a copy of {undone['restored']}, is in force"
+        f"configuration {answer['version']}, a copy of {undone['restored']}, is active"
     )
     if undone["failed"]:
-        return Failed(f"{what}, and has not helped: {_causes(undone['failed'])}", "see 'sundog status'")
-    return Failed(what, "correct the file, and apply it again")
+        return Failed(f"{message}, and has not helped: {_causes(undone['failed'])}", "see 'sundog status'")
+    return Failed(message, "correct the file, and apply it again")
 
 
 def _causes(failed: Mapping[str, str]) -> str:
-    shown = [f"group {name}: {why}" for name, why in failed.items()][:_MOST_REASONS]
+    shown = [f"group {name}: {reason}" for name, reason in failed.items()][:_MOST_REASONS]
     return "; ".join(shown + ([f"also {', '.join(list(failed)[len(shown) :])}"] if len(failed) > len(shown) else []))

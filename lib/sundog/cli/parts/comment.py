@@ -1,4 +1,4 @@
-"""The option --comment of the commands that make a configuration version."""
+"""The option --comment of the commands that create a configuration version."""
 
 from typing import Any, Callable
 
@@ -13,7 +13,7 @@ def comment_option(handler: Callable[..., Any]) -> Callable[..., Any]:
         default="",
         metavar="TEXT",
         callback=_bounded,
-        help="Why the change is made; shown by 'sundog rollback --list'.",
+        help="The reason for the change, which 'sundog rollback --list' shows.",
     )(handler)
 
 

@@ -1,4 +1,4 @@
-"""Durations on the command line, written as in the configuration."""
+"""Parses durations on the command line, which are written as in the configuration."""
 
 from typing import Any, Iterable, Mapping
 
@@ -9,7 +9,7 @@ from sundog.config.fields import BadValue, Duration
 
 
 def seconds(context: click.Context, option: click.Parameter, value: str) -> float:
-    """A duration with its unit."""
+    """Parse a duration with its unit, and return it in seconds."""
     try:
         return Duration.parse(value).seconds
     except BadValue as error:
@@ -17,7 +17,10 @@ def seconds(context: click.Context, option: click.Parameter, value: str) -> floa
 
 
 def extension_s(groups: Iterable[Mapping[str, Any]]) -> float:
-    """What a --timeout that was left out grows by: the time limits of the resources of these groups of a status."""
+    """Return the seconds to add to the default --timeout: the longest total of resource timeouts among these groups.
+
+    An explicit --timeout is not extended.
+    """
     context = click.get_current_context(silent=True)
     if context is None or context.get_parameter_source("timeout") is not ParameterSource.DEFAULT:
         return 0.0

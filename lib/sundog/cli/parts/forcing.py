@@ -1,4 +1,4 @@
-"""The steps and the texts of `sundog quorum force`."""
+"""The steps and messages of `sundog quorum force`."""
 
 import sys
 import time
@@ -13,10 +13,10 @@ from sundog.terminal import show
 Plan = dict[str, Any]
 
 _LOOK_S = 0.2
-_ELECTION_S = 30.0  # beside the cluster's timeouts
+_ELECTION_S = 30.0  # in addition to the cluster's timeouts
 _OUTCOMES = {
     "starts": "starts on a surviving node",
-    "runs": "goes on running",
+    "runs": "keeps running",
     "offline": "stays offline",
     "suspended": "stays down until it is resumed",
     "no-node": "stays down: its nodes are lost or drained",
@@ -25,7 +25,10 @@ _OUTCOMES = {
 
 
 def ask(session: Session, dry_run: bool, lost: Optional[list[str]] = None) -> Plan:
-    """Ask until the survivors have listened for long enough. `lost`: the nodes that the operator has confirmed."""
+    """Repeat the request until the survivors have listened for the other nodes long enough, and return the plan.
+
+    `lost` lists the nodes that the operator has confirmed as lost.
+    """
     while True:
         answer = session.control.ask(op="quorum-force", dry_run=dry_run, lost=lost, by=asker())
         session.record_change(answer["changed"])
@@ -37,7 +40,7 @@ def ask(session: Session, dry_run: bool, lost: Optional[list[str]] = None) -> Pl
 
 
 def confirm(session: Session, plan: Plan) -> None:
-    """Raises Failed unless the operator agrees."""
+    """Show the plan and ask for confirmation. Raises Failed if it is not given."""
     if session.json or not sys.stdin.isatty():
         raise Failed(
             "confirmation needs a terminal, so quorum was not forced", "read the risk with --dry-run, then use --yes"
@@ -50,7 +53,7 @@ def confirm(session: Session, plan: Plan) -> None:
 
 
 def wait_for_leader(session: Session, plan: Plan) -> str:
-    """Raises TimedOut."""
+    """Wait until the survivors have elected a leader, and return its name. Raises TimedOut."""
     until = time.monotonic() + _ELECTION_S + 2 * plan["wait_s"]
     while True:
         leader = session.control.status()["leader"]
@@ -59,14 +62,14 @@ def wait_for_leader(session: Session, plan: Plan) -> str:
         if time.monotonic() > until:
             raise TimedOut(
                 f"quorum was forced, but {', '.join(plan['voters'])} have not elected a leader yet",
-                "'sundog link list' shows whether they hear each other",
+                "'sundog link list' shows whether they reach each other",
             )
-        session.step("the surviving nodes elect a leader")
+        session.step("the surviving nodes are electing a leader")
         time.sleep(_LOOK_S)
 
 
 def described(plan: Plan) -> str:
-    """What is lost, what becomes of the groups, and the risks."""
+    """Describe the lost voters, the outcome for each group, and the risks."""
     source = f"version {plan['ledger']}, from {plan['ledger_of']}" if plan["ledger"] else "none is left"
     lines = [
         f"surviving nodes: {', '.join(plan['survivors'])}",
@@ -75,7 +78,7 @@ def described(plan: Plan) -> str:
         f"ledger: {source}",
         "",
     ]
-    rows = [(name, one["owner"] or "-", _OUTCOMES[one["outcome"]]) for name, one in plan["groups"].items()]
+    rows = [(name, group["owner"] or "-", _OUTCOMES[group["outcome"]]) for name, group in plan["groups"].items()]
     if rows:
         lines += [show.table(("GROUP", "WAS ON", "THEN"), rows), ""]
     return "\n".join([*lines, *(f"risk: {risk}" for risk in risks(plan))])
@@ -83,36 +86,36 @@ def described(plan: Plan) -> str:
 
 def risks(plan: Plan) -> list[str]:
     lost = ", ".join(plan["lost_nodes"])
-    found = []
+    warnings = []
     if lost:
-        found += [
-            f"Sundog does not fence {lost}, and imports pools by force. If a lost node still runs, or boots "
-            "without hearing a survivor, groups can run twice and their pools can be destroyed."
+        warnings += [
+            f"Sundog does not fence {lost}, and imports pools by force. If a lost node still runs, or boots without "
+            "reaching a survivor, groups can run twice (split brain) and their pools can be destroyed."
         ]
-    found += [
+    warnings += [
         f"{node} was running groups without its coordinator. Its silence does not show that it is off."
         for node in plan["detached"]
     ]
     if plan["ledger"]:
-        found += [
+        warnings += [
             f"Whatever the cluster decided after ledger {plan['ledger']} is discarded: configuration changes, "
             "maintenance, and which copy of the data is current."
         ]
     else:
-        found += [
+        warnings += [
             "No survivor has a ledger. Maintenance, offline groups and the identities of pools are forgotten, "
             "and pools are imported by force."
         ]
-        found += [f"The version of Sundog on {lost} is unknown. Upgrade it before it is connected."] if lost else []
+        warnings += [f"The version of Sundog on {lost} is unknown. Upgrade it before it is connected."] if lost else []
     if lost and plan["redundant_pools"]:
-        found += [
+        warnings += [
             f"These pools have mirrors or raidz: {', '.join(plan['redundant_pools'])}. If the lost side wrote to "
             "devices that the survivors cannot reach, a pool starts without those writes. Connect every device "
             "that is left first."
         ]
     if plan["ledger"] and plan["config_replaced"]:
-        found += [
-            "No survivor has the configuration that was in force. A survivor's cluster.yaml becomes "
+        warnings += [
+            "No survivor has the last active configuration. A survivor's cluster.yaml becomes "
             f"configuration {plan['config_version']}."
         ]
-    return found
+    return warnings

@@ -1,4 +1,4 @@
-"""What `sundog monitor` and `sundog resource` share: names with or without their group, and suspending one of them."""
+"""Resolves NAME or GROUP.NAME and suspends its recovery, for `sundog monitor` and `sundog resource`."""
 
 from typing import Any, Callable, Sequence
 
@@ -10,7 +10,7 @@ from sundog.config.fields import quoted
 from sundog.control.asker import asker
 from sundog.errors import ConfigProblem
 
-Part = tuple[str, str]  # group and name; a host's own monitor has no group
+Part = tuple[str, str]  # group and name; a host monitor has no group
 
 
 def label(group: str, name: str) -> str:
@@ -18,13 +18,13 @@ def label(group: str, name: str) -> str:
 
 
 def chosen(wanted: str, parts: Sequence[Part], kind: str, where: str) -> Part:
-    """The one that NAME or GROUP.NAME means. Raises ConfigProblem."""
-    found = [one for one in parts if label(*one) == wanted] or [one for one in parts if one[1] == wanted]
-    if len(found) == 1:
-        return found[0]
-    names = [label(*one) for one in found or parts]
-    if found:
-        raise ConfigProblem(f"{len(found)} groups have a {kind} {quoted(wanted)}", f"write {' or '.join(names)}")
+    """Return the monitor or resource that NAME or GROUP.NAME refers to. Raises ConfigProblem."""
+    matches = [part for part in parts if label(*part) == wanted] or [part for part in parts if part[1] == wanted]
+    if len(matches) == 1:
+        return matches[0]
+    names = [label(*part) for part in matches or parts]
+    if matches:
+        raise ConfigProblem(f"{len(matches)} groups have a {kind} {quoted(wanted)}", f"write {' or '.join(names)}")
     from sundog.config.shape import nearest
 
     near = nearest(wanted, [*names, *(name for _, name in parts)])
@@ -36,7 +36,7 @@ def chosen(wanted: str, parts: Sequence[Part], kind: str, where: str) -> Part:
 
 
 def in_force(session: Session, kind: str, wanted: str) -> Part:
-    """`kind`: monitor or resource."""
+    """Resolve a name in the active configuration. `kind` is "monitor" or "resource"."""
     status = session.control.status()
     parts = [
         (group, name)
@@ -53,12 +53,13 @@ def options(handler: Callable[..., Any]) -> Callable[..., Any]:
         required=True,
         metavar="DURATION",
         callback=maintenance.lasting,
-        help="When it ends by itself: 30m, 4h.",
+        help="How long the suspension lasts, such as 30m or 4h.",
     )(handler)
     return json_option(pass_session(maintenance.reason(handler)))
 
 
 def ask(session: Session, request: str, kind: str, wanted: str, **words: Any) -> None:
+    """Send the request "suspend" or "resume" for a monitor or resource, and print the reply."""
     group, name = in_force(session, kind, wanted)
     changed = request == "suspend" or maintenance.ends_maintenance(session, f"{group}.{name}")
     answer = session.control.ask(op="freeze", request=request, group=group, name=name, by=asker(), **words)

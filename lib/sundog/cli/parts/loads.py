@@ -1,4 +1,4 @@
-"""What a node carries, as `sundog balance` and `sundog simulate` print it."""
+"""Formats the load of a node, for `sundog balance` and `sundog simulate`."""
 
 from typing import Any, Mapping
 
@@ -6,7 +6,7 @@ from sundog.config.sections.placement import written
 
 
 def load(node: Mapping[str, Any]) -> str:
-    """ "2 groups, memory 24G/64G"."""
+    """Return a text such as "2 groups, memory 24G/64G"."""
     count = len(node["groups"])
     used = node["used"]
     capacity = node["capacity"]

@@ -1,4 +1,4 @@
-"""The request behind `sundog group online --accept-loss`, and what is printed about it."""
+"""The request and the messages of `sundog group online --accept-loss`."""
 
 from datetime import datetime, timezone
 from typing import Any, Mapping, NamedTuple
@@ -8,19 +8,19 @@ from sundog.control.asker import asker
 from sundog.control.client import Control
 from sundog.terminal import show
 
-#: Every node reads the labels of all its disks.
+#: The request is slow because every node reads the labels of all its disks.
 ANSWER_S = 180.0
 
 
 class Loss(NamedTuple):
-    """`stale` has the pools that `node` sees only stale devices of; empty if there is no loss to accept."""
+    """The pools of which `node` sees only stale devices. `stale` is empty if there is no loss to accept."""
 
     node: str
     stale: list[Mapping[str, Any]]
 
 
 def accept(session: Session, group: str, node: str, dry_run: bool) -> Loss:
-    """Raises Refused."""
+    """Ask the cluster to accept the data loss for the group's next start. Raises Refused."""
     answer = Control(session.path, ANSWER_S).ask(op="accept-loss", group=group, node=node, dry_run=dry_run, by=asker())
     return Loss(answer["node"] or "", answer["stale"])
 
@@ -28,9 +28,9 @@ def accept(session: Session, group: str, node: str, dry_run: bool) -> Loss:
 def describe(group: str, loss: Loss, dry_run: bool) -> list[str]:
     starts, is_lost = ("would start", "would be given up") if dry_run else ("starts", "is given up")
     return [
-        f"{group} {starts} on {loss.node} with pool {one['pool']} on stale {', '.join(one['devices'])}, "
-        f"last written {one['last_written']} ({_age(one['last_written'])} ago); newer data {is_lost}"
-        for one in loss.stale
+        f"{group} {starts} on {loss.node} with pool {pool['pool']} on stale {', '.join(pool['devices'])}, "
+        f"last written {pool['last_written']} ({_age(pool['last_written'])} ago); newer data {is_lost}"
+        for pool in loss.stale
     ]
 
 

@@ -1,4 +1,4 @@
-"""What `suspend`, `resume`, `node drain` and their kin have in common: the options, and the wait."""
+"""The options and requests of `suspend`, `resume`, `node drain` and related commands, and the wait for a drain."""
 
 import time
 from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional
@@ -14,12 +14,12 @@ from sundog.cli.parts.wait import is_in_use, is_online, with_owner
 from sundog.control.client import Refused
 from sundog.terminal.show import age, under_way
 
-QUIET_S = 3.0  # nothing has moved for so long: is there anything yet to come?
+QUIET_S = 3.0  # after this long without a move, check whether the remaining groups can move at all
 _LONGEST_S = 366 * 86400
 
 
 class Left(NamedTuple):
-    """A group that a drain has yet to move."""
+    """A group that a drain has not moved yet."""
 
     state: str
     why: str
@@ -27,12 +27,12 @@ class Left(NamedTuple):
 
 
 def lasting(context: click.Context, option: click.Parameter, value: str) -> int:
-    """Whole seconds; 0 where there is no end."""
+    """Parse a duration into whole seconds. An empty value gives 0, which means no expiry."""
     if not value:
         return 0
     for_s = seconds(context, option, value)
     if not 1 <= for_s <= _LONGEST_S:
-        raise click.BadParameter("from one second to a year", context, option)
+        raise click.BadParameter("must be from one second to one year", context, option)
     return int(for_s)
 
 
@@ -40,27 +40,31 @@ def said(context: click.Context, option: click.Parameter, value: Optional[str]) 
     if value is None:
         return ""
     if not value.split():
-        raise click.BadParameter("say why, for those who read 'sundog status' meanwhile", context, option)
+        raise click.BadParameter("must not be empty; 'sundog status' shows it to other operators", context, option)
     return " ".join(value.split())
 
 
 def reason(handler: Callable[..., Any]) -> Callable[..., Any]:
     return click.option(
-        "--reason", required=True, metavar="TEXT", callback=said, help="Why; shown in every status until it is over."
+        "--reason",
+        required=True,
+        metavar="TEXT",
+        callback=said,
+        help="The reason, which 'sundog status' shows until the maintenance ends.",
     )(handler)
 
 
 def suspending(handler: Callable[..., Any]) -> Callable[..., Any]:
-    """The options of everything that suspends."""
+    """Add the options of the commands that suspend a group or the cluster."""
     for option in (
-        click.option("--fail-over", is_flag=True, help="Start a group elsewhere all the same when its host dies."),
+        click.option("--fail-over", is_flag=True, help="Still fail groups over if their node fails."),
         click.option(
             "--for",
             "for_s",
             required=True,
             metavar="DURATION",
             callback=lasting,
-            help="When it ends by itself: 30m, 4h.",
+            help="How long the maintenance lasts, such as 30m or 4h.",
         ),
         reason,
     ):
@@ -69,7 +73,7 @@ def suspending(handler: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def ask(session: Session, request: str, **words: Any) -> None:
-    """One that ends with the leader's answer."""
+    """Send a request that is complete once the leader has replied, and print the reply."""
     changed = request == "suspend" or ends_maintenance(session, words.get("group", ""), words.get("node", ""))
     text = put(session, request, **words)
     session.record_change(changed)
@@ -77,73 +81,78 @@ def ask(session: Session, request: str, **words: Any) -> None:
 
 
 def ends_maintenance(session: Session, group: str, node: str = "") -> bool:
-    """Is there something to resume? `group` may be GROUP.NAME. Only --json needs to know, so only it asks."""
+    """Return whether there is maintenance to end. `group` may be GROUP.NAME.
+
+    Only --json needs the result, so the status is fetched only then.
+    """
     return session.json and entry_of(session.control.status(), group, node) is not None
 
 
 def entry_of(status: Mapping[str, Any], group: str, node: str) -> Optional[Mapping[str, Any]]:
-    """The suspension or drain of the node, else of the group, else of the cluster."""
+    """Return the maintenance record of the node, else of the group, else of the cluster."""
     from sundog.core.ledger.upkeep import key, subject
 
-    what = subject(key(group, node))
-    return next((one for one in status.get("maintenance") or () if one["what"] == what and "factor" not in one), None)
+    target = subject(key(group, node))
+    return next(
+        (entry for entry in status.get("maintenance") or () if entry["what"] == target and "factor" not in entry), None
+    )
 
 
-def put(session: Session, request: str, **words: Any) -> str:
-    """Put it to the leader; raises Failed where that is of a version that does not know of it."""
+def put(session: Session, request: str, **params: Any) -> str:
+    """Send the request to the leader. Raises Failed if the leader's version does not support it."""
     try:
-        return session.control.maintain(request, **words)
+        return session.control.maintain(request, **params)
     except Refused as refused:
-        if not has_older_leader(refused, words.get("group", "")):
+        if not has_older_leader(refused, params.get("group", "")):
             raise
         raise Failed(
-            "the node that leads runs an earlier version of Sundog, which does not know of this",
-            "upgrade all hosts first",
+            "the leader runs an earlier version of Sundog, which does not support this command",
+            "upgrade all nodes first",
         ) from refused
 
 
 def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float | None") -> None:
-    """Have it emptied, and wait for that if there is a `timeout` (seconds). Raises Failed or TimedOut."""
+    """Drain the node and, unless `timeout` (seconds) is None, wait until it is empty. Raises Failed, TimedOut."""
     status = session.control.status()
-    there = {name for name, group in status["groups"].items() if is_at(group, node)}
+    initial_groups = {name for name, group in status["groups"].items() if is_at(group, node)}
     earlier = entry_of(status, "", node)
     is_repeated = earlier is not None and earlier["reason"] == reason and not earlier["until"] and not for_s
-    warn(session, there)
+    warn(session, initial_groups)
     text = put(session, "suspend", node=node, reason=reason, for_s=for_s)
-    session.record_change(bool(there) or not is_repeated)
+    session.record_change(bool(initial_groups) or not is_repeated)
     if timeout is None:
         session.say(text, {"ok": True, "text": text})
         return
-    timeout += extension_s(status["groups"][name] for name in there)
+    timeout += extension_s(status["groups"][name] for name in initial_groups)
     begin = quiet_since = time.monotonic()
-    left = before = moving(session.control.status(), node, there)
+    remaining = before = moving(session.control.status(), node, initial_groups)
     with session.control.open(op="watch") as lines, Progress() as progress:
-        while left:
-            progress.step(f"yet to move: {', '.join(left)}")
+        while remaining:
+            progress.step(f"still to move: {', '.join(remaining)}")
             now = time.monotonic()
             if now >= begin + timeout:
                 first = [
                     text
                     for name, group in session.control.status()["groups"].items()
-                    if name in left and (text := under_way(name, group))
+                    if name in remaining and (text := under_way(name, group))
                 ]
                 raise TimedOut(
-                    f"not yet online elsewhere: {', '.join(left)}; they go on moving"
+                    f"not yet online elsewhere: {', '.join(remaining)}; the drain continues"
                     + "".join(f"; {text}" for text in first),
                     "sundog status --watch",
                 )
             if now >= quiet_since + QUIET_S:
-                stays = staying(session, node, left)
-                if stays:
+                stuck = staying(session, node, remaining)
+                if stuck:
                     raise Failed(
-                        f"{node} takes no group any more, but no other host has {'; '.join(stays)}",
-                        ways_on(session.control.status(), node, left),
+                        f"{node} is drained, but these groups cannot move: {'; '.join(stuck)}",
+                        ways_on(session.control.status(), node, remaining),
                     )
                 quiet_since = now
             answer = lines.next(0.5)
-            left = moving(answer["status"], node, there) if answer and "status" in answer else left
-            if left != before:
-                before = left
+            remaining = moving(answer["status"], node, initial_groups) if answer and "status" in answer else remaining
+            if remaining != before:
+                before = remaining
                 quiet_since = time.monotonic()
     took = time.monotonic() - begin
     end = f"for {age(for_s)}" if for_s else f"until 'sundog node resume {node}'"
@@ -153,15 +162,15 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
     )
 
 
-def ways_on(status: Mapping[str, Any], node: str, left: Mapping[str, Left]) -> str:
-    """The remedy for a drain that has left groups behind."""
-    in_use = any(one.is_in_use for one in left.values())
+def ways_on(status: Mapping[str, Any], node: str, remaining: Mapping[str, Left]) -> str:
+    """Return the remedy for a drain that has left groups behind."""
+    in_use = any(group.is_in_use for group in remaining.values())
     return "; ".join(
         filter(
             None,
             (
-                resuming(status, left),
-                "'sundog group move GROUP --anyway' insists where somebody uses it" if in_use else "",
+                resuming(status, remaining),
+                "'sundog group move GROUP --force' moves a group that is in use" if in_use else "",
                 f"'sundog group offline GROUP' stops it; 'sundog node resume {node}' ends the drain",
             ),
         )
@@ -169,13 +178,17 @@ def ways_on(status: Mapping[str, Any], node: str, left: Mapping[str, Left]) -> s
 
 
 def resuming(status: Mapping[str, Any], groups: Iterable[str], node: str = "") -> str:
-    """The remedy for maintenance that holds these groups or that node; "" if none does."""
+    """Return the commands that end the maintenance of these groups or this node, as a remedy, or "" if
+    there is none.
+    """
     commands = {
         "the cluster": "resume",
         f"node {node}": f"node resume {node}",
         **{f"group {name}": f"group resume {name}" for name in groups},
     }
-    due = [f"'sundog {commands[one['what']]}'" for one in status.get("maintenance") or () if one["what"] in commands]
+    due = [
+        f"'sundog {commands[entry['what']]}'" for entry in status.get("maintenance") or () if entry["what"] in commands
+    ]
     return f"the maintenance ends with {' and '.join(due)}" if due else ""
 
 
@@ -183,32 +196,36 @@ def is_at(group: Mapping[str, Any], node: str) -> bool:
     return group.get("owner") == node and group["state"] != "offline"
 
 
-def moving(status: Mapping[str, Any], node: str, there: set[str]) -> dict[str, Left]:
-    """The groups that are on the node, or were `there` and are not online yet elsewhere."""
+def moving(status: Mapping[str, Any], node: str, initial_groups: set[str]) -> dict[str, Left]:
+    """Return the groups that are still on the node, or were among `initial_groups` and are not yet online elsewhere."""
     return {
         name: Left(group["state"], str(group.get("why") or ""), is_in_use(group))
         for name, group in status["groups"].items()
         if is_at(group, node)
-        or (name in there and not is_online(with_owner(status, group)) and group.get("wanted", "online") == "online")
+        or (
+            name in initial_groups
+            and not is_online(with_owner(status, group))
+            and group.get("wanted", "online") == "online"
+        )
     }
 
 
-def staying(session: Session, node: str, left: Mapping[str, Left]) -> list[str]:
-    """Why each of them stays; none while one may go yet."""
-    stays = []
+def staying(session: Session, node: str, remaining: Mapping[str, Left]) -> list[str]:
+    """Return the reason why each remaining group stays, or an empty list while any of them may still move."""
+    reasons = []
     status = session.control.status()
-    suspended = {one["what"] for one in status.get("maintenance") or () if one["done"] == "suspended"}
-    # Partners stay with a group that is in use, though other hosts would take them.
-    in_use = any(one.is_in_use for one in left.values())
-    for name, (state, why, is_used) in left.items():
+    suspended = {entry["what"] for entry in status.get("maintenance") or () if entry["done"] == "suspended"}
+    # Groups with an affinity to a group that is in use stay with it, although other nodes could run them.
+    in_use = any(entry.is_in_use for entry in remaining.values())
+    for name, (state, group_reason, is_used) in remaining.items():
         if state == "online" and suspended & {"the cluster", f"group {name}"}:
-            stays.append(f"{name} (it is suspended)")
+            reasons.append(f"{name} (it is suspended)")
             continue
-        others = [one for one in session.control.explain(name)["candidates"] if one["node"] != node]
-        fits = any(one["verdict"] in ("fits", "chosen") for one in others)
+        others = [entry for entry in session.control.explain(name)["candidates"] if entry["node"] != node]
+        fits = any(entry["verdict"] in ("fits", "chosen") for entry in others)
         if (fits and not (in_use and state == "online")) or state not in ("online", "offline"):
             return []
-        elsewhere = "; ".join(f"{one['node']}: {one['verdict']}" for one in others) or "it has no other node"
+        elsewhere = "; ".join(f"{entry['node']}: {entry['verdict']}" for entry in others) or "it has no other node"
         elsewhere = "it waits for a group that is in use" if fits else elsewhere
-        stays.append(f"{name} ({why if is_used else elsewhere})")
-    return stays
+        reasons.append(f"{name} ({group_reason if is_used else elsewhere})")
+    return reasons

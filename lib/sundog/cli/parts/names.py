@@ -1,4 +1,4 @@
-"""Names for the shell's completion, as the coordinator of this host knows them; and what a file's name stands for."""
+"""Shell completion of groups, nodes, resources and monitors, and the expansion of an exported directory to its file."""
 
 import os
 from typing import Any, Iterable, Mapping, Optional
@@ -8,38 +8,38 @@ import click
 from sundog.control.client import CONTROL, Control
 from sundog.errors import SundogError
 
-#: Nobody waits longer for the TAB key.
+#: Completion gives up after this time, so that the TAB key never hangs.
 WITHIN_S = 1.0
 
 
-def groups(context: click.Context, parameter: click.Parameter, begun: str) -> list[str]:
-    return _beginning(_status(context).get("groups", ()), begun)
+def groups(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
+    return _beginning(_status(context).get("groups", ()), prefix)
 
 
-def nodes(context: click.Context, parameter: click.Parameter, begun: str) -> list[str]:
-    return _beginning(_status(context).get("nodes", ()), begun)
+def nodes(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
+    return _beginning(_status(context).get("nodes", ()), prefix)
 
 
-def resources(context: click.Context, parameter: click.Parameter, begun: str) -> list[str]:
-    return _beginning(_of_groups(_status(context), "resources"), begun)
+def resources(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
+    return _beginning(_of_groups(_status(context), "resources"), prefix)
 
 
-def monitors(context: click.Context, parameter: click.Parameter, begun: str) -> list[str]:
+def monitors(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
     status = _status(context)
-    return _beginning([*_of_groups(status, "monitors"), *status.get("monitors", ())], begun)
+    return _beginning([*_of_groups(status, "monitors"), *status.get("monitors", ())], prefix)
 
 
-def files(context: click.Context, parameter: click.Parameter, begun: str) -> list[Any]:
-    return click.Path().shell_complete(context, parameter, begun)
+def files(context: click.Context, parameter: click.Parameter, prefix: str) -> list[Any]:
+    return click.Path().shell_complete(context, parameter, prefix)
 
 
 def exported_file(context: click.Context, parameter: click.Parameter, path: Optional[str]) -> Optional[str]:
-    """The directory that 'sundog export' wrote stands for its cluster.yaml."""
+    """Replace a directory that 'sundog export' wrote with the path of its cluster.yaml."""
     return os.path.join(path, "cluster.yaml") if path and os.path.isdir(path) else path
 
 
 def _of_groups(status: Mapping[str, Any], kind: str) -> list[str]:
-    return [f"{name}.{one}" for name, group in status.get("groups", {}).items() for one in group.get(kind, ())]
+    return [f"{name}.{member}" for name, group in status.get("groups", {}).items() for member in group.get(kind, ())]
 
 
 def _status(context: click.Context) -> Mapping[str, Any]:
@@ -49,5 +49,5 @@ def _status(context: click.Context) -> Mapping[str, Any]:
         return {}
 
 
-def _beginning(known: Iterable[str], begun: str) -> list[str]:
-    return [name for name in known if name.startswith(begun)]
+def _beginning(known: Iterable[str], prefix: str) -> list[str]:
+    return [name for name in known if name.startswith(prefix)]

@@ -1,8 +1,8 @@
-"""Restarts this host's daemons after pkg(1) has upgraded the package. svc:/system/sundog/upgrade runs it.
+"""Restarts this node's daemons after pkg(1) has upgraded the package. svc:/system/sundog/upgrade runs it.
 
-A host resets itself if its coordinator and failfast are not back before its lease ends. The default lease is about
-twice what a restart takes on an idle host, so timeouts are stretched for the restart. The daemons are restarted even
-if that fails: they must not run on with the files of another release.
+A node resets itself if its coordinator and failfast are not back before its lease expires. The default lease is about
+twice as long as a restart on an idle host, so a timeout multiplier is set for the restart. The daemons are restarted
+even if that fails, because they must not keep running with the files of another release.
 """
 
 import math
@@ -23,7 +23,7 @@ Stretch = Mapping[str, Any]
 SERVICES = ("failfast", "coordinator", "monitor", "witness", "console")
 #: The shortest lease with which the daemons are restarted.
 LEASE_S = 10
-#: The stretch ends by itself after this time, for instance if the new coordinator does not start.
+#: The multiplier expires after this time, for example if the new coordinator does not start.
 STRETCH_S = 60
 _SVCADM_S = 300.0
 _POLL_S = 0.1
@@ -32,19 +32,19 @@ _POLL_S = 0.1
 def restart_daemons() -> None:
     """Ask SMF for the restarts. svcadm leaves a disabled service alone."""
     for name in SERVICES:
-        done = run(["/usr/sbin/svcadm", "restart", f"svc:/system/sundog/{name}:default"], timeout_s=_SVCADM_S)
-        if not done.ok:
-            log(f"sundog-upgrade: {name} is not restarted: {done.said}")
+        result = run(["/usr/sbin/svcadm", "restart", f"svc:/system/sundog/{name}:default"], timeout_s=_SVCADM_S)
+        if not result.ok:
+            log(f"sundog-upgrade: {name} is not restarted: {result.said}")
 
 
 def restart_with_long_leases(session: Session, restart: Callable[[], None]) -> None:
-    """Call `restart` while timeouts are stretched, and end the stretch when the new coordinator has a lease."""
+    """Call `restart` under a timeout multiplier, and remove the multiplier when the new coordinator has a lease."""
     own_stretch = None
     try:
         before = session.control.running() or {}
         own_stretch = _lengthen_leases(session, before)
     except SundogError as error:
-        log(f"sundog-upgrade: timeouts are not stretched for the restart: {error.what}")
+        log(f"sundog-upgrade: the timeout multiplier was not set for the restart: {error.what}")
     finally:
         restart()
     if own_stretch is None:
@@ -56,9 +56,9 @@ def restart_with_long_leases(session: Session, restart: Callable[[], None]) -> N
 
 
 def _lengthen_leases(session: Session, status: Status) -> Optional[Stretch]:
-    """Stretch timeouts if that is needed. Return the stretch if it may be ended after the restart.
+    """Set a timeout multiplier if one is needed. Return it if it may be removed after the restart.
 
-    An earlier stretch is never cut short. One that is about to end is renewed, and then left to expire.
+    An existing multiplier is never cut short. One that is about to expire is renewed, and then left to expire.
     """
     if not status.get("lease_s"):
         return None
@@ -75,7 +75,7 @@ def _lengthen_leases(session: Session, status: Status) -> Optional[Stretch]:
 
 
 def _run(status: Status) -> Any:
-    """A value that changes with every start of this host's coordinator."""
+    """Return a value that changes with every start of this node's coordinator."""
     return status["nodes"][status["node"]]["run"]
 
 

@@ -1,4 +1,4 @@
-"""Groups by their names and by shell patterns."""
+"""Selects groups by name or shell pattern."""
 
 from fnmatch import fnmatchcase
 from typing import Collection, Sequence
@@ -6,21 +6,21 @@ from typing import Collection, Sequence
 from sundog.cli.parts.session import Failed
 
 
-def is_pattern(word: str) -> bool:
-    return any(sign in word for sign in "*?[")
+def is_pattern(pattern: str) -> bool:
+    return any(sign in pattern for sign in "*?[")
 
 
-def matching(words: Sequence[str], groups: Collection[str], nodes: Collection[str] = ()) -> list[str]:
-    """Each group once, in the order of the words. Raises Failed for a word that matches none."""
-    found: list[str] = []
-    for word in words:
-        names = [name for name in groups if fnmatchcase(name, word)]
-        if not names and word in nodes:
-            raise Failed(f"{word} is a host, not a group", f"write --node {word}")
+def matching(patterns: Sequence[str], groups: Collection[str], nodes: Collection[str] = ()) -> list[str]:
+    """Return each matching group once, in the order of the patterns. Raises Failed if a pattern matches no group."""
+    matches: list[str] = []
+    for pattern in patterns:
+        names = [name for name in groups if fnmatchcase(name, pattern)]
+        if not names and pattern in nodes:
+            raise Failed(f"{pattern} is a node, not a group", f"write --node {pattern}")
         if not names:
             raise Failed(
-                f"no group matches {word}" if is_pattern(word) else f"there is no group {word}",
+                f"no group matches {pattern}" if is_pattern(pattern) else f"there is no group {pattern}",
                 "see 'sundog status'; put a pattern in quotes, or the shell expands it",
             )
-        found += names
-    return list(dict.fromkeys(found))
+        matches += names
+    return list(dict.fromkeys(matches))

@@ -1,4 +1,4 @@
-"""What `--dry-run` of a group's move, start or stop, or of a drain, prints; and what is warned of before them."""
+"""Prints the `--dry-run` preview of a switchover, start, stop or drain, and the warnings that precede a real one."""
 
 from contextlib import suppress
 from typing import Any, Collection, Iterator, Mapping, Optional, Sequence
@@ -13,23 +13,27 @@ from sundog.language import local
 from sundog.terminal import show
 
 _WITHIN_S = 120.0
-#: A warning is left out when it takes longer.
+#: A warning is omitted if its query takes longer than this.
 _WARNING_S = 2.0
 
 
 def about(seconds: Optional[float]) -> str:
-    return "unknown" if seconds is None else f"{seconds:.1f} s" if seconds < 120 else show.age(seconds)
+    if seconds is None:
+        return "unknown"
+    return f"{seconds:.1f} s" if seconds < 120 else show.age(seconds)
 
 
-def show_previews(session: Session, aims: Sequence[Aim]) -> None:
-    """Each group is judged as if it were the only one."""
-    if len(aims) > 1 and aims[0].request != "offline" and not session.json:
-        click.echo("note: each group is judged alone; taken together they may not fit, or go elsewhere", err=True)
+def show_previews(session: Session, goals: Sequence[Aim]) -> None:
+    """Print a preview for each group, evaluated as if no other group moved."""
+    if len(goals) > 1 and goals[0].request != "offline" and not session.json:
+        click.echo(
+            "note: each group is evaluated on its own; together they may not fit, or may go to other nodes", err=True
+        )
     _show(
         session,
         [
-            session.control.ask(op="preview", group=aim.group, request=aim.request, node=aim.node)["preview"]
-            for aim in aims
+            session.control.ask(op="preview", group=goal.group, request=goal.request, node=goal.node)["preview"]
+            for goal in goals
         ],
     )
 
@@ -38,49 +42,55 @@ def show_drain(session: Session, node: str) -> None:
     _show(session, session.ask(_WITHIN_S, op="preview-drain", node=node)["previews"])
 
 
-def _show(session: Session, found: Sequence[Mapping[str, Any]]) -> None:
-    """The exit status is 1 if a group would be refused or held up."""
-    ok = not any(one["refusal"] or one["obstacles"] for first in found for one in (first, *first["others"]))
-    warn(session, _stopped(found))
+def _show(session: Session, previews: Sequence[Mapping[str, Any]]) -> None:
+    """Print the previews. Exit with status 1 if a request would be refused or blocked."""
+    ok = not any(
+        preview["refusal"] or preview["obstacles"] for first in previews for preview in (first, *first["others"])
+    )
+    warn(session, _stopped(previews))
     session.say(
-        "\n".join(line for one in found for line in lines(one)) or "no group runs there", {"ok": ok, "groups": found}
+        "\n".join(line for preview in previews for line in lines(preview)) or "no group runs there",
+        {"ok": ok, "groups": previews},
     )
     if not ok:
         raise click.exceptions.Exit(FAILED)
 
 
-def _stopped(found: Sequence[Mapping[str, Any]]) -> set[str]:
+def _stopped(previews: Sequence[Mapping[str, Any]]) -> set[str]:
     return {
-        one["group"]
-        for first in found
-        for one in (first, *first["others"])
-        if not one["refusal"] and one["from"] != one["to"]
+        preview["group"]
+        for first in previews
+        for preview in (first, *first["others"])
+        if not preview["refusal"] and preview["from"] != preview["to"]
     }
 
 
 def never_good(session: Session, status: Mapping[str, Any]) -> dict[str, list[str]]:
-    """By group, a line for each monitor that counts only from its next start. The groups' hosts are asked."""
-    found: dict[str, list[str]] = {}
+    """Return, by group, a warning for each unverified monitor. The nodes that run the groups are queried."""
+    warnings: dict[str, list[str]] = {}
     if any(group["state"] == "online" and group.get("monitors") for group in status["groups"].values()):
         with suppress(SundogError):
-            for one in Control(session.path, _WARNING_S).ask(op="monitors")["monitors"]:
+            for monitor in Control(session.path, _WARNING_S).ask(op="monitors")["monitors"]:
                 if (
-                    one["group"]
-                    and not one["frozen"]
-                    and (line := show.never_good(one["group"], one["monitor"], one["node"], one))
+                    monitor["group"]
+                    and not monitor["frozen"]
+                    and (line := show.never_good(monitor["group"], monitor["monitor"], monitor["node"], monitor))
                 ):
-                    found.setdefault(one["group"], []).append(line)
-    return found
+                    warnings.setdefault(monitor["group"], []).append(line)
+    return warnings
 
 
 def warn(session: Session, groups: Collection[str], request: str = "", node: str = "") -> None:
-    """Of such monitors, before the groups stop. With a `request`, also of groups that would stop with them."""
-    found: dict[str, list[str]] = {}
+    """Warn of unverified monitors before their groups stop.
+
+    With a `request`, also cover the groups that would stop together with these.
+    """
+    warnings: dict[str, list[str]] = {}
     stopped = set(groups)
-    with suppress(SundogError):  # the request itself tells what is wrong with the coordinator
+    with suppress(SundogError):  # the request itself will report a problem with the coordinator
         control = Control(session.path, _WARNING_S)
-        found = never_good(session, control.status()) if groups else {}
-        if request and found.keys() - stopped:
+        warnings = never_good(session, control.status()) if groups else {}
+        if request and warnings.keys() - stopped:
             stopped |= _stopped(
                 [
                     control.ask(
@@ -89,7 +99,7 @@ def warn(session: Session, groups: Collection[str], request: str = "", node: str
                     for group in groups
                 ]
             )
-    for line in (line for group in found if group in stopped for line in found[group]):
+    for line in (line for group in warnings if group in stopped for line in warnings[group]):
         session.close()
         click.echo(f"{local('warning')}: {show.printable(local(line))}", err=True)
 
@@ -102,7 +112,7 @@ def lines(preview: Mapping[str, Any]) -> Iterator[str]:
         yield f"{group} would stay as it is" + (f": {preview['refusal']}" if preview["refusal"] else "")
         return
     yield (
-        f"{group} would move from {source} to {target}; time away: {about(preview['away_s'])}"
+        f"{group} would move from {source} to {target}; downtime: {about(preview['away_s'])}"
         if source and target
         else f"{group} would go {'online' if target else 'offline'}"
     )
@@ -110,6 +120,6 @@ def lines(preview: Mapping[str, Any]) -> Iterator[str]:
         yield f"  stops on {source}: {', '.join(preview['stops'])} (time: {about(preview['stop_s'])})"
     if target:
         yield f"  starts on {target}: {', '.join(preview['starts'])} (time: {about(preview['start_s'])})"
-    yield from (f"  held up: {text}" for text in preview["obstacles"])
+    yield from (f"  blocked: {text}" for text in preview["obstacles"])
     for other in preview["others"]:
         yield "  with it, " + "\n  ".join(lines(other))

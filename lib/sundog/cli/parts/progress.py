@@ -1,4 +1,4 @@
-"""The present step of what takes more than a second: one line at a terminal, which is gone when it is done."""
+"""A progress line for operations that take more than a second. It is erased when the operation ends."""
 
 import sys
 import time
@@ -11,7 +11,7 @@ CLEAR = "\r\x1b[K"
 
 
 class Progress:
-    """Says nothing where standard error is no terminal."""
+    """Shows the current step on standard error, if that is a terminal."""
 
     def __init__(self, after_s: float = AFTER_S) -> None:
         self._begin = time.monotonic()
@@ -23,12 +23,12 @@ class Progress:
         if took_s >= self._after_s and sys.stderr.isatty():
             import shutil
 
-            room = shutil.get_terminal_size().columns - 10
-            self._write(f"{CLEAR}{shortened(printable(text), room)} ({took_s:.0f} s)")
+            width = shutil.get_terminal_size().columns - 10
+            self._write(f"{CLEAR}{shortened(printable(text), width)} ({took_s:.0f} s)")
             self._shown = True
 
     def close(self) -> None:
-        """Take the line away."""
+        """Erase the progress line."""
         if self._shown:
             self._write(CLEAR)
             self._shown = False

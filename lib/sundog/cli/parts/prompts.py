@@ -14,7 +14,7 @@ def is_interactive() -> bool:
 
 
 def read_hidden(file: Optional[str], what: str, twice: bool) -> str:
-    """`what`: "value" or "passphrase". `file` may be "-". Raises ConfigProblem."""
+    """Read a secret. `what` is "value" or "passphrase", and `file` may be "-". Raises ConfigProblem."""
     if file not in (None, "-"):
         try:
             with open(str(file), "rb") as source:

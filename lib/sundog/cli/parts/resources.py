@@ -1,4 +1,4 @@
-"""The table of resources, and the operations on resources that a coordinator of an earlier version lacks."""
+"""Queries resources from the coordinator, and formats them as a table."""
 
 from typing import Any, Mapping, Sequence
 
@@ -11,20 +11,23 @@ HEAD = ("RESOURCE", "TYPE", "STATE", "NODE", "HEALTH")
 
 
 def ask(session: Session, instead: str, wait_s: float = 0, **request: Any) -> dict[str, Any]:
-    """`instead`: a command that works with an earlier version. `wait_s`: how long the operation itself waits."""
+    """Send an operation on resources. Raises Failed if the coordinator's version does not have it.
+
+    `instead` is a command that works with an earlier version. `wait_s` is how long the operation itself waits.
+    """
     try:
         return session.ask(wait_s + ANSWER_S, **request, **({"wait_s": wait_s} if wait_s else {}))
     except Refused as refused:
         if not is_older(refused):
             raise
         raise Failed(
-            "the coordinator on this host is of an earlier version of Sundog, which lacks this command",
+            "the coordinator on this host is of an earlier version of Sundog, which does not support this command",
             f"upgrade this host, or run '{instead}'",
         ) from refused
 
 
 def listed(session: Session, groups: Sequence[str]) -> dict[str, Any]:
-    """The resources of these groups, or of all if none is named."""
+    """Return the resources of these groups, or of all groups if none is named."""
     answer = ask(session, "sundog status", op="resources", group=groups[0] if len(groups) == 1 else "")
     wanted = set(groups)
     return {**answer, "resources": [row for row in answer["resources"] if not wanted or row["group"] in wanted]}
@@ -35,7 +38,7 @@ def table(answer: Mapping[str, Any]) -> str:
         (f"{row['group']}.{row['resource']}", row["type"], row["state"], row["node"] or "-", health(row))
         for row in answer["resources"]
     ]
-    unreached = [show.printable(f"no answer from {node}: {why}") for node, why in answer["unreached"].items()]
+    unreached = [show.printable(f"no answer from {node}: {reason}") for node, reason in answer["unreached"].items()]
     return "\n".join([show.table(HEAD, rows) if rows else "no resources are configured", *unreached])
 
 

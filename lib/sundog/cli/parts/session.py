@@ -1,4 +1,4 @@
-"""What every subcommand has: the way to the daemon, the form of the answer, and what the exit statuses mean."""
+"""The context of every subcommand: the connection to the coordinator, text or JSON output, and exit statuses."""
 
 from contextlib import contextmanager
 from typing import Any, Callable, ClassVar, Iterator, TypeVar
@@ -16,14 +16,14 @@ BAD = 2
 NO_DAEMON = 3
 TIMED_OUT = 4
 EXITS = """\b
-Exit status: 0 done; 1 failed or refused; 2 wrong usage or configuration;
+Exit status: 0 success; 1 failed or refused; 2 wrong usage or configuration;
 3 the coordinator on this host does not answer; 4 timed out while waiting."""
 
 Handler = TypeVar("Handler", bound=Callable[..., Any])
 
 
 class Failed(SundogError):
-    """The command did not do what it was asked for."""
+    """The command failed, or its request was refused."""
 
     exit: ClassVar[int] = FAILED
 
@@ -34,12 +34,12 @@ class TimedOut(Failed):
 
 
 class Session:
-    """One run of the command."""
+    """The state of one invocation of the command."""
 
     def __init__(self, path: str = CONTROL, json: bool = False) -> None:
         self.path = path
         self.json = json
-        self.facts: dict[str, Any] = {}  # what --json tells of an error besides its text
+        self.facts: dict[str, Any] = {}  # extra fields for the JSON of an error
         self._progress = Progress()
 
     @property
@@ -47,32 +47,32 @@ class Session:
         return Control(self.path, waits=self._waits)
 
     def ask(self, within_s: float, **request: Any) -> dict[str, Any]:
-        """An operation that may take longer than most."""
+        """Send an operation that may take longer than the usual timeout, and return the reply."""
         control = self.control
         control.answer_s = within_s
         return control.ask(**request)
 
     def _waits(self) -> None:
-        self.step("the coordinator works on it")
+        self.step("waiting for the coordinator")
 
     def step(self, text: str) -> None:
-        """What the command waits for now; shown at a terminal."""
+        """Show the current step on the progress line, at a terminal."""
         self._progress.step(text)
 
     def close(self) -> None:
-        """What was said of the present step is taken away."""
+        """Erase the progress line."""
         self._progress.close()
 
     def record_change(self, changed: bool = True) -> None:
-        """Give the JSON from here on, also that of an error, the field `changed`. Once true, it stays true."""
+        """Add the field `changed` to all later JSON output, including errors. Once true, it stays true."""
         self.facts["changed"] = changed or self.facts.get("changed", False)
 
     def say(self, text: str, answer: Any) -> None:
-        """Print `text`, or `answer` where --json was given."""
+        """Print `text` or, with --json, `answer`."""
         self.close()
         if "changed" in self.facts and answer is not None:
             answer = {**answer, "changed": self.facts["changed"]}
-        # The lines after the first are tables, which translate themselves, or quote a file.
+        # Translate only the first line. The others are tables, which are already translated, or quote a file.
         first, end, rest = text.partition("\n")
         click.echo(as_json(answer) if self.json else fit(local(first) + end + rest))
 
@@ -89,7 +89,7 @@ def pass_session(command: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def json_option(command: Handler) -> Handler:
-    """--json, remembered in the session, so that errors are JSON as well."""
+    """Add the option --json. It is stored in the session, so that errors are printed as JSON too."""
 
     def remember(context: click.Context, _: click.Parameter, value: bool) -> bool:
         context.ensure_object(Session).json = value
@@ -102,7 +102,7 @@ def json_option(command: Handler) -> Handler:
 
 @contextmanager
 def until_interrupted() -> Iterator[None]:
-    """What goes on for ever ends well when the operator types control-C."""
+    """Treat Ctrl-C as the normal end of a command that runs indefinitely."""
     try:
         yield
     except KeyboardInterrupt:

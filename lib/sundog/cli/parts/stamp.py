@@ -1,4 +1,4 @@
-"""The comment by which an exported cluster.yaml names its version, so that applying it undoes no later change."""
+"""The comment in an exported cluster.yaml that records its base version, so that applying it undoes no later change."""
 
 import re
 from typing import Optional
@@ -11,14 +11,14 @@ def line(version: int, cluster: str) -> str:
 
 
 def split(source: str, cluster: str) -> tuple[str, Optional[int]]:
-    """The text without the comment, and the version that it names; None: there is none for this cluster."""
-    whole = re.compile(rf"^{_LINE}[ \t]*\r?\n", re.MULTILINE)
-    found = whole.search(source)
-    return whole.sub("", source), int(found[1]) if found and found[2] == cluster else None
+    """Return the text without the comment, and the recorded version, or None if there is none for this cluster."""
+    pattern = re.compile(rf"^{_LINE}[ \t]*\r?\n", re.MULTILINE)
+    match = pattern.search(source)
+    return pattern.sub("", source), int(match[1]) if match and match[2] == cluster else None
 
 
 def renew(file: str, version: int, cluster: str) -> None:
-    """The file has been applied: the next edit of it is based on `version`. Raises OSError."""
+    """Record `version` as the base of a file that has just been applied. Raises OSError."""
     with open(file, "r+b") as opened:
         text = re.sub(_LINE.encode(), line(version, cluster).encode(), opened.read(), count=1)
         opened.seek(0)

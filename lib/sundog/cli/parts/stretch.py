@@ -1,4 +1,4 @@
-"""Orders a stretch of time-outs, and waits until hosts have the longer leases."""
+"""Sets a timeout multiplier, and waits until the nodes have the longer leases."""
 
 import time
 from typing import Any, Mapping, Optional
@@ -11,23 +11,25 @@ from sundog.core.ledger.timeouts import MOST_STRETCH
 FACTOR = click.FloatRange(1, MOST_STRETCH)
 _IN_FORCE_WITHIN_S = 20.0
 _LOOK_S = 0.05
-_RENEWED_AFTER = 0.3  # of L: three heartbeats of every host
+_RENEWED_AFTER = 0.3  # fraction of `timing.timeout`, in which every node sends three heartbeats
 
 
 def timeouts_of(status: Mapping[str, Any]) -> Mapping[str, float]:
-    """Raises Failed."""
+    """Return the timeouts in the status. Raises Failed if the coordinator is too old to report them."""
     if "timeouts" not in status:
         raise Failed("the coordinator that runs here is of an earlier version", "svcadm restart sundog/coordinator")
     return dict(status["timeouts"])
 
 
 def find_stretch(status: Mapping[str, Any], group: str = "") -> Optional[Mapping[str, Any]]:
-    """Return the stretch that is set for the group or, without a group, for the cluster."""
-    return next((one for one in status.get("maintenance", ()) if "factor" in one and one["group"] == group), None)
+    """Return the multiplier that is set for the group or, without a group, for the cluster."""
+    return next(
+        (entry for entry in status.get("maintenance", ()) if "factor" in entry and entry["group"] == group), None
+    )
 
 
 def stretched(session: Session, factor: float, for_s: int, group: str = "", reason: str = "") -> str:
-    """The leader's answer. Raises Refused, TimedOut."""
+    """Set the multiplier, and return the text of the leader's reply. Raises Refused, TimedOut."""
     text = session.control.stretch(factor, for_s, group, reason)
     until = time.monotonic() + _IN_FORCE_WITHIN_S
     while factor > 1 and not group:
@@ -36,7 +38,7 @@ def stretched(session: Session, factor: float, for_s: int, group: str = "", reas
             time.sleep(_RENEWED_AFTER * now["timeout_s"])
             break
         if time.monotonic() >= until:
-            raise TimedOut("the stretch is accepted, but leases are not longer yet", "sundog timeouts show")
+            raise TimedOut("the timeout multiplier is accepted, but leases are not longer yet", "sundog timeouts show")
         session.step("leases are not longer yet")
         time.sleep(_LOOK_S)
     return text

@@ -1,4 +1,7 @@
-"""When has a group done what was asked of it? Pure: from what the status said before, and says now."""
+"""Decides whether a request for a group has succeeded, failed or is still in progress.
+
+The functions are pure: they compare the group's status before the request with its current status.
+"""
 
 from typing import Any, Mapping, NamedTuple, Optional
 
@@ -10,7 +13,7 @@ Entry = Mapping[str, Any]  # a group in the status; see docs/reference/control.m
 
 
 class Aim(NamedTuple):
-    """What was asked for. `before` is the group's entry from before the request."""
+    """A request for a group. `before` is the group's entry in the status before the request."""
 
     request: str  # online | offline | move | restart
     group: str
@@ -19,10 +22,12 @@ class Aim(NamedTuple):
 
 
 class End(NamedTuple):
+    """The outcome of a request for a group."""
+
     ok: bool
     text: str
     remedy: str = ""
-    code: str = ""  # of the error
+    code: str = ""  # the error code
 
 
 def is_restarting(entry: Entry) -> bool:
@@ -30,20 +35,23 @@ def is_restarting(entry: Entry) -> bool:
 
 
 def is_in_use(entry: Entry) -> bool:
-    """Was its stop aborted because somebody uses it?"""
+    """Return whether the group's graceful stop was aborted because of blocking processes."""
     return cause_of(entry)["code"] == causes.STOP_ABORTED
 
 
 def with_owner(status: Mapping[str, Any], entry: Entry) -> Entry:
     """Return a group of the status with `owner_lost`: whether its owner is down, or this node cannot know."""
     owner = status["nodes"].get(entry.get("owner"), {})
-    # A group runs on without a coordinator on a detached node.
+    # On a detached node, a group keeps running without a coordinator.
     is_down = owner.get("state", "up") != "up" and not owner.get("detached")
     return {**entry, "owner_lost": is_down or not status.get("leader", True)}
 
 
 def has_lost_owner(entry: Entry) -> bool:
-    """The ledger has a group online until its dead owner is fenced, or until that node's lease has run out."""
+    """Return whether the group's owner is down or unknown.
+
+    The ledger lists the group as online until the dead owner is fenced, or until its lease has expired.
+    """
     return entry["state"] != "offline" and (
         cause_of(entry)["code"] == causes.WAITS_FOR_FENCE or bool(entry.get("owner_lost"))
     )
@@ -53,99 +61,103 @@ def is_online(entry: Entry) -> bool:
     return entry["state"] == "online" and not has_lost_owner(entry) and not is_unconfirmed(entry)
 
 
-def is_change(aim: Aim, anyway: bool = False) -> bool:
-    """Does the request, once accepted, ask for anything that was not so or under way before?"""
-    before = aim.before
-    if aim.request == "restart":
+def is_change(goal: Aim, anyway: bool = False) -> bool:
+    """Return whether the request asks for a state that was neither reached nor in progress before."""
+    before = goal.before
+    if goal.request == "restart":
         return True
-    if aim.request == "offline":
+    if goal.request == "offline":
         forces_stop = anyway and before["state"] == "stopping"
         return bool(before.get("wanted") != "offline" or is_restarting(before) or forces_stop)
-    if aim.request == "move":
-        return bool(aim.node != before["owner"])
-    is_elsewhere = aim.node != before["owner"] or before["state"] not in ("starting", "online")
-    return bool(before["wanted"] != "online" or aim.node and is_elsewhere)
+    if goal.request == "move":
+        return bool(goal.node != before["owner"])
+    is_elsewhere = goal.node != before["owner"] or before["state"] not in ("starting", "online")
+    return bool(before["wanted"] != "online" or goal.node and is_elsewhere)
 
 
-def judge(aim: Aim, now: Optional[Entry]) -> Optional[End]:
-    """How it ended, or None while it is under way."""
+def judge(goal: Aim, now: Optional[Entry]) -> Optional[End]:
+    """Return the outcome of the request, or None while it is in progress."""
     if now is None:
-        return End(False, f"group {aim.group} is not in the configuration any more")
-    if reached(aim, now):
+        return End(False, f"group {goal.group} is not in the configuration any more")
+    if reached(goal, now):
         where = f" on {now['owner']}" if now["state"] == "online" else ""
-        return End(True, f"{aim.group} is {now['state']}{where}")
+        return End(True, f"{goal.group} is {now['state']}{where}")
     if has_lost_owner(now):
-        return unfenced(aim, now) if aim.request == "online" else None
-    if essence(now) == essence(aim.before):
+        return unfenced(goal, now) if goal.request == "online" else None
+    if essence(now) == essence(goal.before):
         return None
     if now["state"] == "stop-failed":
-        return End(False, f"{aim.group} could not be stopped on {now['owner']}: {now['why']}", code=causes.STOP_FAILED)
-    if aim.request != "offline" and now["wanted"] == "offline" and not is_restarting(now):
-        return End(False, f"{aim.group} was taken offline meanwhile: {now['why']}")
-    if aim.request == "offline" and now["wanted"] == "online" and aim.before["wanted"] == "offline":
-        return End(False, f"{aim.group} was asked for meanwhile: {now['why']}")
-    if now["state"] == "online" and now["epoch"] > aim.before["epoch"]:
-        return End(False, f"{aim.group} came online on {now['owner']} instead: {now['why']}")
-    news = (now["why"], now.get("since")) != (aim.before["why"], aim.before.get("since"))
-    return unmoved(aim, now) if news else None
+        return End(False, f"{goal.group} could not be stopped on {now['owner']}: {now['why']}", code=causes.STOP_FAILED)
+    if goal.request != "offline" and now["wanted"] == "offline" and not is_restarting(now):
+        return End(False, f"{goal.group} was taken offline meanwhile: {now['why']}")
+    if goal.request == "offline" and now["wanted"] == "online" and goal.before["wanted"] == "offline":
+        return End(False, f"{goal.group} was requested online meanwhile: {now['why']}")
+    if now["state"] == "online" and now["epoch"] > goal.before["epoch"]:
+        return End(False, f"{goal.group} came online on {now['owner']} instead: {now['why']}")
+    has_new_reason = (now["why"], now.get("since")) != (goal.before["why"], goal.before.get("since"))
+    return unmoved(goal, now) if has_new_reason else None
 
 
-def unfenced(aim: Aim, now: Entry) -> Optional[End]:
-    """Nothing happens to the group of a dead owner while its fence devices fail. None: fencing has not failed."""
+def unfenced(goal: Aim, now: Entry) -> Optional[End]:
+    """Return a failure if the group's owner is down and could not be fenced, else None.
+
+    Such a group cannot start anywhere while the fence devices keep failing.
+    """
     cause = cause_of(now)
     if cause["code"] != causes.WAITS_FOR_FENCE or not cause.get("detail"):
         return None
     node = cause.get("node") or now["owner"]
     return End(
         False,
-        f"{aim.group} is not serving: its owner {node} is down and could not be fenced: {cause['detail']}",
-        f"it starts elsewhere when fencing succeeds; if {node} is surely off, run 'sundog fence confirm {node}'",
+        f"{goal.group} is not serving: its owner {node} is down and could not be fenced: {cause['detail']}",
+        f"it starts elsewhere when fencing succeeds; if {node} is verified to be off, run 'sundog fence "
+        f"confirm {node}'",
         causes.WAITS_FOR_FENCE,
     )
 
 
 def essence(entry: Entry) -> tuple[Any, ...]:
-    """What a request may change, without ages and what is found out about single resources."""
+    """Return the fields that a request can change. Ages and the check results of resources are ignored."""
     return tuple(entry.get(key) for key in ("state", "owner", "epoch", "wanted", "why", "since"))
 
 
-def unmoved(aim: Aim, now: Optional[Entry]) -> Optional[End]:
-    """A group that is online as before though it was to stop: somebody uses it, and its reason names him."""
-    if now is None or now["state"] != "online" or now["epoch"] != aim.before["epoch"] or not is_in_use(now):
+def unmoved(goal: Aim, now: Optional[Entry]) -> Optional[End]:
+    """Return a failure if the group stayed online because blocking processes aborted its stop, else None."""
+    if now is None or now["state"] != "online" or now["epoch"] != goal.before["epoch"] or not is_in_use(now):
         return None
-    # Whoever asks for it on another node moves it.
-    verb = "offline" if aim.request in ("offline", "restart") else "move"
-    node = f" --node {aim.node}" if aim.node else ""
+    # A request to bring the group online on another node is a move.
+    verb = "offline" if goal.request in ("offline", "restart") else "move"
+    node = f" --node {goal.node}" if goal.node else ""
     return End(
         False,
-        f"{aim.group} stays online on {now['owner']}: {cause_of(now).get('detail', '')}",
-        f"see to that, or: sundog group {verb} {aim.group}{node} --anyway",
+        f"{goal.group} stays online on {now['owner']}: {cause_of(now).get('detail', '')}",
+        f"end the blocking processes, or run: sundog group {verb} {goal.group}{node} --force",
         causes.STOP_ABORTED,
     )
 
 
-def reached(aim: Aim, now: Entry) -> bool:
-    if aim.request == "offline":
+def reached(goal: Aim, now: Entry) -> bool:
+    if goal.request == "offline":
         return bool(now["state"] == "offline" and now["wanted"] in ("offline", "stopped"))
     if not is_online(now) or now["wanted"] != "online":
         return False
-    if aim.request == "restart":
-        return bool(now["epoch"] > aim.before["epoch"])
-    if aim.node:
-        return bool(now["owner"] == aim.node)
-    return aim.request == "online" or bool(now["owner"] != aim.before["owner"])
+    if goal.request == "restart":
+        return bool(now["epoch"] > goal.before["epoch"])
+    if goal.node:
+        return bool(now["owner"] == goal.node)
+    return goal.request == "online" or bool(now["owner"] != goal.before["owner"])
 
 
-def hopeless(explained: Mapping[str, Any]) -> Optional[End]:
-    """A group that no node can take stays offline; the reasons, node by node."""
-    verdicts: list[Mapping[str, str]] = explained["candidates"]
-    if explained["state"] != "offline" or any(one["verdict"] in ("chosen", "fits") for one in verdicts):
+def hopeless(explanation: Mapping[str, Any]) -> Optional[End]:
+    """Return a failure, with the reason for each node, if no node can run an offline group. Otherwise return None."""
+    candidates: list[Mapping[str, str]] = explanation["candidates"]
+    if explanation["state"] != "offline" or any(candidate["verdict"] in ("chosen", "fits") for candidate in candidates):
         return None
-    reasons = "; ".join(f"{one['node']}: {one['verdict']}" for one in verdicts)
+    reasons = "; ".join(f"{candidate['node']}: {candidate['verdict']}" for candidate in candidates)
     return End(
         False,
-        f"{explained['group']} stays offline, no node can take it ({reasons})",
-        f"it starts by itself as soon as one can, unless you type 'sundog group offline {explained['group']}'; "
-        f"see 'sundog explain {explained['group']}' and 'sundog log'",
+        f"{explanation['group']} stays offline, no node can run it ({reasons})",
+        f"it starts automatically as soon as one can, unless you run 'sundog group offline {explanation['group']}'; "
+        f"see 'sundog explain {explanation['group']}' and 'sundog log'",
         causes.NO_NODE,
     )

@@ -1,4 +1,4 @@
-"""Puts stand-ins into the texts of a support bundle. The same name gets the same stand-in in all of them."""
+"""Puts placeholders into the texts of a support bundle. A name gets the same placeholder in all of them."""
 
 import json
 import re
@@ -8,7 +8,7 @@ from sundog.support.anonymous.vocabulary import is_common
 from sundog.support.hidden import REMOVED
 from sundog.trial.standins import KNOWN, PUBLIC, StandIns
 
-#: StandIns replaces names of these kinds by itself.
+#: `StandIns` replaces names of these kinds on its own.
 _SITE_KINDS = ("host", "group", "domain", "pool", "zone", "user")
 _OWN_ACCOUNTS = ("sundog", "sundogui")
 #: In JSON a name may follow an escaped line break.
@@ -23,7 +23,7 @@ _FINGERPRINT = r"\b[0-9A-Fa-f]{2}(?::[0-9A-Fa-f]{2}){15,}\b"
 #: A part of a certificate's subject, or of a name in a directory.
 _DISTINGUISHED_NAME = r"\b((?:CN|OU?|L|ST|DC|cn|ou|dc) ?= ?)([^,/'\"\\\n;)}]+)"
 _LETTERS_AND_DIGITS = r"[^\W_]+"
-#: An escape, or a word with the number that makes it a stand-in.
+#: An escape, or a word with the numeric suffix that makes it a placeholder.
 _TOKEN = re.compile(rf"\\(?:u[0-9a-f]{{4}}|[ntr\\])|({_LETTERS_AND_DIGITS})(-\d+\b)?")
 
 
@@ -36,7 +36,7 @@ class Anonymizer:
         self._lengths: dict[str, list[int]] = {}  # first word -> lengths of phrases, the longest first
 
     def learn(self, kind: str, text: str) -> None:
-        """Replace `text` wherever it stands. Learn everything before the first `anonymize`."""
+        """Register `text` for replacement wherever it occurs. Make all calls before the first `anonymize`."""
         if kind == "home":
             # StandIns would learn this user halfway through the bundle, and texts with the name would no longer match.
             self._standins.of("user", text)
@@ -47,7 +47,7 @@ class Anonymizer:
         elif kind == "mail":
             self._mail_addresses.add(text)
         elif not text.isdigit() and text not in KNOWN and text not in _OWN_ACCOUNTS:
-            # A reason such as "test" tells nothing, and would replace that word in every message.
+            # A reason such as "test" reveals nothing, and would replace that word in every message.
             is_plain_word = text.isalnum() and text == text.lower() and is_common(text)
             if kind != "text" or not is_plain_word:
                 self._learned.setdefault(text, kind)
@@ -55,14 +55,14 @@ class Anonymizer:
     def anonymize(self, text: str) -> str:
         phrases = self._prepared_phrases()
         text = self._replace_shapes(text)
-        standins = set(self._standins.names.values())
+        placeholders = set(self._standins.names.values())
         pieces: list[str] = []
         done = 0
         for token in _TOKEN.finditer(text):
             if token.start() < done or not token[1]:
                 continue
             end, kind = self._phrase_at(text, token, phrases)
-            if not kind and token[0] not in standins and not is_common(token[1]):
+            if not kind and token[0] not in placeholders and not is_common(token[1]):
                 end = token.end(1)
                 kind = "word"
             if kind:
@@ -92,24 +92,24 @@ class Anonymizer:
                         phrase = shaped[tokens[0].start() : tokens[-1].end()]
                         self._phrases[phrase] = kind
                         lengths.setdefault(tokens[0][1], set()).add(len(phrase))
-            self._lengths = {word: sorted(found, reverse=True) for word, found in lengths.items()}
+            self._lengths = {word: sorted(match, reverse=True) for word, match in lengths.items()}
         return self._phrases
 
     def _replace_shapes(self, text: str) -> str:
         """Replace certificates, addresses and URLs, and the names of hosts, groups, pools and zones."""
-        standin = self._standins.of
+        placeholder = self._standins.of
         text = re.sub(r"(?<!\\)(?:\\u[0-9a-f]{4})+", _unescape_letters, text)
         text = re.sub(_PEM, REMOVED, text)
-        text = re.sub(_FINGERPRINT, lambda found: standin("certificate", found[0]), text)
-        text = re.sub(_DISTINGUISHED_NAME, lambda found: found[1] + standin("name", found[2]), text)
+        text = re.sub(_FINGERPRINT, lambda match: placeholder("certificate", match[0]), text)
+        text = re.sub(_DISTINGUISHED_NAME, lambda match: match[1] + placeholder("name", match[2]), text)
         configured = sorted(self._mail_addresses, key=len, reverse=True)
-        text = re.sub("|".join([_MAIL, *map(re.escape, configured)]), lambda found: standin("mail", found[0]), text)
-        text = re.sub(_DOMAIN, lambda found: found[0] if found[0] in PUBLIC else standin("server", found[0]), text)
+        text = re.sub("|".join([_MAIL, *map(re.escape, configured)]), lambda match: placeholder("mail", match[0]), text)
+        text = re.sub(_DOMAIN, lambda match: match[0] if match[0] in PUBLIC else placeholder("server", match[0]), text)
         return self._standins.text(text)
 
 
 def _unescape_letters(escapes: Match[str]) -> str:
-    """JSON writes letters outside ASCII as escapes, which would hide them from every pattern."""
+    """Decode JSON escapes of non-ASCII letters, which would otherwise hide those letters from every pattern."""
     letters = str(json.loads(f'"{escapes[0]}"'))
     return letters if letters.isprintable() and min(letters) > "\x7f" else escapes[0]
 

@@ -42,11 +42,11 @@ _OTHER_ENTRIES = (r'"code": ?"([A-Z-]+)".{0,400}"text": ?"(.*)', rf"\b({'|'.join
 
 
 def in_configuration(value: Any, key: str = "") -> Found:
-    """Search a Cluster, or a part of it that stands under `key`."""
+    """Search a Cluster, or the part of it that is stored under `key`."""
     if isinstance(value, str):
         yield from _in_value(value, key)
     elif is_dataclass(value):
-        yield from in_configuration({one.name: getattr(value, one.name) for one in fields(value)})
+        yield from in_configuration({field.name: getattr(value, field.name) for field in fields(value)})
     elif hasattr(value, "_asdict"):
         yield from in_configuration(value._asdict())
     elif isinstance(value, Mapping):
@@ -86,11 +86,11 @@ def in_text(text: str) -> Found:
     yield from (("home", user) for user in re.findall(r"/home/([^/\s'\",:]+)", text))
     for line in text.split("\n"):
         try:
-            found = list(_in_json(json.loads(line)))
+            names = list(_in_json(json.loads(line)))
         except (ValueError, RecursionError):
             entries = filter(None, (re.search(pattern, line[:_LONGEST_ENTRY]) for pattern in _OTHER_ENTRIES))
-            found = [one for entry in entries for one in _in_sentence(entry[2], entry[1])]
-        yield from found
+            names = [name for entry in entries for name in _in_sentence(entry[2], entry[1])]
+        yield from names
 
 
 def _in_json(value: Any) -> Found:
@@ -121,7 +121,9 @@ def _in_sentence(sentence: str, code: str) -> Found:
 
 
 def _people(by: str) -> Found:
-    """`by` is "ann", "ann as root", or for the console "ann from 10.0.0.5 (oidc, Ann Lee)"."""
+    """Yield the user names in `by`, which is "ann", "ann as root", or for the console "ann from 10.0.0.5 (oidc, Ann
+    Lee)".
+    """
     if by != "a program":
         for pattern in (r"^(\S+)", r" as (\S+)", r"\([^(),]*, ([^()]+)\)"):
             yield from (("user", name) for name in re.findall(pattern, by))

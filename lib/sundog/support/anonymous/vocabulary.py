@@ -1,4 +1,4 @@
-"""The words that say nothing about a site: those in Sundog's own source, and those that the system prints."""
+"""The words that reveal nothing about a site: those in Sundog's own source, and those that the system prints."""
 
 import builtins
 import errno
@@ -32,7 +32,7 @@ def common_words() -> frozenset[str]:
         *dir(builtins),
         *errno.errorcode.values(),
         *map(os.strerror, errno.errorcode),
-        *(one.name for one in signal.Signals),
+        *(number.name for number in signal.Signals),
         *"abcdefghijklmnopqrstuvwxyz",
     ]
     texts += [path.read_text(encoding="utf-8") for path in Path(sundog.__file__).parent.rglob("*.py")]
@@ -41,5 +41,5 @@ def common_words() -> frozenset[str]:
 
 @lru_cache(maxsize=1 << 16)
 def is_common(token: str) -> bool:
-    """Is `token` made only of common words and digits, like `net0` or `c1t0d0s6`?"""
+    """Return whether `token` consists only of common words and digits, like `net0` or `c1t0d0s6`."""
     return token.isascii() and common_words().issuperset(re.findall("[a-z]+", token.lower()))

@@ -1,4 +1,7 @@
-"""Which groups could not come to this host now? By what a node asks itself twice a minute, without a cluster."""
+"""Finds the groups that could not start on this host now.
+
+It runs the preflight that a standby runs twice a minute, but needs no cluster.
+"""
 
 import os
 from dataclasses import replace
@@ -10,23 +13,31 @@ from sundog.solaris.host import Host
 
 
 def refused(cluster: Cluster, name: str, host: Host) -> list[str]:
-    """Those that this host, `name`, could not take, each with the reasons. Raises CommandFailed."""
+    """Return a message, with reasons, for each group that this host, `name`, could not run. Raises CommandFailed."""
     from sundog.resource.parts.instances import running
     from sundog.resource.parts.preflight import once, problems_of
 
-    here = running(host.run)
-    looks = Host(once(host.run))
-    asked = [
+    local_groups = running(host.run)
+    cached_host = Host(once(host.run))
+    candidates = [
         replace(group, resources=tuple(filter(laid_out, group.resources)))
         for group in cluster.groups.values()
-        if name in group.nodes and group.name not in here
+        if name in group.nodes and group.name not in local_groups
     ]
-    found = {group.name: [f"{one}: {text}" for one, text in problems_of(looks, group)] for group in asked}
+    problems_by_group = {
+        group.name: [f"{resource}: {text}" for resource, text in problems_of(cached_host, group)]
+        for group in candidates
+    }
     return [
-        f"group {group} could not come here now: {'; '.join(problems)}" for group, problems in found.items() if problems
+        f"group {group} could not start here now: {'; '.join(problems)}"
+        for group, problems in problems_by_group.items()
+        if problems
     ]
 
 
-def laid_out(one: Resource) -> bool:
-    """Has this host the files that it names? It gets them when its coordinator starts with this configuration."""
-    return all(os.path.exists(f"{CARRIED}/{word}") for word in one.words if isinstance(word, FileName))
+def laid_out(resource: Resource) -> bool:
+    """Return whether this host has the resource's files.
+
+    They arrive when its coordinator starts with this configuration.
+    """
+    return all(os.path.exists(f"{CARRIED}/{value}") for value in resource.words if isinstance(value, FileName))

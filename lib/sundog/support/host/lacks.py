@@ -1,4 +1,4 @@
-"""What this host lacks to be a node of a configured cluster. Nothing is changed, no fence device asked."""
+"""Finds the prerequisites that this host is missing to be a node. It changes nothing, and contacts no fence device."""
 
 import os
 from typing import Optional
@@ -7,73 +7,78 @@ from sundog.config.model import Cluster, DiskHolder, LanLink, PassiveHolder, Ser
 from sundog.config.sections.paths import Link, address_on
 
 PARTITION = "check the disk's path with 'format', and run this as root"
-PORT = "'ls -lL /dev/cua /dev/term' shows the ports and whose they are; run this as root"
+PORT = "'ls -lL /dev/cua /dev/term' shows the ports and their owners; run this as root"
 
 
 def objections(cluster: Cluster) -> list[str]:
-    """What this host lacks to be a node of `cluster`."""
+    """Return the prerequisites that this host is missing to be a node of `cluster`."""
     from sundog.errors import ConfigProblem
     from sundog.link.key import load_key, must_be_ours
     from sundog.solaris.watchdog import missing
 
-    found = []
+    problems = []
     try:
         if not cluster.single or os.path.lexists(cluster.key_file):
             load_key(cluster.key_file)
             must_be_ours(cluster.key_file)
     except ConfigProblem as error:
-        found.append(str(error))
+        problems.append(str(error))
     name = cluster.name if cluster.single else os.uname().nodename.split(".")[0]
     if name not in cluster.nodes:
-        found.append(f"its name {name} is not among the nodes; name it as 'hostname' prints it, without the domain")
-    found += [text for holder in cluster.holders.values() for text in holder_objections(holder, name)]
+        problems.append(f"its name {name} is not among the nodes; name it as 'hostname' prints it, without the domain")
+    problems += [text for holder in cluster.holders.values() for text in holder_objections(holder, name)]
     if name in cluster.nodes:
-        found += [text for link in cluster.links.values() for text in link_objections(cluster, name, link)]
-        found += type_objections(cluster, name)
+        problems += [text for link in cluster.links.values() for text in link_objections(cluster, name, link)]
+        problems += type_objections(cluster, name)
     if cluster.protection.watchdog:
-        found += missing(cluster.protection.watchdog)
-    return found + fence_objections(cluster, name) + message_objections(cluster)
+        problems += missing(cluster.protection.watchdog)
+    return problems + fence_objections(cluster, name) + message_objections(cluster)
 
 
 def message_objections(cluster: Cluster) -> list[str]:
-    """What alerts and cluster links need on every host: their packages, passwords and keys."""
+    """Return the missing packages, passwords and keys that alerts and remote clusters need on every node."""
     from sundog import alert
     from sundog.errors import ConfigProblem
     from sundog.link.key import load_key
 
-    found = [
-        f"alert {name}: {text}" for name, one in cluster.alerts.items() for text in alert.lacks(one.type, one.params)
+    problems = [
+        f"alert {name}: {text}"
+        for name, config in cluster.alerts.items()
+        for text in alert.lacks(config.type, config.params)
     ]
     for name, link in cluster.cluster_links.items():
         try:
             load_key(link.key_file)
         except ConfigProblem as error:
-            found.append(f"cluster link {name}: {error}")
-    return found
+            problems.append(f"cluster link {name}: {error}")
+    return problems
 
 
 def type_objections(cluster: Cluster, name: str) -> list[str]:
-    """What the resources that may come to this host need of it, as their types tell, and what their monitors need."""
+    """Return the missing prerequisites of the resources and monitors that may run on this node."""
     from sundog import monitor
     from sundog.resource import RESOURCES, hook
 
-    found: list[object] = []
-    for one in (one for group in cluster.groups.values() if name in group.nodes for one in group.resources):
-        lacks = hook(one.type, "lacks")
-        found += [*RESOURCES.lacking(one.type), *(lacks(one.params, cluster.files) if lacks is not None else ())]
-    found += [
+    problems: list[object] = []
+    for config in (config for group in cluster.groups.values() if name in group.nodes for config in group.resources):
+        find_missing = hook(config.type, "lacks")
+        problems += [
+            *RESOURCES.lacking(config.type),
+            *(find_missing(config.params, cluster.files) if find_missing is not None else ()),
+        ]
+    problems += [
         text
         for group in cluster.groups.values()
         if name in group.nodes
-        for one in group.monitors
-        for text in monitor.lacks(one)
+        for config in group.monitors
+        for text in monitor.lacks(config)
     ]
-    found += [text for one in cluster.monitors for text in monitor.lacks(one)]
-    return list(dict.fromkeys(map(str, found)))
+    problems += [text for config in cluster.monitors for text in monitor.lacks(config)]
+    return list(dict.fromkeys(map(str, problems)))
 
 
 def link_objections(cluster: Cluster, name: str, link: Link) -> list[str]:
-    """What this host lacks to be `name` on a link."""
+    """Return the problems that keep this host from using a heartbeat link as node `name`."""
     if isinstance(link, LanLink):
         address = address_on(cluster.nodes[name], link)
         return [] if address is None else address_objections(link.name, address)
@@ -83,16 +88,19 @@ def link_objections(cluster: Cluster, name: str, link: Link) -> list[str]:
     return partition_objections(f"link {link.name}", beating.on(name)) if beating else []
 
 
-def device_objections(what: str, device: Optional[str], remedy: str) -> list[str]:
-    """None: there is nothing to look at."""
+def device_objections(label: str, device: Optional[str], remedy: str) -> list[str]:
+    """Return the problem with a device, if any. If `device` is None, there is nothing to check."""
     if device is None or os.access(device, os.R_OK | os.W_OK):
         return []
-    trouble = "cannot be read and written" if os.path.exists(device) else "is not there"
-    return [f"{what}: {device} {trouble}; {remedy}"]
+    problem = "cannot be read and written" if os.path.exists(device) else "does not exist"
+    return [f"{label}: {device} {problem}; {remedy}"]
 
 
 def partition_objections(what: str, device: str) -> list[str]:
-    """Of a partition that votes or beats. No path: this host is no node, which is said already."""
+    """Return the problems with a quorum or heartbeat partition.
+
+    An empty `device` means that this host is not a node, which is reported separately.
+    """
     from sundog.link.partition import disklabel, label
 
     pool = "" if disklabel.seen(label.begins(device, disklabel.SIZE)) else label.pool_of_disk(device)
@@ -105,7 +113,7 @@ def partition_objections(what: str, device: str) -> list[str]:
 
 
 def address_objections(link: str, address: str) -> list[str]:
-    """An address that can be bound is this host's."""
+    """Return a problem unless this host has the address, which is tested by binding to it."""
     import socket
 
     with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as sock:
@@ -120,11 +128,11 @@ def address_objections(link: str, address: str) -> list[str]:
 
 
 def holder_objections(holder: PassiveHolder, node: str = "") -> list[str]:
-    """What this host, `node`, lacks to use a vote holder."""
+    """Return the problems that keep this host, `node`, from using a quorum device."""
     from sundog.errors import ConfigProblem
 
     if isinstance(holder, DiskHolder):
-        return partition_objections(f"holder {holder.name}", holder.on(node))
+        return partition_objections(f"quorum disk {holder.name}", holder.on(node))
     if isinstance(holder, WitnessHolder):
         return [unreached("witness " + holder.name, holder.address, holder.port)] * (
             not reached(holder.address, holder.port)
@@ -132,15 +140,15 @@ def holder_objections(holder: PassiveHolder, node: str = "") -> list[str]:
     from sundog.link.ensemble import login_of, tls_of
     from sundog.link.zookeeper import require_kazoo
 
-    found = []
+    problems = []
     try:
         require_kazoo()
         login_of(holder)
         tls_of(holder)
     except ConfigProblem as error:
-        found.append(str(error))
+        problems.append(str(error))
     servers = [server.rpartition(":") for server in holder.servers]
-    return found + [
+    return problems + [
         unreached("ZooKeeper server", host.strip("[]"), int(port))
         for host, _, port in servers
         if not reached(host.strip("[]"), int(port))
@@ -158,27 +166,29 @@ def reached(address: str, port: int) -> bool:
 
 
 def unreached(what: str, address: str, port: int) -> str:
-    return f"{what}: {address} port {port} takes no connection from here; does it run, and may this host reach it?"
+    return f"{what}: cannot connect to {address} port {port} from this host; check that it is running and reachable"
 
 
 def fence_objections(cluster: Cluster, name: str) -> list[str]:
-    """What this host lacks to use the fence devices: password files, ipmitool, agents. No device is asked."""
+    """Return the missing password files, ipmitool and agents that the fence devices need. No device is contacted."""
     from sundog.fence.parts.device import FenceFailed
     from sundog.fence.parts.sequence import device_of
 
-    found = []
+    problems = []
     for node, levels in cluster.fence.items():
         for level in levels:
             try:
                 device_of(level, node, name).ready()
             except FenceFailed as error:
-                found.append(f"fence device of {node}: {error}")
-    return list(dict.fromkeys(found)) + controller_objections(cluster, name)
+                problems.append(f"fence device of {node}: {error}")
+    return list(dict.fromkeys(problems)) + controller_objections(cluster, name)
 
 
 def controller_objections(cluster: Cluster, name: str) -> list[str]:
-    """Has another node's fence the address of this host's own controller? A test of the devices does not find that out,
-    as all hosts are on."""
+    """Return a problem if another node's fence device has the address of this host's own controller.
+
+    A test of the devices cannot detect that mistake, because all hosts are powered on.
+    """
     from ipaddress import ip_address
 
     from sundog.joining.here import controller
@@ -195,8 +205,8 @@ def controller_objections(cluster: Cluster, name: str) -> list[str]:
     node = others.get(ip_address(own)) if own else None
     return (
         [
-            f"fence device of {node}: {own} is the controller of this host, {name}, which would be switched off in its "
-            "place; exchange the addresses"
+            f"fence device of {node}: {own} is the controller of this host, {name}, which would be powered off in its"
+            "place; correct the addresses"
         ]
         if node
         else []

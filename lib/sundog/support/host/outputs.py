@@ -1,7 +1,6 @@
-"""Do the host's commands answer as Sundog reads them? Each look asks for something that every host has.
+"""Checks that the host's commands print what Sundog's parsers expect. Each check queries an object that every host has.
 
-A look returns what is there in place of what is wanted, "" where all is well. It changes nothing; it may raise
-SundogError.
+A check returns a description of the deviation, or "" if it passes. It changes nothing, and may raise SundogError.
 """
 
 import os
@@ -21,21 +20,30 @@ from sundog.solaris.zone import services as zone_services
 from sundog.solaris.zone import zones
 
 LOOK_S = 30.0
-#: As SMF has it nowhere.
+#: An instance that exists on no host.
 ABSENT = "svc:/system/sundog/absent:default"
 GLOBAL_FIELDS = 7
 
 
 class NotSeen(SundogError):
-    """It cannot be told without trying it."""
+    """The check cannot reach a result without changing the host."""
 
 
 def addresses(host: Host) -> str:
-    """Loopback, whose IPv6 address has the separator in it. Others may be there: of a server behind a load balancer."""
-    found = {one.address: one for one in ipadm.addresses(host.run) if one.interface == "lo0"}
-    wrong = [one for one in found.values() if one.address in ("127.0.0.1", "::1") and one[1:3] != ("static", "ok")]
-    if "127.0.0.1" not in found or wrong or (0, 0) in map(numeric, found):
-        return "the loopback interface has " + (", ".join(" ".join(one) for one in found.values()) or "no address")
+    """Check the loopback addresses, because the IPv6 one contains the field separator.
+
+    The interface may have more addresses, for example on a server behind a load balancer.
+    """
+    by_address = {address.address: address for address in ipadm.addresses(host.run) if address.interface == "lo0"}
+    unexpected = [
+        address
+        for address in by_address.values()
+        if address.address in ("127.0.0.1", "::1") and address[1:3] != ("static", "ok")
+    ]
+    if "127.0.0.1" not in by_address or unexpected or (0, 0) in map(numeric, by_address):
+        return "the loopback interface has " + (
+            ", ".join(" ".join(address) for address in by_address.values()) or "no address"
+        )
     return ""
 
 
@@ -45,8 +53,8 @@ def interfaces(host: Host) -> str:
 
 
 def placed_addresses(host: Host) -> str:
-    found = ipadm.zones_of(host.run)
-    return "" if any(name.startswith("lo0/") for name in found) else "it does not tell the zone of lo0's addresses"
+    reported = ipadm.zones_of(host.run)
+    return "" if any(name.startswith("lo0/") for name in reported) else "it does not show the zone of lo0's addresses"
 
 
 def address_options(host: Host) -> str:
@@ -61,16 +69,16 @@ def groups(host: Host) -> str:
 def instance_names(host: Host) -> str:
     """svcs -R checks an FMRI by the rule for new instances (scf_parse_svc_fmri), and the instance need not exist."""
     fmri = fmris.of_resource("floating-ip", "my_web-1", "ip_v4-1", fmris.COMMA)
-    done = host.run([smf.SVCS, "-H", "-R", fmri], timeout_s=LOOK_S)
-    if done.timed_out:
-        raise CommandFailed(done)
-    return f"it refuses the name {fmri}: {done.last_line}" if not done.ok and "is invalid" in done.err else ""
+    result = host.run([smf.SVCS, "-H", "-R", fmri], timeout_s=LOOK_S)
+    if result.timed_out:
+        raise CommandFailed(result)
+    return f"it refuses the name {fmri}: {result.last_line}" if not result.ok and "is invalid" in result.err else ""
 
 
 def services(host: Host) -> str:
-    """The restarter is online on every host that is up, and the other is nowhere."""
-    found = smf.states(host.run, smf.RESTARTER, ABSENT)
-    state = " ".join(found.get(smf.RESTARTER, ("not listed",)))
+    """Check that svcs lists the restarter, which is online on every running host, and ignores an absent instance."""
+    reported = smf.states(host.run, smf.RESTARTER, ABSENT)
+    state = " ".join(reported.get(smf.RESTARTER, ("not listed",)))
     return "" if state == "online -" else f"{smf.RESTARTER} is {state}"
 
 
@@ -84,23 +92,23 @@ def properties(host: Host) -> str:
 
 def absent_properties(host: Host) -> str:
     value = smf.values(host.run, smf.RESTARTER, "sundog/absent")
-    return "" if value == "" and not smf.enabled(host.run, ABSENT) else "it has a value for what is not there"
+    return "" if value == "" and not smf.enabled(host.run, ABSENT) else "it reports a value for an absent property"
 
 
 def services_of_zones(host: Host) -> str:
-    done = zone_services.list_in_all_zones(host.run, smf.RESTARTER)
-    if done.rc == zone_services.USAGE_ERROR:
+    result = zone_services.list_in_all_zones(host.run, smf.RESTARTER)
+    if result.rc == zone_services.USAGE_ERROR:
         return "" if os.access(zone_services.ZLOGIN, os.X_OK) else "svcs has no -Z, and there is no zlogin"
-    return "" if "global" in done.out.split() else "it does not list the global zone"
+    return "" if "global" in result.out.split() else "it does not list the global zone"
 
 
 def process_contracts(host: Host) -> str:
-    """svc.startd has begun something on every host."""
-    found = contracts(host.run)
+    """Check that ctstat lists a contract with members. svc.startd has started some process on every host."""
+    reported = contracts(host.run)
     return (
         ""
-        if any(one.fmri.startswith("svc:/") and one.members for one in found)
-        else f"of {len(found)} contracts none has an instance and members"
+        if any(contract.fmri.startswith("svc:/") and contract.members for contract in reported)
+        else f"of {len(reported)} contracts none has an instance and members"
     )
 
 
@@ -112,11 +120,11 @@ def zone_list(host: Host) -> str:
 
 
 def global_zone(host: Host) -> Sequence[str]:
-    """Its fields. Raises CommandFailed."""
-    done = host.run([zones.ZONEADM, "list", "-cp"], timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done)
-    return next((row for row in map(fields, done.out.splitlines()) if row[1:2] == ["global"]), [])
+    """Return the fields of the global zone in `zoneadm list -cp`. Raises CommandFailed."""
+    result = host.run([zones.ZONEADM, "list", "-cp"], timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    return next((row for row in map(fields, result.out.splitlines()) if row[1:2] == ["global"]), [])
 
 
 def zone_commands(host: Host) -> str:
@@ -125,8 +133,10 @@ def zone_commands(host: Host) -> str:
 
 def pools(host: Host) -> str:
     zpool.suspended(host.run)
-    wrong = [name for name, one in zpool.pools(host.run).items() if not one.guid.isdigit() or not one.health.isupper()]
-    return f"pool {wrong[0]} has no GUID or no health" if wrong else ""
+    malformed = [
+        name for name, pool in zpool.pools(host.run).items() if not pool.guid.isdigit() or not pool.health.isupper()
+    ]
+    return f"pool {malformed[0]} has no GUID or no health" if malformed else ""
 
 
 def pool_options(host: Host) -> str:
@@ -134,29 +144,29 @@ def pool_options(host: Host) -> str:
 
 
 def file_systems(host: Host) -> str:
-    there = list(zpool.pools(host.run))[:1]
-    for pool in there:
-        found = zfs.file_systems(host.run, pool)
-        if not found or found[0].name != pool or pool not in zfs.filled(host.run):
-            return f"pool {pool} is not told of as it is"
-        done = host.run([zfs.ZFS, "list", "-H", "-d", "0", "-o", zfs.SHARED, pool], timeout_s=LOOK_S)
-        if not done.ok:
-            raise CommandFailed(done)
-    return "" if zfs.dataset(host.run, "/proc") == "" else "/proc is said to be of ZFS"
+    first_pool = list(zpool.pools(host.run))[:1]
+    for pool in first_pool:
+        reported = zfs.file_systems(host.run, pool)
+        if not reported or reported[0].name != pool or pool not in zfs.filled(host.run):
+            return f"pool {pool} is not listed correctly"
+        result = host.run([zfs.ZFS, "list", "-H", "-d", "0", "-o", zfs.SHARED, pool], timeout_s=LOOK_S)
+        if not result.ok:
+            raise CommandFailed(result)
+    return "" if zfs.dataset(host.run, "/proc") == "" else "/proc is reported as a ZFS file system"
 
 
 def processes(host: Host) -> str:
-    """This one uses the file system of its program."""
+    """Check that ps lists this process, and that fuser finds a user of the root file system."""
     pid = os.getpid()
     if pid not in users.names(host.run, [pid]):
-        return f"{users.PS} does not tell the command of process {pid}"
-    return "" if users.users(host.run, ["/"]) else f"{users.FUSER} names nobody who uses /"
+        return f"{users.PS} does not show the command of process {pid}"
+    return "" if users.users(host.run, ["/"]) else f"{users.FUSER} lists no process that uses /"
 
 
 def unsaid(host: Host, command: Sequence[str], words: Sequence[str]) -> str:
-    """Which of the words is not in what a command says of its use? It is given nothing that it could do."""
-    said = host.run(command, timeout_s=LOOK_S).said
-    lacking = [word for word in words if word not in said]
-    if len(lacking) == len(words):
-        raise NotSeen(f"'{' '.join(command)}' does not say how it is used")
-    return f"'{' '.join(command)}' does not name {', '.join(lacking)}" if lacking else ""
+    """Report which of `words` are missing from a command's usage message. The arguments never make the command act."""
+    output = host.run(command, timeout_s=LOOK_S).said
+    missing = [word for word in words if word not in output]
+    if len(missing) == len(words):
+        raise NotSeen(f"'{' '.join(command)}' prints no usage message")
+    return f"'{' '.join(command)}' does not name {', '.join(missing)}" if missing else ""

@@ -1,6 +1,6 @@
-"""Is the host itself as Sundog assumes it? Its system, how it ends, its services, the file system of the votes.
+"""Checks the host's operating system, reset mechanism, services, and the file system that stores the votes.
 
-As outputs.py: "" where all is well.
+As in support/host/outputs.py, a check returns a description of the deviation, or "" if it passes.
 """
 
 import ctypes
@@ -29,7 +29,8 @@ UADMIN = "/sbin/uadmin"
 #: uname -v of Solaris 11.4; of OmniOS and of OpenIndiana and Tribblix.
 KNOWN = ("11.4", "omnios-", "illumos-")
 VOTES = "/var/sundog"
-#: Of this boot alone: who this node is, its deadline; and that it is being reset (failfast/server.py).
+#: Directories for state that must not survive a boot: the node's identity, its deadline, and the mark of a reset in
+#: progress (failfast/server.py).
 PASSING = ("/var/run", "/etc/svc/volatile")
 RIGHTS = "/etc/security/prof_attr"
 PROFILE = "Sundog Operation"
@@ -44,26 +45,26 @@ OWN = (
     "svc:/system/sundog/monitor:default",
 )
 UPGRADE = "svc:/system/sundog/upgrade:default"
-#: Commands that are only started where there is something for them to do.
+#: Commands that Sundog runs only on occasion, so that no other check would miss them.
 OTHERS = (smf.SVCADM, smf.SVCCFG, instances.METHOD, ipadm.ARP, zpool.DD, "/usr/sbin/route", "/usr/bin/env")
-#: Of libc, besides uadmin: what keeps the guards of a host from waiting for it.
+#: The libc functions, besides uadmin, that keep the self-fencing processes responsive on an overloaded host.
 CALLS = ("mlockall", "posix_spawnattr_setschedpolicy")
 FINE_S = 0.001
 
 
 def system(host: Host) -> str:
-    said = _line(host, release.UNAME, "-s", "-r")
-    return "" if said == "SunOS 5.11" else f"this host runs {said}"
+    output = _line(host, release.UNAME, "-s", "-r")
+    return "" if output == "SunOS 5.11" else f"this host runs {output}"
 
 
 def version(host: Host) -> str:
-    said = release.release(host.run)
-    return "" if said.startswith(KNOWN) else f"its version is {said}"
+    output = release.release(host.run)
+    return "" if output.startswith(KNOWN) else f"its version is {output}"
 
 
 def processor(host: Host) -> str:
-    said = _line(host, release.UNAME, "-p")
-    return "" if said == "i386" else f"its processor is of kind {said}"
+    output = _line(host, release.UNAME, "-p")
+    return "" if output == "i386" else f"its processor is of kind {output}"
 
 
 def zone(host: Host) -> str:
@@ -72,7 +73,7 @@ def zone(host: Host) -> str:
 
 
 def writable(host: Host) -> str:
-    """Solaris 11.4 has a ninth field: the profile by which the host's own files are protected (zoneadm(8))."""
+    """Check the ninth field of Solaris 11.4: the profile that write-protects the host's own files (zoneadm(8))."""
     profile = "".join(global_zone(host)[8:9])
     return "" if profile in ("", "none", "-") else f"its files are protected by the profile {profile}"
 
@@ -90,8 +91,8 @@ def ending(host: Host) -> str:
 
 def calls(host: Host) -> str:
     library = ctypes.CDLL(None)
-    lacking = [name for name in CALLS if not hasattr(library, name)]
-    return f"libc has no {', '.join(lacking)}" if lacking else ""
+    missing = [name for name in CALLS if not hasattr(library, name)]
+    return f"libc has no {', '.join(missing)}" if missing else ""
 
 
 def urgency(host: Host) -> str:
@@ -105,46 +106,46 @@ def urgency(host: Host) -> str:
 
 
 def clock(host: Host) -> str:
-    found = time.get_clock_info("monotonic")
+    reported = time.get_clock_info("monotonic")
     return (
         ""
-        if found.monotonic and not found.adjustable and found.resolution <= FINE_S
-        else f"{found.implementation} counts in steps of {found.resolution:g} s"
+        if reported.monotonic and not reported.adjustable and reported.resolution <= FINE_S
+        else f"{reported.implementation} counts in steps of {reported.resolution:g} s"
     )
 
 
 def emptied_at_boot(host: Host) -> str:
-    """By the device, as the folders are links on Solaris 11.4."""
-    there = set()
-    for one in mnttab.mounts(host.run):
-        if one.kind == "tmpfs":
+    """Check that the directories are on a tmpfs. Compare devices, because they are symbolic links on Solaris 11.4."""
+    tmpfs_devices = set()
+    for mount in mnttab.mounts(host.run):
+        if mount.kind == "tmpfs":
             try:
-                there.add(os.stat(one.place).st_dev)
+                tmpfs_devices.add(os.stat(mount.place).st_dev)
             except OSError:
                 continue
-    wrong = [path for path in PASSING if os.stat(path).st_dev not in there]
-    return f"{', '.join(wrong)} is not on a tmpfs" if wrong else ""
+    persistent = [path for path in PASSING if os.stat(path).st_dev not in tmpfs_devices]
+    return f"{', '.join(persistent)} is not on a tmpfs" if persistent else ""
 
 
 def dump(host: Host) -> str:
-    found = _dumpadm(host)
-    if found.get("Dump device", "").startswith("none"):
+    reported = _dumpadm(host)
+    if reported.get("Dump device", "").startswith("none"):
         return "it has no dump device"
-    if found.get("Dump content", "").startswith("all"):
+    if reported.get("Dump content", "").startswith("all"):
         return "it dumps all pages, which takes long"
-    return "nobody saves the dumps" if found.get("Savecore enabled") == "no" else ""
+    return "savecore is disabled" if reported.get("Savecore enabled") == "no" else ""
 
 
 def _dumpadm(host: Host) -> dict[str, str]:
-    done = host.run([DUMPADM], timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done)
-    rows = (line.partition(":") for line in done.out.splitlines())
+    result = host.run([DUMPADM], timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    rows = (line.partition(":") for line in result.out.splitlines())
     return {name.strip(): value.strip() for name, _, value in rows}
 
 
 def boots_after_panic(host: Host) -> str:
-    """As /etc/system sets halt_on_panic (os/panic.c)."""
+    """Check that /etc/system does not set halt_on_panic (os/panic.c)."""
     for path in ["/etc/system", *sorted(glob.glob("/etc/system.d/*"))]:
         try:
             with open(path, encoding="utf-8", errors="replace") as file:
@@ -157,14 +158,14 @@ def boots_after_panic(host: Host) -> str:
 
 
 def shared_spares(host: Host) -> str:
-    """Of the pools that are imported here."""
-    done = host.run([zpools.ZPOOL, "status"], timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done)
+    """Check that no two imported pools share a spare disk."""
+    result = host.run([zpools.ZPOOL, "status"], timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result)
     owners: dict[str, str] = {}
     pool = ""
     within = False
-    for line in done.out.splitlines():
+    for line in result.out.splitlines():
         words = line.split()
         if words[:1] == ["pool:"]:
             pool = words[1]
@@ -175,57 +176,64 @@ def shared_spares(host: Host) -> str:
 
 
 def served_volumes(host: Host) -> str:
-    """Of the pools that groups have, and by no resource."""
+    """Check that no volume in a group's pool is exported other than by a resource."""
     ours = smf.each(host.run, "sundog/pool", holding.POOLS).values()
-    return "; ".join(said for pool in zpools.pools(host.run) if pool in ours for said in holding.volumes(host, pool))
+    return "; ".join(
+        problem for pool in zpools.pools(host.run) if pool in ours for problem in holding.volumes(host, pool)
+    )
 
 
 def zones_without_files(host: Host) -> str:
-    """What a crash leaves where a zone has moved on."""
+    """Check for installed zones without files, which a crash leaves behind when the zone has failed over."""
     names = [
         name
-        for name, one in zones.zones(host.run).items()
-        if one.state == "installed" and brand(one.brand).files and not has_files(one.path)
+        for name, entry in zones.zones(host.run).items()
+        if entry.state == "installed" and brand(entry.brand).files and not has_files(entry.path)
     ]
     return f"{', '.join(names)} counts as installed and has no files here" if names else ""
 
 
 def base_services(host: Host) -> str:
-    found = smf.states(host.run, *NEEDED)
+    reported = smf.states(host.run, *NEEDED)
     return "; ".join(
-        stands(name, found)
+        stands(name, reported)
         for name in NEEDED
-        if name not in found or found[name].state not in (smf.ONLINE, smf.DEGRADED)
+        if name not in reported or reported[name].state not in (smf.ONLINE, smf.DEGRADED)
     )
 
 
-def stands(name: str, found: Mapping[str, smf.Seen]) -> str:
-    state = found[name].state if name in found else "absent"
+def stands(name: str, reported: Mapping[str, smf.Seen]) -> str:
+    state = reported[name].state if name in reported else "absent"
     return f"{name} is {'in ' if state == smf.MAINTENANCE else ''}{state}"
 
 
 def own_services(host: Host) -> str:
-    """Those that are disabled are so on purpose."""
-    found = smf.states(host.run, *OWN)
-    return "; ".join(stands(name, found) for name in OWN if name not in found or found[name].state == smf.MAINTENANCE)
+    """Check that Sundog's services are present and not in maintenance. A disabled one is assumed to be intentional."""
+    reported = smf.states(host.run, *OWN)
+    return "; ".join(
+        stands(name, reported) for name in OWN if name not in reported or reported[name].state == smf.MAINTENANCE
+    )
 
 
 def upgrade_service(host: Host) -> str:
-    """A disabled upgrade service leaves the daemons of the old release running after an upgrade."""
-    found = smf.states(host.run, UPGRADE)
-    is_working = UPGRADE in found and found[UPGRADE].state not in ("disabled", smf.MAINTENANCE)
-    return "" if is_working else stands(UPGRADE, found)
+    """Check the upgrade service. If it is disabled, the daemons of the old release keep running after an upgrade."""
+    reported = smf.states(host.run, UPGRADE)
+    is_working = UPGRADE in reported and reported[UPGRADE].state not in ("disabled", smf.MAINTENANCE)
+    return "" if is_working else stands(UPGRADE, reported)
 
 
 def time_for_zones(host: Host) -> str:
-    said = zones_stop_s(host)
-    return f"{ZONES} gives them {said} s" if 0 < said < ZONES_STOP_S else ""
+    timeout_s = zones_stop_s(host)
+    return f"{ZONES} gives them {timeout_s} s" if 0 < timeout_s < ZONES_STOP_S else ""
 
 
 def rights(host: Host) -> str:
-    """Solaris reads the fragments of packages, illumos what svc:/system/rbac has made of them."""
-    folder = f"{RIGHTS}.d"
-    fragments = [os.path.join(folder, name) for name in os.listdir(folder)] if os.path.isdir(folder) else []
+    """Check for Sundog's rights profile.
+
+    Solaris reads package fragments; illumos reads what svc:/system/rbac merged.
+    """
+    directory = f"{RIGHTS}.d"
+    fragments = [os.path.join(directory, name) for name in os.listdir(directory)] if os.path.isdir(directory) else []
     merged = not release.release(host.run).startswith(KNOWN[0])
     for path in [RIGHTS] if merged else [RIGHTS, *fragments]:
         with open(path, encoding="utf-8", errors="replace") as file:
@@ -244,24 +252,24 @@ def votes_of_environment(host: Host) -> str:
 
 
 def votes_written(host: Host) -> str:
-    """An older ZFS has no such property, and writes."""
+    """Check that synchronous writes are not disabled. An older ZFS has no `sync` property, and always honours them."""
     dataset = _votes(host)
-    done = host.run([zfs.ZFS, "get", "-H", "-o", "value", "sync", dataset], timeout_s=LOOK_S) if dataset else None
-    return f"sync of {dataset} is disabled" if done is not None and done.out.strip() == "disabled" else ""
+    result = host.run([zfs.ZFS, "get", "-H", "-o", "value", "sync", dataset], timeout_s=LOOK_S) if dataset else None
+    return f"sync of {dataset} is disabled" if result is not None and result.out.strip() == "disabled" else ""
 
 
 def _votes(host: Host) -> str:
-    """The file system of the votes, or of where they will be."""
+    """Return the dataset that stores the votes, or that will store them."""
     return zfs.dataset(host.run, VOTES if os.path.isdir(VOTES) else os.path.dirname(VOTES))
 
 
 def commands(host: Host) -> str:
-    lacking = [path for path in OTHERS if not os.access(path, os.X_OK)]
-    return f"this host has no {', '.join(lacking)}" if lacking else ""
+    missing = [path for path in OTHERS if not os.access(path, os.X_OK)]
+    return f"this host has no {', '.join(missing)}" if missing else ""
 
 
 def _line(host: Host, *argv: str) -> str:
-    done = host.run(argv, timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done)
-    return done.out.strip()
+    result = host.run(argv, timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    return result.out.strip()

@@ -1,7 +1,7 @@
-"""What Sundog assumes of a host, one row each: what it was made for, how it is looked at, what to do about another.
+"""The table of Sundog's requirements for a host. Each row has the expectation, its check and a remedy.
 
-None of it was tried on a real host yet: a row tells where one is not as the manuals and sources have it. What can only
-be seen by doing it is not here.
+The rows follow the manuals and sources, and have not been tried on a real host yet. Requirements that can only be
+tested by changing the host are not listed.
 """
 
 from typing import Any, Callable, Collection, NamedTuple
@@ -15,21 +15,25 @@ from sundog.support.host import outputs, system
 AS_ASSUMED = "as assumed"
 DIFFERS = "differs"
 UNKNOWN = "unknown"
-INSTALL = "'pkg search' with that path names its package: pkg install brings it, and pkg fix brings it back"
-TELL = "Sundog cannot read that: have its makers see what 'sundog check --here --json' prints"
+INSTALL = "find its package with 'pkg search' and that path, then use 'pkg install', or 'pkg fix' if it is installed"
+TELL = "Sundog cannot parse this output: report a bug with the output of 'sundog check --here --json'"
 
 
 class Row(NamedTuple):
+    """One requirement for a host."""
+
     name: str
     made_for: str
-    how: str  # by what an operator sees the same
-    look: Callable[[Host], str]  # what is there in its place; "" where all is well
+    how: str  # the command with which an operator can see the same
+    look: Callable[[Host], str]  # returns the deviation, or "" if the requirement is met
     remedy: str = TELL
-    must: bool = True  # without it this host can be no node, or not run such resources
-    types: tuple[str, ...] = ()  # of resources that need it; none: every host does
+    must: bool = True  # without it, this host cannot be a node, or cannot run such resources
+    types: tuple[str, ...] = ()  # the resource types that need it; empty if every host does
 
 
 class Found(NamedTuple):
+    """The result of checking one requirement."""
+
     row: Row
     state: str
     seen: str = ""
@@ -41,10 +45,10 @@ class Found(NamedTuple):
     def __str__(self) -> str:
         if self.state == UNKNOWN:
             return f"{self.row.name}: not known: {self.seen}"
-        return f"{self.row.name}: {self.seen}; Sundog was made for {self.row.made_for}; {self.row.remedy}"
+        return f"{self.row.name}: {self.seen}; Sundog expects {self.row.made_for}; {self.row.remedy}"
 
     def plain(self) -> dict[str, Any]:
-        """For --json."""
+        """Return the result as JSON data."""
         return {
             "name": self.row.name,
             "state": self.state,
@@ -57,14 +61,14 @@ class Found(NamedTuple):
         }
 
 
-IP, POOL, ZONE = (RESOURCES.having(thing) for thing in ("address", "pool", "zone"))
+IP, POOL, ZONE = (RESOURCES.having(kind) for kind in ("address", "pool", "zone"))
 
 SYSTEM = Row(
     "system",
     "SunOS 5.11: Solaris 11.4 and illumos",
     "uname -sr",
     system.system,
-    "a configuration can be checked here, and no cluster run",
+    "this host can check a configuration, but cannot run a cluster",
 )
 TABLE: tuple[Row, ...] = (
     Row(
@@ -72,15 +76,15 @@ TABLE: tuple[Row, ...] = (
         "Solaris 11.4, OmniOS and OpenIndiana",
         "uname -v",
         system.version,
-        "try all that your groups do before you rely on it",
+        "test all operations of your groups before you rely on this release",
         must=False,
     ),
     Row(
         "processor",
-        "x86, whose sources tell how a host ends",
+        "x86, for which the reset behaviour is known from the sources",
         "uname -p",
         system.processor,
-        "see by 'uadmin 5 1' on an idle host that it ends at once and boots",
+        "run 'uadmin 5 1' on an idle host, and verify that it resets at once and boots",
         must=False,
     ),
     Row(
@@ -88,18 +92,18 @@ TABLE: tuple[Row, ...] = (
         "a host's global zone",
         "zonename",
         system.zone,
-        "have Sundog run there; it moves this zone as a whole",
+        "run Sundog in the global zone, which can fail this zone over as a whole",
     ),
     Row(
         "files of the host",
-        "a host that lets its /etc and /var be written",
+        "a host with writable /etc and /var",
         "zoneadm list -cp",
         system.writable,
         "zonecfg -z global set file-mac-profile=none, and reboot",
     ),
     Row(
         "hostid",
-        "a number of its own for each host, by which a pool knows its owner",
+        "a unique hostid, which ZFS uses to identify a pool's owner",
         "hostid",
         system.hostid,
         "svcadm restart svc:/system/hostid, then reboot",
@@ -107,18 +111,18 @@ TABLE: tuple[Row, ...] = (
     ),
     Row(
         "services",
-        "a host that is up",
+        "a fully booted host",
         "svcs -x",
         system.base_services,
-        "svcs -x tells what one waits for; one that is disabled: svcadm enable -r",
+        "'svcs -x' shows what a service waits for; enable a disabled one with 'svcadm enable -r'",
     ),
     Row(
         "Sundog's services",
         "all three known to SMF and none in maintenance",
         "svcs '*/sundog/*'",
         system.own_services,
-        "svcs -x names the log of one in maintenance, svcadm clear has it try again; one that is absent: svcadm "
-        "restart manifest-import",
+        "for a service in maintenance, read the log that 'svcs -x' names, then run 'svcadm clear'; for an absent one, "
+        "run 'svcadm restart manifest-import'",
         must=False,
     ),
     Row(
@@ -131,43 +135,43 @@ TABLE: tuple[Row, ...] = (
     ),
     Row(
         "commands",
-        "those that each Solaris has",
+        "the standard Solaris commands",
         "pkg verify",
         system.commands,
-        "pkg verify names their package, pkg fix brings them",
+        "'pkg verify' names their package, and 'pkg fix' restores them",
     ),
     Row(
         "/var/run",
-        "folders that each boot empties",
+        "directories that are emptied at every boot",
         "df -n /var/run /etc/svc/volatile",
         system.emptied_at_boot,
-        "mount a tmpfs there: a node would take a boot for a restart of its daemon",
+        "mount a tmpfs there, or the node will mistake a reboot for a restart of its daemon",
     ),
     Row(
         "clock",
-        "one that nobody sets, in steps of a millisecond or less",
+        "a monotonic clock with a resolution of a millisecond or better",
         "python3 -c 'import time; print(time.get_clock_info(\"monotonic\"))'",
         system.clock,
-        "leases are measured by it: have this host count by its processor's clock, or be no node",
+        "leases depend on this clock: use the processor's clock source, or do not use this host as a node",
     ),
     Row(
         "end of a host",
-        "uadmin(2), by which failfast ends it",
+        "uadmin(2), which failfast uses to reset the host",
         "ls -l /sbin/uadmin",
         system.ending,
-        "without it nothing keeps a host that is cut off from writing: fence it by a device",
+        "without it, self-fencing cannot stop an isolated node from writing: configure a fence device",
     ),
     Row(
         "calls of libc",
-        "failfast locked in memory, above all others",
+        "calls that lock failfast in memory and give it top priority",
         "nm -D /lib/libc.so.1",
         system.calls,
-        "a host that swaps may end itself late",
+        "a host that swaps may self-fence too late",
         must=False,
     ),
     Row(
         "real-time class",
-        "a coordinator that waits for no other program",
+        "a real-time class, so that other programs cannot delay the coordinator",
         "priocntl -l",
         system.urgency,
         "a busy host may lose its lease: raise timing.timeout",
@@ -175,26 +179,26 @@ TABLE: tuple[Row, ...] = (
     ),
     Row(
         "crash dump",
-        "a dump of the kernel, that savecore keeps",
+        "a kernel dump that savecore saves",
         "dumpadm",
         system.dump,
-        "a host that ends itself leaves no trace then, or is away for long: dumpadm -c kernel -d DEVICE -y",
+        "otherwise a self-reset leaves no trace, or takes long: run 'dumpadm -c kernel -d DEVICE -y'",
         must=False,
     ),
     Row(
         "boot after a panic",
-        "a host that comes back by itself",
+        "a host that reboots after a panic",
         "grep halt_on_panic /etc/system /etc/system.d/*",
         system.boots_after_panic,
-        "take that line out and reboot: a host that ends itself would stay off",
+        "remove that line and reboot, or the host stays down after a self-reset",
         must=False,
     ),
     Row(
         "rights",
-        "the profile of its package",
+        "the rights profile of its package",
         "profiles -l",
         system.rights,
-        "svcadm restart rbac (illumos), or pkg fix sundog; only root can switch groups until then",
+        "svcadm restart rbac (illumos), or pkg fix sundog; only root can operate groups until then",
         must=False,
     ),
     Row(
@@ -202,21 +206,22 @@ TABLE: tuple[Row, ...] = (
         "a file system that no boot environment clones",
         "zfs list /var/sundog",
         system.votes_of_environment,
-        "when a clone of that is booted, what this node has acknowledged since is not "
-        "there, and it has no vote until the others take it in; docs/reference/quorum.md "
-        "tells how to give it a file system of "
-        "its own",
+        "after booting a clone, this node has lost the data that it acknowledged since, and has no vote until the "
+        "other nodes admit it again; see docs/reference/quorum.md for how to create a separate file system",
         must=False,
     ),
     Row(
         "votes on disk",
-        "a file system that has written what it says it has",
+        "a file system that honours synchronous writes",
         "zfs get sync /var/sundog",
         system.votes_written,
-        "zfs inherit sync DATASET: after a power cut this node could break its word",
+        "run 'zfs inherit sync DATASET', or a power cut can lose votes that this node has acknowledged",
     ),
     Row(
-        "svcs", "one that tells state, next state and FMRI", "svcs -H -o state,nstate,fmri restarter", outputs.services
+        "svcs",
+        "an svcs that prints state, next state and FMRI",
+        "svcs -H -o state,nstate,fmri restarter",
+        outputs.services,
     ),
     Row(
         "instance names",
@@ -226,26 +231,32 @@ TABLE: tuple[Row, ...] = (
     ),
     Row(
         "svcprop",
-        "one that prints values alone, and with -f behind the instance",
+        "an svcprop that prints bare values, and with -f the instance before them",
         "svcprop -f -p restarter/state restarter",
         outputs.properties,
     ),
     Row(
         "svcprop of what is absent",
-        "one that says that it is",
+        "an svcprop that reports an absent property as absent",
         "svcprop -p sundog/absent restarter",
         outputs.absent_properties,
     ),
     Row(
         "ctstat",
-        "one that tells the instance and the members of a contract",
+        "a ctstat that prints the instance and the members of a contract",
         "ctstat -v -t process",
         outputs.process_contracts,
     ),
-    Row("ps and fuser", "those that tell who uses a file system", "fuser -cu /", outputs.processes, must=False),
+    Row(
+        "ps and fuser",
+        "commands that list the processes using a file system",
+        "fuser -cu /",
+        outputs.processes,
+        must=False,
+    ),
     Row(
         "network profile",
-        "a host whose addresses are ipadm's alone",
+        "a host whose addresses are managed only by ipadm",
         "netadm list -p ncp; svcs network/physical",
         system.network_profile,
         "netadm enable -p ncp DefaultFixed (Solaris 11.4); svcadm disable "
@@ -254,51 +265,57 @@ TABLE: tuple[Row, ...] = (
     ),
     Row(
         "ipadm show-addr",
-        "one that tells name, kind, state and address, with ':' escaped",
+        "an ipadm that prints name, type, state and address, with ':' escaped",
         "ipadm show-addr -p -o addrobj,type,state,addr",
         outputs.addresses,
         types=IP,
     ),
     Row(
         "ipadm show-if",
-        "one that tells the state of interfaces",
+        "an ipadm that prints the state of interfaces",
         "ipadm show-if -p -o ifname,state",
         outputs.interfaces,
         types=IP,
     ),
     Row(
         "ipadm create-addr",
-        "one that makes addresses until the next boot",
+        "an ipadm that can create temporary addresses",
         "ipadm create-addr",
         outputs.address_options,
         types=IP,
     ),
     Row(
         "ipmpstat",
-        "one that tells the interfaces of IPMP groups",
+        "an ipmpstat that prints the interfaces of IPMP groups",
         "ipmpstat -g -P -o group,interfaces",
         outputs.groups,
         must=False,
         types=IP,
     ),
-    Row("zpool list", "one that tells health and GUID", "zpool list -H -o name,health,guid", outputs.pools, types=POOL),
+    Row(
+        "zpool list",
+        "a zpool that prints health and GUID",
+        "zpool list -H -o name,health,guid",
+        outputs.pools,
+        types=POOL,
+    ),
     Row(
         "zpool import",
-        "one that can keep a pool out of the cache file",
+        "a zpool that can keep a pool out of the cache file",
         "zpool import -?",
         outputs.pool_options,
         types=POOL,
     ),
     Row(
         "zfs list",
-        "one that tells mount points and shares",
+        "a zfs that prints mount points and shares",
         "zfs list -H -o name,mounted,sharenfs,sharesmb",
         outputs.file_systems,
         types=POOL,
     ),
     Row(
         "spares",
-        "spares of one pool alone",
+        "each spare in only one pool",
         "zpool status",
         system.shared_spares,
         "zpool remove POOL DISK: a pool that uses it cannot be exported, and two hosts could use it at once",
@@ -307,7 +324,7 @@ TABLE: tuple[Row, ...] = (
     ),
     Row(
         "volumes",
-        "pools of which nothing is served by hand",
+        "pools without manually exported volumes",
         "stmfadm list-lu -v",
         system.served_volumes,
         "until then that group cannot stop here",
@@ -324,10 +341,12 @@ TABLE: tuple[Row, ...] = (
         types=ZONE,
     ),
     Row("zoneadm list", "seven fields of each zone, or more", "zoneadm list -cp", outputs.zone_list, types=ZONE),
-    Row("zoneadm", "one that can shut down, detach and attach", "zoneadm help", outputs.zone_commands, types=ZONE),
+    Row(
+        "zoneadm", "a zoneadm that can shut down, detach and attach", "zoneadm help", outputs.zone_commands, types=ZONE
+    ),
     Row(
         "services of zones",
-        "an svcs that lists those of all zones, or zlogin",
+        "an svcs that lists the services of all zones, or zlogin",
         "svcs -Z -H -o zone,state restarter",
         outputs.services_of_zones,
         must=False,
@@ -335,7 +354,7 @@ TABLE: tuple[Row, ...] = (
     ),
     Row(
         "zones of addresses",
-        "an ipadm that tells the zone of each address",
+        "an ipadm that prints the zone of each address",
         "ipadm show-addrprop -c -o addrobj,current -p zone",
         outputs.placed_addresses,
         must=False,
@@ -354,7 +373,10 @@ TABLE: tuple[Row, ...] = (
 
 
 def looked_at(host: Host, types: Collection[str]) -> list[Found]:
-    """Each row that matters to a node with such resources. On another system none but the first does."""
+    """Check each requirement that applies to a node with these resource types.
+
+    On another operating system, only the first requirement is checked.
+    """
     first = one(host, SYSTEM)
     if first.state != AS_ASSUMED:
         return [first]
@@ -362,7 +384,7 @@ def looked_at(host: Host, types: Collection[str]) -> list[Found]:
 
 
 def one(host: Host, row: Row) -> Found:
-    """An answer that the adapter cannot read is another than the one it was made for; no answer is none."""
+    """Check one requirement. Output that the adapter cannot parse is a deviation; a timeout gives an unknown result."""
     try:
         seen = row.look(host)
     except CommandMissing as missing:
@@ -373,5 +395,5 @@ def one(host: Host, row: Row) -> Found:
     except SundogError as error:
         return Found(row, UNKNOWN, str(error))
     except OSError as error:
-        return Found(row, UNKNOWN, f"{error.filename or 'it cannot be looked at'}: {error.strerror}")
+        return Found(row, UNKNOWN, f"{error.filename or 'it cannot be checked'}: {error.strerror}")
     return Found(row, DIFFERS if seen else AS_ASSUMED, seen)
