@@ -12,7 +12,7 @@ from sunlab.lab import Lab
 
 WITHIN_S = 30.0
 #: A command that goes on has said this last, and the next host's turn has come.
-WAITS = "control-C ends it."
+WAITS = "Ctrl-C cancels."
 CODE = re.compile(r"^ +((?:[a-z]{3,8} ){5}[a-z]{3,8})$", re.MULTILINE)
 
 

@@ -52,7 +52,7 @@ def stretch(session: Session, factor: float, group: str, for_s: int, reason: str
     text = stretched(session, factor, for_s, group, reason)
     session.record_change(changed)
     now = timeouts_of(session.control.status())
-    more = "" if group else f"; failover starts when a node is silent for {now['wait_s']:g} s"
+    more = "" if group else f"; the groups of a silent node fail over after {now['wait_s']:g} s"
     session.say(text + more, {"ok": True, "text": text, **now})
 
 
@@ -98,7 +98,7 @@ def show(session: Session) -> None:
     status = session.control.status()
     now = timeouts_of(status)
     rows = [entry for entry in status.get("maintenance", ()) if "factor" in entry]
-    head = f"timing.timeout is {now['timeout_s']:g} s; failover starts when a node is silent for {now['wait_s']:g} s"
+    head = f"timing.timeout is {now['timeout_s']:g} s; the groups of a silent node fail over after {now['wait_s']:g} s"
     if now["wait_s"] > now["lease_s"]:
         head += ", until the last long lease has expired"
     session.say(

@@ -156,7 +156,7 @@ GROUPS: dict[str, Code] = {
         "owner",
         "a graceful stop, requested by an operator or for a better placement, was aborted because the group is in use; "
         "all its resources keep running",
-        "end the blocking processes, or force the switchover with `sundog group move GROUP --anyway`",
+        "end the blocking processes, or force the switchover with `sundog group move GROUP --force`",
     ),
     "STAYS": Code(
         44,
@@ -164,7 +164,7 @@ GROUPS: dict[str, Code] = {
         "leader",
         "an operator's switchover or stop was aborted because the group is in use; the entry names the node where "
         "it stays",
-        "end the blocking processes, or force the switchover with `sundog group move GROUP --anyway`",
+        "end the blocking processes, or force the switchover with `sundog group move GROUP --force`",
     ),
     "STOP-FAILED": Code(
         45,

@@ -241,7 +241,7 @@ HOSTS: dict[str, Code] = {
         "the node",
         "the coordinator was disabled on this node, but its shutdown waits for groups that are in use; the entry lists "
         "the blocking processes. It checks again after 5 s to a minute",
-        "end the blocking processes, or force the stop with `sundog group offline GROUP --anyway`",
+        "end the blocking processes, or force the stop with `sundog group offline GROUP --force`",
     ),
     "END-CALLED-OFF": Code(
         104,

@@ -57,7 +57,7 @@ def test_a_fault_of_the_host_is_shown_until_it_is_repaired(site):
     site.sh("n1", "fmadm sunlab-inject fault.memory.dimm GMCA-8000-YN Major mem:///dimm=0 errors")
     site.until("it is bad", lambda: site.states()["hardware"] == "bad")
     shown = site.sh("n1", "sundog status", check=False)
-    assert "single host office" in shown and "GMCA-8000-YN (major)" in shown and "no other host" not in shown
+    assert "single host office" in shown and "GMCA-8000-YN (major)" in shown and "no other node" not in shown
     site.sh("n1", "fmadm repaired mem:///dimm=0")
     site.until("it is good", lambda: site.states()["hardware"] == "good")
     site.until(

@@ -80,7 +80,7 @@ def test_a_move_names_who_is_in_the_pool_and_what_is_mounted_of_it_and_stops_not
         served_by = site.sh(here, "pgrep -f '[s]tore.py 7000'")
         done = move(site, "files", other)
         assert done.returncode != 0 and "(sleep) of root sits in /files" in done.stderr
-        assert "/export/ann (lofs)" in done.stderr and "--anyway" in done.stderr
+        assert "/export/ann (lofs)" in done.stderr and "--force" in done.stderr
         assert site.asked("files") == here and site.sh(here, "pgrep -f '[s]tore.py 7000'") == served_by
         site.sh(here, "umount /export/ann")
         assert move(site, "files", other, "--anyway", "--no-wait").returncode == 0

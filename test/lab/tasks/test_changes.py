@@ -54,7 +54,7 @@ def test_a_day_of_changes(tmp_path):
         assert site.sh("n1", SERVER) == server and site.status("n1")["groups"]["web"]["epoch"] == 1
 
         listing, rollback = commands("Undo a change")
-        assert "3 (in force)" in types(listing)
+        assert "3 (active)" in types(listing)
         types(f"{rollback} --yes")
         site.until_owner("n2", "n1")
         site.until("the instance of the resource is gone", lambda: "web,bad" not in site.sh("n1", "svcs -a"))
@@ -69,7 +69,7 @@ def test_a_day_of_changes(tmp_path):
         timeline, asked = map(types, commands("Look back at a move"))
         assert "from n1 to n2" in timeline and "root asks: move web" in asked
         here, there = commands("See what runs where")
-        assert "this is n2" in types(here) and "told by n2" in site.sh("n1", there)
+        assert "this is n2" in types(here) and "reported by n2" in site.sh("n1", there)
         archive = types(*commands("Tell support")).split()[0]
         assert "cluster.yaml" in types(f"tar tzf {archive}")
 

@@ -50,7 +50,7 @@ def test_every_file_of_the_library_the_lab_and_the_demo_is_there(installed: tupl
 def test_the_installed_command_checks_a_configuration(installed: tuple[Path, Path]) -> None:
     top, env = installed
     file = next(env.glob("lib/python3*/site-packages/sunlab/demo/files/cluster.yaml"))
-    assert "cluster shop is good" in run(env / "bin/sundog", "check", file, cwd=top)
+    assert "cluster shop is valid" in run(env / "bin/sundog", "check", file, cwd=top)
 
 
 @pytest.mark.lab

@@ -50,7 +50,7 @@ def restart(site: Site, node: str) -> None:
 def test_hosts_and_coordinators_come_and_go_while_a_client_asks_a_group(two: Site) -> None:
     client = asking(two.lab, "n2", f"10.{NET}.0.100", PORT)
     said = two.sh("n2", f"sundog node add n3 --address 10.{NET}.0.3 --address 192.168.{NET}.3")
-    assert "nodes added: n3" in said and "left to do" in said
+    assert "nodes added: n3" in said and "next: copy" in said
     two.sh("n3", f"cat > /etc/sundog/cluster.yaml <<'END'\n{two.sh('n2', 'cat /etc/sundog/cluster.yaml')}END\n")
     two.start("n3")
     two.until("n3 votes", lambda: votes(two, "n3"))

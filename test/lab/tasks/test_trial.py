@@ -115,4 +115,4 @@ def test_a_trial_that_is_interrupted_takes_all_away_and_one_that_is_killed_is_cl
     assert again.returncode == 1 and "sundog trial --clean" in again.stderr
     assert json.loads(lab.exec("n1", ["sundog", "trial", "--clean", "--json"]).stdout)["ok"]
     assert traces(lab, "n1") == before
-    assert "no trial has left anything" in lab.exec("n1", ["sundog", "trial", "--clean"]).stdout
+    assert "no self-test has left anything" in lab.exec("n1", ["sundog", "trial", "--clean"]).stdout

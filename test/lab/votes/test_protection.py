@@ -108,7 +108,7 @@ def test_an_owner_whose_process_table_is_full_resets_itself_without_a_new_proces
         quick.back()
     assert quick.said("LAST-WORDS", "n2")
     assert "n1 resets itself" in quick.sh("n2", "sundog log --local --code LAST-WORDS").splitlines()[-1]
-    quick.until("n3 answers", lambda: "told by n3" in quick.sh("n2", "sundog status --from n3", check=False))
+    quick.until("n3 answers", lambda: "reported by n3" in quick.sh("n2", "sundog status --from n3", check=False))
 
 
 def test_a_standby_whose_process_table_is_full_is_unfit_and_stays_up(quick: Sick) -> None:

@@ -53,7 +53,7 @@ def test_a_partition_votes_whose_path_is_another_on_each_host(site: Site) -> Non
     site.start()
     site.until("the group is online", lambda: site.owner("n1") and site.owner("n2"), 90)
     add = ["/bin/sh", "-c", f"sundog quorum add disk1 {EACH} 2>&1"]
-    assert "the vote holders are disk1, n1, n2" in site.lab.exec("n1", add, check=False, timeout=90).stdout
+    assert "the voters are disk1, n1, n2" in site.lab.exec("n1", add, check=False, timeout=90).stdout
     for node in NODES:
         assert "rdsk" not in site.sh(node, "sundog check --here 2>&1 || :").replace("cluster.yaml", "")
     old = str(site.owner("n1"))

@@ -62,12 +62,12 @@ def new_life(site: Kept, name: str, life: str) -> str:
 def test_a_disk_is_added_replaced_and_removed_while_the_group_runs_and_breaks_the_tie_meanwhile(pair: Kept) -> None:
     server = pid_of_server(pair, "n1")
     said = change(pair, "n2", "add disk1 --disk /dev/rdsk/c0t5d0s6")
-    assert "the vote holders are disk1, n1, n2" in said
+    assert "the voters are disk1, n1, n2" in said
     pair.until("the disk answers", lambda: pair.holder("n1", "disk1").get("state") == "answers")
     assert "disk1" in pair.sh("n1", "cat /etc/sundog/cluster.yaml")
     add, remove = (line.removeprefix("sundog quorum ") for line in commands("Replace a disk that votes"))
-    assert "the vote holders are disk1, disk2, n1, n2" in change(pair, "n2", add)
-    assert "the vote holders are disk2, n1, n2" in change(pair, "n1", remove)
+    assert "the voters are disk1, disk2, n1, n2" in change(pair, "n2", add)
+    assert "the voters are disk2, n1, n2" in change(pair, "n1", remove)
     pair.until("the new disk answers", lambda: pair.holder("n1", "disk2").get("state") == "answers")
     assert pid_of_server(pair, "n1") == server
     pair.lab.kill("n1")
@@ -77,7 +77,7 @@ def test_a_disk_is_added_replaced_and_removed_while_the_group_runs_and_breaks_th
     pair.lab.wait_booted("n1", 60)
     pair.until("n1 answers", lambda: pair.holder("n2", "n1").get("state") == "answers")
     server = pid_of_server(pair, "n2")
-    assert "the vote holders are n1, n2" in change(pair, "n1", "remove disk2")
+    assert "the voters are n1, n2" in change(pair, "n1", "remove disk2")
     pair.until("the disk votes no more", lambda: set(pair.quorum("n2").get("holders", ())) == {"n1", "n2"})
     assert pair.owner("n1") == "n2" and pid_of_server(pair, "n2") == server
 
@@ -89,7 +89,7 @@ def test_a_partition_is_labelled_only_when_it_holds_nothing_or_what_it_holds_is_
     refused = pair.sh("n1", f"sundog quorum init-disk {device} 2>&1 || true")
     assert "the ZFS pool scratch" in refused and "--force zfs" in refused
     assert "labelled" in pair.sh("n1", f"sundog quorum init-disk {device} --force zfs")
-    assert "the vote holders are disk3, n1, n2" in change(pair, "n1", f"add disk3 --disk {device}")
+    assert "the voters are disk3, n1, n2" in change(pair, "n1", f"add disk3 --disk {device}")
     life = pair.holder("n1", "disk3")["life"]
     pair.sh("n1", f"sundog quorum init-disk {device} --force sundog")
     new_life(pair, "disk3", life)

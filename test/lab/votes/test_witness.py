@@ -70,10 +70,10 @@ def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_k
     make, change = commands("Change the cluster's key")
     new = site.sh("n1", f"{make}; cat /root/new-key").strip()
     site.sh("n2", f"umask 077; echo {new} > /root/new-key")
-    for said in ("accepts the new key beside", "speaks with the new key", "has the new key alone"):
-        if "alone" in said:
+    for said in ("accepts the new key as well as", "sends with the new key", "uses only the new key"):
+        if "only" in said:
             refused = site.sh("n1", f"{change} 2>&1 || :")
-            assert "witness w1 has not the new key: " in refused
+            assert "witness w1 does not have the new key: " in refused
             witness.stop()
             witness.wipe()
             witness.given(site.sh("n1", "sundog key witness w1 /root/w1-key >&2 && cat /root/w1-key"))

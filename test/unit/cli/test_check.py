@@ -91,7 +91,7 @@ def test_a_good_file_is_good_and_its_risks_are_said(file: Path, capsys: pytest.C
     out, _ = said(capsys)
     assert f"{file}:6:1: risk: link public is the only heartbeat link" in out
     assert out.endswith(
-        f"{file}: cluster shop is good: 3 nodes, 1 link, 1 group; 3 votes (n1, n2, n3): 1 of them may fail; 1 risk\n"
+        f"{file}: cluster shop is valid: 3 nodes, 1 link, 1 group; 3 votes (n1, n2, n3): 1 of them may fail; 1 risk\n"
     )
 
 
@@ -144,7 +144,7 @@ def test_check_here_says_what_this_host_lacks(file: Path, capsys: pytest.Capture
     assert sundog(file, "check", str(file), "--here") == 2
     out = said(capsys)[0]
     assert "mode 0644 gives access to users other than its owner; chmod 600" in out
-    assert out.endswith("\nthe file is good; this host lacks 2 things\n")
+    assert out.endswith("\nthe file is valid; this host has 2 missing prerequisites\n")
 
 
 LINKED = """\
@@ -181,14 +181,14 @@ def test_check_here_names_the_links_that_this_host_cannot_use(
     assert sundog(file, "check", str(file), "--here", "--json") == 2
     absent = json.loads(said(capsys)[0])["host"]
     assert absent == [
-        f"holder disk2: {top}/disk2 is not there; check the disk's path with 'format', and run this as root",
+        f"quorum disk disk2: {top}/disk2 does not exist; check the disk's path with 'format', and run this as root",
         "link public: 192.0.2.1 cannot be used here: Cannot assign requested address; 'ipadm show-addr' lists the "
         "addresses of this host",
         "link six: 2001:db8::1 cannot be used here: Cannot assign requested address; 'ipadm show-addr' lists the "
         "addresses of this host",
-        f"link com1: {top}/a is not there; 'ls -lL /dev/cua /dev/term' shows the ports and whose they are; run this as "
+        f"link com1: {top}/a does not exist; 'ls -lL /dev/cua /dev/term' shows the ports and their owners; run this as "
         "root",
-        f"link disk1: {top}/disk1 is not there; check the disk's path with 'format', and run this as root",
+        f"link disk1: {top}/disk1 does not exist; check the disk's path with 'format', and run this as root",
     ]
     for name in ("a", "disk1", "disk2"):
         (top / name).touch()
@@ -216,8 +216,8 @@ def test_check_here_without_a_configuration_looks_at_the_host_alone(
     )
     assert sundog(file, "check", "--here") == 2
     out = said(capsys)[0]
-    assert "this host: clock: it is slow; Sundog was made for a good one; mend it\n" in out
-    assert "this host: warning: rights: it is slow" in out and "lacks 1 thing: 2 things were looked at" in out
+    assert "this host: clock: it is slow; Sundog expects a good one; mend it\n" in out
+    assert "this host: warning: rights: it is slow" in out and "has 1 missing prerequisite: 2 requirements were checked" in out
     assert looked == [names()]
     monkeypatch.setattr(check, "IN_FORCE", str(file))
     assert sundog(file, "check", "--here", "--json") == 2
@@ -250,7 +250,7 @@ def test_an_old_copy_throws_no_host_out_before_it_is_said_that_this_is_meant(
     assert sundog(file, "apply", str(file)) == 0 and not asked
     coordinator.status["nodes"]["n4"] = coordinator.status["nodes"]["n3"]
     assert sundog(file, "apply", str(file)) == 1
-    assert asked == [f"{file} does not name n4. Take that out of the cluster?"]
+    assert asked == [f"{file} does not list n4. Remove from the cluster?"]
     assert "is an old copy" in said(capsys)[1]
     assert [one["op"] for one in coordinator.asked].count("apply") == 1
     assert sundog(file, "apply", "--yes", str(file)) == 0
@@ -291,7 +291,7 @@ def test_a_script_takes_no_host_out_and_moves_no_group_without_yes(
     assert sundog(file, *words) == 1
     told = json.loads(said(capsys)[0])
     assert "--yes" in told["remedy"] and "db" not in told["error"].replace(str(file), "")
-    assert ("take n4 out" in told["error"], "move web" in told["error"]) == (bool(gone), interrupts)
+    assert ("remove n4 from" in told["error"], "move web" in told["error"]) == (bool(gone), interrupts)
     assert command not in [one["op"] for one in coordinator.asked]
     assert sundog(file, *words, "--yes") == 0 and coordinator.asked[-1]["op"] == command
 
@@ -324,7 +324,7 @@ def test_apply_without_a_coordinator_installs_the_files_here(file: Path, capsys:
     file.write_text(f"key_file: {key}\n{GOOD}")
     assert sundog(file, "apply", str(file), "--into", str(etc)) == 0
     assert (
-        f"installed {etc}/cluster.yaml; no coordinator runs here, so it takes effect when that starts: "
+        f"installed {etc}/cluster.yaml; no coordinator runs here, so it takes effect when the coordinator starts: "
         "svcadm enable -r sundog" in said(capsys)[0]
     )
     assert load(str(etc / "cluster.yaml"), TYPES) == load(str(file), TYPES)
@@ -349,12 +349,12 @@ def test_apply_on_a_host_without_a_key_says_so_and_what_to_do(file: Path, capsys
     assert sundog(file, "apply", str(file), "--into", str(file.parent / "etc")) == 0
     out = said(capsys)[0]
     assert out.startswith(
-        f"this host lacks the cluster's key: key file {file.parent}/key: No such file or directory; "
+        f"this host has no usable cluster key: key file {file.parent}/key: No such file or directory; "
         "copy it from a host that has it, or create one with: (umask 077; "
     )
     assert "installed" not in out
     assert sundog(file, "apply", str(file), "--into", str(file.parent / "etc"), "--json") == 0
-    assert "lacks the cluster's key" in json.loads(said(capsys)[0])["host"][0]
+    assert "has no usable cluster key" in json.loads(said(capsys)[0])["host"][0]
 
 
 def test_an_install_that_fails_leaves_the_old_configuration(file: Path, tmp_path: Path) -> None:

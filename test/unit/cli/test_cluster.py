@@ -46,7 +46,7 @@ def test_a_group_that_somebody_uses_is_named_and_the_others_stop(coordinator: Co
     )
     code, out, _ = sundog("cluster", "stop", "--json")
     answer = json.loads(out)
-    assert code == 1 and "process 312 (sh) of ann" in answer["error"] and "stop --anyway" in answer["remedy"]
+    assert code == 1 and "process 312 (sh) of ann" in answer["error"] and "stop --force" in answer["remedy"]
     assert [answer["groups"][name]["ok"] for name in ("web", "db")] == [False, True]
 
 

@@ -103,7 +103,7 @@ def test_one_archive_has_what_a_helper_asks_first_and_no_secret(host, coordinato
 
 def test_it_works_without_a_coordinator_and_says_what_is_missing(host, sundog):  # noqa: F811
     code, out, _ = sundog("collect", "--output", "x.tar.gz", "--anonymous")
-    assert code == 0 and "status.txt is not to be had: no coordinator runs on this host" in out
+    assert code == 0 and "status.txt is not available: no coordinator runs on this host" in out
     found = files("x.tar.gz")
     assert "host-2 at address-" in found["journal"] and "n1:" not in found["cluster.yaml"]
     code, _, err = sundog("collect", "--output", "x.tar.gz")

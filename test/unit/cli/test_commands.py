@@ -69,7 +69,7 @@ def test_status_tells_what_is_ill_what_nobody_looks_at_and_what_is_under_way(
     lines = [" ".join(line.split()) for line in sundog("status")[1].splitlines()]
     assert lines[1] == "not heard yet: n3"
     web = next(line for line in lines if line.startswith("web online"))
-    assert web.startswith("web online 2 min n1 2/3 (db ill: pg_isready: no answer, log not watched) chosen: first in")
+    assert web.startswith("web online 2 min n1 2/3 (db unhealthy: pg_isready: no answer, log has no health check) chosen: first in")
     assert web.endswith(":00)") and "2001-02-0" in web
     assert "web: data: pool tank is more than 95 % full" in lines
     assert "shop is stopping on n1 for 12 s: zone web1 shuts down" in lines
@@ -89,7 +89,7 @@ def test_status_tells_what_failed_and_what_was_dropped(coordinator: Coordinator,
     coordinator.status["counters"]["dropped"]["key"] = 7
     _, out, _ = sundog("status")
     assert "1/2 (ip maintenance)" in out
-    assert "web failed on n1 2 times: ip: address in use; 'sundog group clear web' forgets it" in out
+    assert "web failed on n1 2 times: ip: address in use; to clear the failure, run 'sundog group clear web'" in out
     assert "7 frames dropped with a wrong key" in out
 
 
@@ -244,14 +244,14 @@ def test_a_group_that_no_node_can_take_is_not_waited_for(
     leads_to(coordinator, {"wanted": "online"})
     code, _, err = sundog("group", "online", "web", "--timeout", "1h")
     assert code == 1
-    assert "web stays offline, no node can take it (n1: down since 12:03:10)" in err
+    assert "web stays offline, no node can run it (n1: down since 12:03:10)" in err
 
 
 def test_a_wait_that_is_too_long_ends_with_its_own_status(coordinator: Coordinator, sundog: Sundog) -> None:
     leads_to(coordinator, {"state": "stopping"})
     code, _, err = sundog("group", "move", "web", "--timeout", "50ms")
     assert code == 4
-    assert "web is stopping after the time allowed; it goes on" in err
+    assert "web is stopping after the timeout; the operation continues" in err
 
 
 ANN = "process 312 (sh) of ann sits in /tank"
@@ -274,7 +274,7 @@ def test_a_move_that_somebody_holds_up_names_him_and_the_way_out(
     code, out, _ = sundog("group", "move", "web", "--node", "n2", "--json")
     answer = json.loads(out)
     assert (code, answer["error"]) == (1, f"web stays online on n1: {ANN}")
-    assert answer["remedy"].endswith("sundog group move web --node n2 --anyway")
+    assert answer["remedy"].endswith("sundog group move web --node n2 --force")
 
 
 def test_anyway_is_a_request_of_its_own_which_an_older_leader_does_not_need(
@@ -373,7 +373,7 @@ def test_wrong_usage_ends_with_2(sundog: Sundog, args: tuple[str, ...]) -> None:
     [
         (
             ("quorum", "add", "x"),
-            "name what is to vote: --disk DEVICE or --witness ADDRESS",
+            "name the quorum device: --disk DEVICE or --witness ADDRESS",
             "sundog quorum add --help",
         ),
         (("group", "move", "web", "--timeout", "5"), "Invalid value for '--timeout'", "sundog group move --help"),

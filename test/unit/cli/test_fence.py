@@ -38,7 +38,7 @@ def test_a_node_is_fenced_only_by_who_means_it(coordinator: Coordinator, sundog:
 
 def test_a_confirmation_is_asked_for_and_a_refusal_is_told(coordinator: Coordinator, sundog: Sundog) -> None:
     code, out, err = sundog("fence", "confirm", "n1")
-    assert code == 1 and "nobody is there to be asked" in err
+    assert code == 1 and "confirmation needs a terminal" in err
     coordinator.on_request = lambda request: {"ok": False, "error": "n1 is heard: it is not off", "remedy": "see to it"}
     code, out, err = sundog("fence", "confirm", "n1", "--yes", "--json")
     assert code == 1 and json.loads(out)["error"] == "n1 is heard: it is not off"

@@ -97,7 +97,7 @@ def test_status_shows_the_coordinators_problems_and_finds_none_itself(coordinato
     assert lines[1:8] == [
         "health: degraded",
         "",
-        "WRONG",
+        "PROBLEMS",
         f"  {VOTE.message} (5 min); {VOTE.remedy}",
         "",
         "UNKNOWN",

@@ -153,7 +153,7 @@ def test_a_host_of_solaris_is_as_assumed(name: str) -> None:
 def test_another_host_is_told_of(name: str, answer: str, text: str, seen: str) -> None:
     one = look(name, answer, text)
     assert one.state == table.DIFFERS and seen in one.seen
-    assert f"Sundog was made for {one.row.made_for}; {one.row.remedy}" in str(one)
+    assert f"Sundog expects {one.row.made_for}; {one.row.remedy}" in str(one)
 
 
 def test_an_smf_that_refuses_the_names_of_instances_is_no_host_for_groups() -> None:
@@ -224,6 +224,6 @@ def test_a_group_that_could_not_come_to_this_host_is_told_of() -> None:
 
     groups = {one.name: one for one in (group("mail", "n2", "n1"), group("db", "n1"), group("far", "n2"))}
     assert refused(Cluster("shop", "key", {}, {}, groups), "n1", Host(Script(answers))) == [
-        "group mail could not come here now: mta: there is no service svc:/site/mail:default on this host; install it, "
+        "group mail could not start here now: mta: there is no service svc:/site/mail:default on this host; install it, "
         "or correct its name"
     ]

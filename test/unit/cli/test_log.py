@@ -52,7 +52,7 @@ def test_the_journal_can_be_read_while_the_coordinator_is_down(journal, sundog):
     assert (code, len(out.splitlines())) == (0, 3) and "13:00:00.000Z  notice   OFFLINE" in out
     assert (
         err == "sundog: no coordinator runs on this host "
-        f"({journal.parent}/control): this is what it has written before\n"
+        f"({journal.parent}/control): showing its stored journal\n"
     )
 
 
@@ -76,7 +76,7 @@ def test_lines_are_chosen_from_the_whole_journal(journal, sundog, words, expecte
 
 
 def test_where_no_line_fits_that_is_said(journal, sundog):  # noqa: F811
-    assert sundog("log", "--group", "web", "--code", "JOINED") == (0, "", "sundog: no line of the journal fits\n")
+    assert sundog("log", "--group", "web", "--code", "JOINED") == (0, "", "sundog: no journal entry matches\n")
 
 
 @pytest.mark.parametrize(
@@ -91,7 +91,7 @@ def test_a_mistyped_name_gets_a_hint_from_the_journal(journal, sundog, option, n
     assert sundog("log", option, name) == (
         0,
         "",
-        f"sundog: no line of the journal fits\nsundog: the journal has no {hint}\n",
+        f"sundog: no journal entry matches\nsundog: the journal has no {hint}\n",
     )
 
 

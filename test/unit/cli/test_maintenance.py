@@ -37,8 +37,8 @@ def test_a_suspension_has_an_end_a_reason_and_an_author(coordinator: Coordinator
         (("suspend", "--reason", "x"), "--for"),
         (("suspend", "--for", "4h"), "--reason"),
         (("group", "suspend", "web", "--for", "4", "--reason", "x"), "--for"),
-        (("group", "suspend", "web", "--for", "500d", "--reason", "x"), "from one second to a year"),
-        (("node", "drain", "n1", "--reason", " "), "say why"),
+        (("group", "suspend", "web", "--for", "500d", "--reason", "x"), "from one second to one year"),
+        (("node", "drain", "n1", "--reason", " "), "must not be empty"),
     ],
 )
 def test_what_is_missing_is_named(coordinator: Coordinator, sundog: Sundog, words: list[str], said: str) -> None:  # noqa: F811

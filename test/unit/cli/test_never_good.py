@@ -7,7 +7,7 @@ from sundog.monitord.judge import BAD, Look, on_trial
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 from unit.coordinator import group, status
 
-ADVICE = "'sundog monitor test web.page --node n1'; then correct it, or 'sundog monitor freeze web.page'"
+ADVICE = "'sundog monitor test web.page --node n1'; then correct it, or run 'sundog monitor freeze web.page'"
 
 
 def preview(name, *others):
@@ -83,7 +83,7 @@ def test_the_status_of_its_host_tells_until_it_is_frozen(monitor, coordinator, s
         "disk": {"state": "good", "said": "", "warning": "96 % full"},
     }
     out = sundog("status")[1]
-    assert ADVICE in out and out.count("never been good") == 1
+    assert ADVICE in out and out.count("never passed") == 1
     coordinator.status["maintenance"] = [
         {
             "what": upkeep.subject(upkeep.key("web.page")),

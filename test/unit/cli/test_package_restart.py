@@ -85,7 +85,7 @@ def test_a_stretch_that_another_host_set_during_the_restart_is_not_ended(host):
 def test_the_daemons_restart_even_if_the_stretch_is_refused(host, capfd):
     host.server.answers["stretch"] = {"ok": False, "error": "a node runs the first release"}
     assert (host.upgrade(), host.leases_at_restart) == ([20], [TIMEOUT_S])
-    assert "not stretched for the restart: a node runs the first release" in capfd.readouterr().err
+    assert "multiplier was not set for the restart: a node runs the first release" in capfd.readouterr().err
 
 
 def test_a_witness_or_console_restarts_on_a_host_without_a_coordinator(tmp_path, capfd):

@@ -146,7 +146,7 @@ def test_the_last_move_is_drawn_beside_earlier_ones(tmp_path, capsys):
         "n1 n2 - 0.40 s 0.20 s 1.00 s - 1.60 s an operator moves it to n2",
         "- n1 - - - 1.00 s - - first start",
     ]
-    assert run(["timeline", "wab", *words]) == 1 and "a move of wab" in capsys.readouterr().err
+    assert run(["timeline", "wab", *words]) == 1 and "no move of wab" in capsys.readouterr().err
     assert run(["timeline", "web", *words, "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["moves"][1]["phases"][2]["steps"][0] == {
         "text": "zpool data",

@@ -163,15 +163,15 @@ def test_a_partition_may_have_another_path_on_each_node() -> None:
 
 def test_check_says_who_votes_and_what_that_is_good_for() -> None:
     assert votes(cluster(WITNESS)) == (
-        "3 votes (n1, n2, witness w1): 1 of them may fail; with the witness either node carries on without the other, "
-        "and both do without the witness"
+        "3 votes (n1, n2, witness w1): 1 of them may fail; with the witness, either node survives the loss of the other, "
+        "and both survive the loss of the witness"
     )
-    assert "any one node that reaches the ensemble carries on" in votes(cluster(ENSEMBLE))
+    assert "a node keeps running only while it reaches the ensemble, even if it is alone" in votes(cluster(ENSEMBLE))
 
 
 def test_check_here_names_a_witness_that_is_not_reached_and_a_password_that_is_not_there() -> None:
     [unreached] = holder_objections(WitnessHolder("w1", "127.0.0.1", 1))
-    assert unreached.startswith("witness w1: 127.0.0.1 port 1 takes no connection from here")
+    assert unreached.startswith("witness w1: cannot connect to 127.0.0.1 port 1 from this host")
     found = holder_objections(ZooKeeperHolder("zookeeper", ("127.0.0.1:1",), "/s", "sundog", "/none"))
     assert "password file /none" in found[0] and "ZooKeeper server: 127.0.0.1 port 1" in found[1]
     secure = ZooKeeperHolder("zookeeper", ("127.0.0.1:1",), certificate="/none.pem")

@@ -84,7 +84,7 @@ def test_any_host_shows_the_lines_of_all_also_without_its_coordinator(tmp_path, 
         assert "lines of n3 are missing" in (await sundog(one, "log"))[2]
         await cluster.until(lambda: one.run.node.leader in ("n1", "n2"), 30)
         status, out, err = await sundog(three, "status")
-        assert status == 3 and "told by n" in out and "web" in out and "no coordinator runs" in err
+        assert status == 3 and "reported by n" in out and "web" in out and "no coordinator runs" in err
         assert json.loads((await sundog(three, "status", "--from", "n2", "--json"))[1])["node"] == "n2"
 
     play(tmp_path, 232, scene, timeout="6s")

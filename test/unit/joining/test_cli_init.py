@@ -132,7 +132,7 @@ def test_a_key_that_is_there_stays(tmp_path: Path, places: Places, capsys: pytes
     assert "chmod 600" in said(capsys)[1] and not Path(places.file).exists()
     Path(places.key).chmod(0o600)
     assert begin(tmp_path, "--name", "shop") == 0
-    assert "was there" in said(capsys)[0] and Path(places.key).read_text() == key
+    assert "already exists" in said(capsys)[0] and Path(places.key).read_text() == key
 
 
 def test_a_host_that_is_in_a_cluster_or_was_is_refused(

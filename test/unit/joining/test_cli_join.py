@@ -151,7 +151,7 @@ def test_the_code_is_no_argument_and_a_script_says_where_it_is(
 ) -> None:
     assert run(["join", "n1", "acorn", "bridge"]) == 2
     assert run(["--control", str(tmp_path / "control"), "join", "n1"]) == 2
-    assert "give --code-file FILE and --yes" in capsys.readouterr()[1]
+    assert "use --code-file FILE and --yes" in capsys.readouterr()[1]
 
 
 def test_who_is_in_no_cluster_invites_nobody(
@@ -168,4 +168,4 @@ def test_nobody_comes(
     monkeypatch.setattr(invite, "LASTS_S", 0.01)
     monkeypatch.setattr(invite.Door, "open", on_any_port(invite.Door.open))
     assert run(["--control", str(tmp_path / "control"), "invite"]) == 4
-    assert "the code counts no more; 'sundog invite' shows another one" in capsys.readouterr()[1]
+    assert "the code has expired; 'sundog invite' shows another one" in capsys.readouterr()[1]

@@ -377,7 +377,7 @@ def test_a_zone_is_of_the_brand_that_is_installed_fastest() -> None:
     assert command.chosen(["solaris", "solaris-kz"], "", "", "", False).brand == "solaris"
     assert command.chosen(["lx"], "", "", "", True).brand == ""
     for known, brand, said in (
-        (["lx"], "", "no brand of zones that"),
+        (["lx"], "", "no zone brand that"),
         (["lx"], "lx", "from an image"),
         (["lx"], "sparse", "no brand sparse"),
     ):

@@ -127,7 +127,7 @@ class Change:
             if found:
                 raise SundogError(
                     f"nothing was applied: group {name} is in use: {'; '.join(found)}",
-                    f"end that use, or first run 'sundog group offline {name} --anyway'",
+                    f"end that use, or first run 'sundog group offline {name} --force'",
                 )
 
     async def _not_taken(self, version: int, groups: Collection[str]) -> dict[str, str]:

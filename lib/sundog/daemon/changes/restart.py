@@ -72,7 +72,7 @@ class Restart:
             raise SundogError(
                 "nothing was applied: "
                 + "; ".join(f"group {name} did not stop: {why}" for name, why in failed.items()),
-                f"see to that, or first run 'sundog group offline {min(failed)} --anyway'",
+                f"see to that, or first run 'sundog group offline {min(failed)} --force'",
             )
 
     async def applied(self, version: int, replaced: Collection[str]) -> None:

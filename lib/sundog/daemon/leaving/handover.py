@@ -70,7 +70,7 @@ async def hand_over(daemon: Coordinator) -> None:
                 daemon.tell(
                     "END-WAITS",
                     "warning",
-                    f"{said}; to stop a group all the same: sundog group offline {groups[0]} --anyway",
+                    f"{said}; to stop a group all the same: sundog group offline {groups[0]} --force",
                 )
             # Nothing hangs: who uses a group has all the time.
             daemon.orders.stop_by(daemon.loop.time() + pause_s + time_limits.shutdown_s(daemon.cluster))

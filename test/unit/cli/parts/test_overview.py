@@ -32,12 +32,12 @@ def test_forty_groups_fit_a_terminal_and_what_is_wrong_comes_first():
     )
     lines = bare(overview(told, {}, TERMINAL))
     assert max(map(len, lines)) <= 80 and len(lines) <= 24
-    wrong = lines.index("WRONG")
+    wrong = lines.index("PROBLEMS")
     assert wrong == 2 and lines[3].startswith("  shop7: offline: n1: no pool tank")
     assert "  shop9: db maintenance" in lines
     assert wrong < next(at for at, line in enumerate(lines) if line.startswith("NODE"))
     assert "shop40" in "\n".join(lines), "where it runs"
-    assert lines[-1] == "38 more groups are online and well: 'sundog status --all' has a line for each"
+    assert lines[-1] == "38 more groups are online and healthy: 'sundog status --all' lists them"
     assert sum(line.startswith("shop") for line in bare(overview(told, {}, TERMINAL, every=True))) == 40
 
 
@@ -45,7 +45,7 @@ def test_groups_of_a_host_that_is_down_are_not_counted_as_well():
     told = forty(shop7=group(owner="n3"))
     told["nodes"]["n3"]["state"] = "down"
     text = overview(told, {}, TERMINAL)
-    assert "shop7: may not be serving: n3 is down" in text and "39 more groups are online and well" in text
+    assert "shop7: may not be serving: n3 is down" in text and "39 more groups are online and healthy" in text
     told["nodes"]["n3"]["detached"] = True
     assert "may not be serving" not in overview(told, {}, TERMINAL)
 
@@ -60,13 +60,13 @@ def test_groups_that_no_other_host_could_take_are_told_once_for_each_reason():
     why = "n2: it is not in the cluster now"
     alone = {**{f"shop{number}": why for number in range(1, 10)}, "shop11": "n2: no pool tank"}
     lines = overview(forty(), alone, Page()).splitlines()
-    assert f"  shop1, shop2, shop3, shop4, shop5 and 4 more: no other host could take it: {why}" in lines
-    assert "  shop11: no other host could take it: n2: no pool tank" in lines
+    assert f"  shop1, shop2, shop3, shop4, shop5 and 4 more: no other node can run it: {why}" in lines
+    assert "  shop11: no other node can run it: n2: no pool tank" in lines
 
 
 def test_a_host_that_is_cut_off_says_that_it_may_be_wrong():
     lines = overview({**forty(), "leader": None}, {}, Page()).splitlines()
-    assert lines[3].startswith("  n2 hears no leader: what it shows of other hosts may be old")
+    assert lines[3].startswith("  no quorum: n2 has no leader, so its view of other nodes may be out of date")
 
 
 def test_many_links_leave_the_groups_their_room():
@@ -83,7 +83,7 @@ def test_on_a_host_that_was_taken_out_the_others_are_not_called_wrong():
     for name, state in (("n1", "unknown"), ("n2", "out"), ("n3", "up")):
         told["nodes"][name] = {**told["nodes"][name], "state": state, "links": {}}
     lines = overview(told, {}, Page()).splitlines()
-    assert lines[lines.index("WRONG") + 1 :][:2] == ["  n2: not in the cluster for 3 min", ""]
+    assert lines[lines.index("PROBLEMS") + 1 :][:2] == ["  n2: not in the cluster for 3 min", ""]
 
 
 def test_each_hosts_version_is_shown():
@@ -101,8 +101,8 @@ def test_a_group_that_stays_ill_is_wrong_on_every_host():
         shop9=group(monitors={"page": {"state": "bad", "said": "refused"}}),
     )
     lines = bare(overview(told, {}, TERMINAL))
-    assert lines[2:5] == ["WRONG", f"  shop7: {why}", "  shop9: page says: refused"]
-    assert lines[-1].startswith("38 more groups are online and well")
+    assert lines[2:5] == ["PROBLEMS", f"  shop7: {why}", "  shop9: monitor page failed: refused"]
+    assert lines[-1].startswith("38 more groups are online and healthy")
 
 
 def test_of_a_coordinator_that_does_not_tell_what_is_ill_the_reason_is_still_shown():

@@ -79,7 +79,7 @@ def test_a_change_shows_what_a_host_that_leaves_still_has(monkeypatch):
 
 def test_control_c_says_that_the_request_goes_on():
     with (
-        pytest.raises(Failed, match="web: move goes on without this command; follow it by 'sundog status --watch'"),
+        pytest.raises(Failed, match="web: move continues in the background; follow it with 'sundog status --watch'"),
         goes_on("web: move"),
     ):
         raise KeyboardInterrupt
@@ -91,7 +91,7 @@ def test_control_c_among_several_groups_names_those_that_were_not_asked_for(monk
             raise KeyboardInterrupt
 
     monkeypatch.setattr("sundog.control.client.Control.request", request)
-    with pytest.raises(Failed, match="goes on for 1 of 3 groups, and was interrupted before b, c"):
+    with pytest.raises(Failed, match="continues for 1 of 3 groups, and was interrupted before b, c"):
         all_begun(Session(), [Aim("offline", name, "", {}) for name in "abc"], False)
 
 

@@ -29,7 +29,7 @@ OFF = group(state="offline", wanted="offline")
         ("offline", "", group(), group(wanted="offline"), None),
         ("offline", "", group(), group(state="offline"), None),
         ("offline", "", group(), OFF, (True, "web is offline")),
-        ("offline", "", OFF, group(state="starting"), (False, "web was asked for meanwhile: chosen: first in order")),
+        ("offline", "", OFF, group(state="starting"), (False, "web was requested online meanwhile: chosen: first in order")),
         ("offline", "", group(state="stop-failed"), group(state="stop-failed"), None),
         ("move", "", group(), group(), None),
         ("move", "", group(), group(owner="n2", epoch=5), (True, "web is online on n2")),

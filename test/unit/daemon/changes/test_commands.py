@@ -95,7 +95,7 @@ def test_a_group_restarts_only_with_consent_and_where_it_ran(play, monkeypatch):
         assert (await ann.reads("rollback", "--yes", on="n1"))["restored"] == 1
         await ann.settled(3)
         assert (cluster.tmp_path / "n2/etc/cluster.yaml").read_text() == cluster.text()
-        assert "3 (in force)" in (await ann.types("rollback", "--list"))[1]
+        assert "3 (active)" in (await ann.types("rollback", "--list"))[1]
         assert "no host has configuration 9" in (await ann.reads("rollback", 9))["error"]
 
     play(170, scene)

@@ -57,7 +57,7 @@ async def groups_are_paused(cluster, ann):
         await typed(ann, *suspend)
         for refused in ("group move web", "group restart web", "node drain n2 --reason early"):
             text = await typed(ann, *refused.split(), status=1)
-            assert f"'sundog {' '.join(resume)}'" in text and "--anyway" not in text
+            assert f"'sundog {' '.join(resume)}'" in text and "--force" not in text
         assert "still on n2, which is drained" in await typed(ann, "status")
         assert suspend[-1] in await typed(ann, "balance")
         await typed(ann, "node", "resume", "n2")

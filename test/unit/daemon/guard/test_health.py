@@ -139,8 +139,8 @@ def test_a_root_disk_that_hangs_is_not_written_about():
     assert (host.ends, host.told) == (1, [])
     assert host.health.said()["root_disk"] == "root_disk: the host does not respond"
     assert sick({"node": "n1", "host": {**host.health.said(), "failfast": {"watchdog": "failing"}}}) == [
-        "n1 is not well: root_disk: the host does not respond",
-        "n1: its controller's watchdog does not take its commands",
+        "n1 is unhealthy: root_disk: the host does not respond",
+        "n1: the hardware watchdog does not accept commands",
     ]
     host.health.close()
 

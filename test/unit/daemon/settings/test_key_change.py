@@ -89,8 +89,8 @@ def test_the_key_changes_on_one_node_after_the_other_and_moves_nothing(tmp_path:
                 await cluster.until(lambda machine=machine: (machine.run.node.lease_until or 0) > loop.time())
                 if machine.name == "n1" and step is not THIRD:
                     assert [text.partition(":")[0] for text in await in_the_way("n1")] == [
-                        "n2 has yet to make the step before",
-                        "n3 has yet to make the step before",
+                        "n2 has not done the previous step",
+                        "n3 has not done the previous step",
                     ]
             assert (cluster.owner(), cluster.entry("n3").epoch) == ("n1", 1)
         seats = [list(paths.seats(config, one.name).values()) for one in cluster.machines]
@@ -121,7 +121,7 @@ def test_the_command_makes_one_step_at_a_time_and_none_that_cuts_a_node_off(sund
     new = str(tmp_path / "new")
     away = ("--without", "n1", "--without", "n2")
     code, said = sundog("change", new)
-    assert code == 0 and said.startswith("n1 accepts the new key beside the old one; do the same on every other node")
+    assert code == 0 and said.startswith("n1 accepts the new key as well as the old one; repeat this on every other node")
     assert accepted(load_key(str(tmp_path / "key"))) == (OLD, NEW)
     code, said = sundog("change", new)
     assert code == 1 and "n2 does not answer: start its coordinator, or, if it is switched off, --without n2" in said
@@ -135,13 +135,13 @@ def test_the_command_makes_one_step_at_a_time_and_none_that_cuts_a_node_off(sund
 
 def test_a_node_that_has_begun_with_a_key_of_its_own_is_told_the_way_back(sundog: Any, tmp_path: Path) -> None:
     code, said = sundog("change", str(tmp_path / "none"))
-    assert code == 2 and "copy it from the node that has it; on the first alone make it: (umask 077; " in said
+    assert code == 2 and "copy it from the node that has it; create it only on the first node: (umask 077; " in said
     (tmp_path / "own").touch(0o600)
     (tmp_path / "own").write_bytes(written(bytes(32)))
     assert sundog("change", str(tmp_path / "own"))[0] == 0
     new = str(tmp_path / "new")
     code, said = sundog("change", new)
-    assert code == 2 and f"give it up: (umask 077; head -1 {tmp_path}/key > {new}.before)" in said
+    assert code == 2 and f"abandon it: (umask 077; head -1 {tmp_path}/key > {new}.before)" in said
     (tmp_path / "new.before").touch(0o600)
     (tmp_path / "new.before").write_bytes((tmp_path / "key").read_bytes().split(b"\n")[0])
     assert sundog("change", f"{new}.before", "--without", "n1", "--without", "n2")[0] == 0
@@ -154,7 +154,7 @@ def test_the_key_of_a_witness_is_written_once_and_for_nobody_else_to_read(sundog
     assert sundog("witness", "w1", str(file))[0] == 0
     assert load_key(str(file)) == witness_key(OLD, "w1") and file.stat().st_mode & 0o777 == 0o600
     code, said = sundog("witness", "w1", str(file))
-    assert code == 2 and "is there already" in said
+    assert code == 2 and "already exists" in said
 
 
 def disk(path: Path, name: str, key: bytes) -> SlotDisk:

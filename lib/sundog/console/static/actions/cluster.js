@@ -26,7 +26,7 @@ export const stop = (cluster) => ({
   ...typedName(cluster.name, anywayField()),
   preview: (_, { status }) => banner("warn",
     t("These stop: {names}", { names: Object.keys(status.groups).filter((name) => hostOf(status.groups[name])).join(", ") || "–" })),
-  command: ({ anyway }) => ["cluster", "stop", "--yes", anyway && "--anyway"],
+  command: ({ anyway }) => ["cluster", "stop", "--yes", anyway && "--force"],
   run: ({ anyway }) => ask(cluster.name, "request", { request: anyway ? "stop-cluster-anyway" : "stop-cluster", group: "" }),
   follow: allGroups,
 });

@@ -64,7 +64,7 @@ function request(cluster, verb, names, target = "") {
       verb !== "online" && may(cluster, "manage") && anywayField(),
     ].filter(Boolean),
     preview: ({ node }, now) => forecasts(now, names, verb, node),
-    command: ({ node, anyway }) => ["group", verb, names, node && ["--node", node], anyway && "--anyway"],
+    command: ({ node, anyway }) => ["group", verb, names, node && ["--node", node], anyway && "--force"],
     run: ({ node, anyway }) => askEach(cluster, names, { request: anyway ? `${verb}-anyway` : verb, node }),
     follow: (now) => progress(now, names),
   });

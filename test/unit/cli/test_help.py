@@ -1,0 +1,66 @@
+"""`--help` lists the commands by task, with summaries that fit a terminal; --force and --anyway are one option."""
+
+import re
+import sys
+from types import SimpleNamespace
+
+import click
+import pytest
+from click.testing import CliRunner
+
+from sundog.cli import main
+from unit.cli.test_commands import coordinator, sundog  # noqa: F401
+
+COMMAND_GROUPS = [
+    name for name in main.SUBCOMMANDS if isinstance(main.sundog.get_command(None, name), click.Group)
+]
+
+
+def help_text(*args):
+    # On a terminal of 80 columns, click formats its help for 78.
+    return CliRunner().invoke(main.sundog, [*args, "--help"], terminal_width=78).output
+
+
+def sections(text):
+    """Return the first word of each row, by the title of its section."""
+    found = re.findall(r"(?m)^(\S.*):\n((?:  .*\n)+)", text)
+    return {title: [row.split()[0] for row in rows.splitlines()] for title, rows in found if title != "Options"}
+
+
+def test_every_command_is_listed_once_under_its_task():
+    listed = sections(help_text())
+    assert list(listed) == list(main.HELP_SECTIONS)
+    assert sorted(name for names in listed.values() for name in names) == sorted(main.SUBCOMMANDS)
+    assert "suspend" in listed["Maintenance"]
+
+
+def test_third_party_command_is_listed_under_other_commands(monkeypatch):
+    command = click.Command("audit", help="Audit the site.")
+    monkeypatch.setitem(main.SUBCOMMANDS, "audit", "sundog.cli.audit")
+    monkeypatch.setitem(sys.modules, "sundog.cli.audit", SimpleNamespace(command=command))
+    text = help_text()
+    assert sections(text)["Other commands"] == ["audit"]
+    assert re.search(r"(?m)^  audit +Audit the site\.$", text)
+
+
+@pytest.mark.parametrize("args", [[], *([name] for name in COMMAND_GROUPS)], ids=lambda args: "".join(args) or "sundog")
+def test_every_summary_fits_its_line_at_80_columns(args):
+    parent = main.sundog.get_command(None, args[0]) if args else main.sundog
+    text = help_text(*args)
+    for name in parent.list_commands(None):
+        summary = parent.get_command(None, name).help.partition("\n\n")[0]
+        assert re.search(rf"(?m)^  {name} +{re.escape(summary)}$", text), name
+
+
+@pytest.mark.parametrize("option", ["--force", "--anyway"])
+@pytest.mark.parametrize(
+    ("args", "sent"),
+    [
+        (("group", "offline", "web"), "offline-anyway"),
+        (("group", "move", "web"), "move-anyway"),
+        (("cluster", "stop", "--yes"), "stop-cluster-anyway"),
+    ],
+)
+def test_force_and_anyway_send_the_same_request(coordinator, sundog, args, sent, option):  # noqa: F811
+    assert sundog(*args, option, "--no-wait")[0] == 0
+    assert [request["request"] for request in coordinator.asked if request["op"] == "request"] == [sent]
