@@ -28,7 +28,7 @@ def command() -> None:
 def list_links(session: Session, lost: bool) -> None:
     """List the state of each heartbeat link between the nodes.
 
-    Each row shows whether node TO receives heartbeats from node FROM on link link, as reported to the leader. A disk
+    Each row shows whether node TO receives heartbeats from node FROM on one link, as reported to the leader. A disk
     heartbeat, which every cluster member writes to a shared partition, is listed as disk:NAME.
 
     \b

@@ -176,5 +176,7 @@ def _next_steps(plan: "Plan") -> list[str]:
     if plan.votes != RESET and others:
         steps.append("if the cluster has no quorum when all surviving nodes are up, see 'sundog quorum force --help'")
     if plan.votes == RESET and plan.backup.contents.pools:
-        steps.append("a pool that was not exported, or is missing a device, is not imported; see 'sundog explain GROUP'")
+        steps.append(
+            "a pool that was not exported, or is missing a device, is not imported; see 'sundog explain GROUP'"
+        )
     return steps

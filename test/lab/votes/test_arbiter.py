@@ -47,7 +47,7 @@ def test_the_survivor_of_two_takes_over_by_its_target_and_takes_the_other_in_aga
     site.until("the arbiter stands by", lambda: arbiter(site, "n2").startswith("stands by:"), 60)
     holders = json.loads(site.sh("n2", "sundog quorum status --json"))["holders"]
     assert set(holders) == {"arbiter", *NODES} and holders["arbiter"]["state"] == f"stands by: {GATEWAY} answers"
-    assert f"arbiter: {GATEWAY} answers; 1 must answer" in site.sh("n2", "sundog status")
+    assert f"ping tie-breaker: {GATEWAY} answers; 1 must answer" in site.sh("n2", "sundog status")
     site.lab.kill("n1")
     site.until("n2 has the group", lambda: site.owner("n2") == "n2", 60)
     assert arbiter(site, "n2") == "votes in place of n1"

@@ -217,7 +217,10 @@ def test_check_here_without_a_configuration_looks_at_the_host_alone(
     assert sundog(file, "check", "--here") == 2
     out = said(capsys)[0]
     assert "this host: clock: it is slow; Sundog expects a good one; mend it\n" in out
-    assert "this host: warning: rights: it is slow" in out and "has 1 missing prerequisite: 2 requirements were checked" in out
+    assert (
+        "this host: warning: rights: it is slow" in out
+        and "has 1 missing prerequisite: 2 requirements were checked" in out
+    )
     assert looked == [names()]
     monkeypatch.setattr(check, "IN_FORCE", str(file))
     assert sundog(file, "check", "--here", "--json") == 2

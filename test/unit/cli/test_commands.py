@@ -69,7 +69,9 @@ def test_status_tells_what_is_ill_what_nobody_looks_at_and_what_is_under_way(
     lines = [" ".join(line.split()) for line in sundog("status")[1].splitlines()]
     assert lines[1] == "not heard yet: n3"
     web = next(line for line in lines if line.startswith("web online"))
-    assert web.startswith("web online 2 min n1 2/3 (db unhealthy: pg_isready: no answer, log has no health check) chosen: first in")
+    assert web.startswith(
+        "web online 2 min n1 2/3 (db unhealthy: pg_isready: no answer, log has no health check) chosen: first in"
+    )
     assert web.endswith(":00)") and "2001-02-0" in web
     assert "web: data: pool tank is more than 95 % full" in lines
     assert "shop is stopping on n1 for 12 s: zone web1 shuts down" in lines

@@ -11,9 +11,7 @@ from click.testing import CliRunner
 from sundog.cli import main
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401
 
-COMMAND_GROUPS = [
-    name for name in main.SUBCOMMANDS if isinstance(main.sundog.get_command(None, name), click.Group)
-]
+COMMAND_GROUPS = [name for name in main.SUBCOMMANDS if isinstance(main.sundog.get_command(None, name), click.Group)]
 
 
 def help_text(*args):

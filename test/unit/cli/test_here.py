@@ -224,6 +224,7 @@ def test_a_group_that_could_not_come_to_this_host_is_told_of() -> None:
 
     groups = {one.name: one for one in (group("mail", "n2", "n1"), group("db", "n1"), group("far", "n2"))}
     assert refused(Cluster("shop", "key", {}, {}, groups), "n1", Host(Script(answers))) == [
-        "group mail could not start here now: mta: there is no service svc:/site/mail:default on this host; install it, "
+        "group mail could not start here now: mta: there is no service svc:/site/mail:default on this host; "
+        "install it, "
         "or correct its name"
     ]

@@ -50,10 +50,7 @@ def codes(out):
 def test_the_journal_can_be_read_while_the_coordinator_is_down(journal, sundog):  # noqa: F811
     code, out, err = sundog("log", "-n", "3")
     assert (code, len(out.splitlines())) == (0, 3) and "13:00:00.000Z  notice   OFFLINE" in out
-    assert (
-        err == "sundog: no coordinator runs on this host "
-        f"({journal.parent}/control): showing its stored journal\n"
-    )
+    assert err == f"sundog: no coordinator runs on this host ({journal.parent}/control): showing its stored journal\n"
 
 
 @pytest.mark.parametrize(

@@ -163,7 +163,8 @@ def test_a_partition_may_have_another_path_on_each_node() -> None:
 
 def test_check_says_who_votes_and_what_that_is_good_for() -> None:
     assert votes(cluster(WITNESS)) == (
-        "3 votes (n1, n2, witness w1): 1 of them may fail; with the witness, either node survives the loss of the other, "
+        "3 votes (n1, n2, witness w1): 1 of them may fail; with the witness, either node survives the loss of "
+        "the other, "
         "and both survive the loss of the witness"
     )
     assert "a node keeps running only while it reaches the ensemble, even if it is alone" in votes(cluster(ENSEMBLE))

@@ -121,7 +121,9 @@ def test_the_command_makes_one_step_at_a_time_and_none_that_cuts_a_node_off(sund
     new = str(tmp_path / "new")
     away = ("--without", "n1", "--without", "n2")
     code, said = sundog("change", new)
-    assert code == 0 and said.startswith("n1 accepts the new key as well as the old one; repeat this on every other node")
+    assert code == 0 and said.startswith(
+        "n1 accepts the new key as well as the old one; repeat this on every other node"
+    )
     assert accepted(load_key(str(tmp_path / "key"))) == (OLD, NEW)
     code, said = sundog("change", new)
     assert code == 1 and "n2 does not answer: start its coordinator, or, if it is switched off, --without n2" in said
