@@ -89,7 +89,7 @@ def command(
         key_problem = "" if cluster.single else without_key(cluster.key_file)
         missing_secrets = without_secrets(cluster)
         session.say(
-            f"{lacks or f'installed {path}'}; no coordinator runs here, so {path if key_problem else 'it'} takes "
+            f"{key_problem or f'installed {path}'}; no coordinator runs here, so {path if key_problem else 'it'} takes "
             f"effect when the coordinator starts: {START}" + "".join(f"\nwarning: {text}" for text in missing_secrets),
             {
                 "ok": True,

@@ -49,7 +49,7 @@ def enter(
     connection.say(joins=True)
     payload = connection.hear(_ANSWERS_WITHIN_S)
     if "waits" in payload:
-        report(f"Waiting for {told(payload, 'waits')} more to join with this code; control-C ends it.")
+        report(f"Waiting for {told(payload, 'waits')} more to join with this code; Ctrl-C cancels.")
         payload = connection.hear(_OTHERS_WITHIN_S)
     if "source" not in payload:
         _agreed(payload)

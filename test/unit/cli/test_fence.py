@@ -26,7 +26,7 @@ LEVELS = {
 
 def test_a_node_is_fenced_only_by_who_means_it(coordinator: Coordinator, sundog: Sundog) -> None:
     code, out, err = sundog("fence", "n1")
-    assert code == 1 and "add --yes" in err and not [one for one in coordinator.asked if one["op"] == "fence"]
+    assert code == 1 and "use --yes" in err and not [one for one in coordinator.asked if one["op"] == "fence"]
     code, out, err = sundog("fence", "n1", "--yes")
     assert (code, err) == (0, "") and out.startswith("n1 is being fenced; 'sundog log --follow'")
     sundog("fence", "off", "n1", "--yes", "--force")

@@ -66,7 +66,9 @@ def test_draining_tells_what_stays_and_why(
     monkeypatch.setattr("sundog.cli.parts.maintenance.QUIET_S", 0.1)
     coordinator.explained["candidates"] += [{"node": "n2", "verdict": "no pool tank"}]
     code, _, err = sundog("node", "drain", "n1", "--reason", "patching")
-    assert code == 1 and "no other host has web (n2: no pool tank)" in err and "sundog group offline GROUP" in err
+    assert (
+        code == 1 and "these groups cannot move: web (n2: no pool tank)" in err and "sundog group offline GROUP" in err
+    )
 
 
 @pytest.mark.parametrize("what, said", [("group web", "it is suspended"), ("group mail", "it waits for a group")])

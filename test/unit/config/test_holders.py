@@ -174,7 +174,7 @@ def test_check_here_names_a_witness_that_is_not_reached_and_a_password_that_is_n
     [unreached] = holder_objections(WitnessHolder("w1", "127.0.0.1", 1))
     assert unreached.startswith("witness w1: cannot connect to 127.0.0.1 port 1 from this host")
     found = holder_objections(ZooKeeperHolder("zookeeper", ("127.0.0.1:1",), "/s", "sundog", "/none"))
-    assert "password file /none" in found[0] and "ZooKeeper server: 127.0.0.1 port 1" in found[1]
+    assert "password file /none" in found[0] and "ZooKeeper server: cannot connect to 127.0.0.1 port 1" in found[1]
     secure = ZooKeeperHolder("zookeeper", ("127.0.0.1:1",), certificate="/none.pem")
     assert "zookeeper.tls: /none.pem: " in holder_objections(secure)[0]
 

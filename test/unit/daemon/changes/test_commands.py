@@ -253,7 +253,7 @@ def test_several_groups_and_patterns(play):
         assert (await ann.reads("group", "offline", "web", "db*"))["error"] == "no group matches db*"
         cluster["n1"].smf.holders = lambda *_: ["process 312 (sh)"]
         status, text = await ann.types("group", "move", "web*", "-n", "--node", "n3")
-        assert status == 1 and "web would move from n1 to n3" in text and "held up: process 312 (sh)" in text
+        assert status == 1 and "web would move from n1 to n3" in text and "blocked: process 312 (sh)" in text
         assert "web2 would stay as it is" in text and cluster.owner() == "n1"
         del cluster["n1"].smf.holders
         told = await ann.reads("group", "move", "web2", "web", "--node", "n3")

@@ -53,7 +53,7 @@ def test_a_preview_names_tied_groups_and_who_uses_them(text, asked, said):
         return "\n".join(lines(await preview.preview(on_n2(configured), configured.groups["db"], asked, "")))
 
     found = asyncio.run(shown())
-    assert said in found and "held up: a shell in web" in found
+    assert said in found and "blocked: a shell in web" in found
 
 
 @pytest.mark.parametrize(
