@@ -1,55 +1,87 @@
-"""The decisions, pure: no clock, socket, file, process, thread, random or logging in here.
+"""The cluster's decisions, as pure code: no clock, socket, file, process, thread, random number or logging is used
+here.
 
-Each rule of docs/developer/architecture.md (Safety) is kept by one function, called at one place through its module:
+Each safety rule of docs/safety.md is enforced by the functions below. Each of them is called in one place, through its
+module, so that a test can replace it and show that the rule is needed.
 
-rule  what it keeps                                              function
-   1  a new ledger carries on from the newest that may be chosen  paxos.newest
-   1  a change of voters is agreed to by both sets                voters.in_force
-   1  a candidate needs the sets of the newest ledger it finds    paxos.required
-   1  another life of a holder is another holder                  voters.counts
-   1  a holder keeps for a writer what that has forgotten         paxos.merged
-   1  a host put back from a backup has no voice                  join.is_restored
-   2  a holder refuses other ballots while it has promised        authority.refuses_for
-   2  on a passive disk, a challenger watches the counter         authority.disk_free_at
-   2  leases of a leader with a longer L are waited for          authority.outlasts
-   3  a lease counts from the send time, less the guard           lease.until
-   3  a majority has acknowledged a probe after the heartbeat     lease.is_due
-   4  what is active here is under a deadline                     lease.deadline
-   5  a node is silent on all links for L before its groups move  takeover.objection
-   5  where it is required, its boot is over by a device's word    fencing.objection
-   5  the proof of one boot speaks for no other                    proofs.key
-   5  what only disks keep from writing gets no lease any more     proofs.leasable
-   5  a device that calls a living node off is not believed        fencing.refute
-   5  an operator's word is not taken for a node that is alive     fence_requests.alive
-   5  a takeover waits for the longest lease that may be alive     retiming.step
-   5  silence frees nothing that runs without a lease              fencing.runs_detached
-   6  an orderly start follows a confirmed stop                   moves.confirmed
-   6  what is with one group is started with no other             moves.taken
-   7  no start without a permit                                   permits.objection
-   8  what runs already is adopted                                agent.adopted_state
-   9  the targets speak for a node that is silent, not before     arbiter.entitled
-   9  nor for one that may have another L                        arbiter.is_shared
-   9  their answer is as old as the pings                         arbiter.counts_from
-   9  what was chosen alone says so                               arbiter.may_choose
-   9  a ledger carried on alone is a new one                      arbiter.marked
-   9  time-outs change only by the votes of both                 retiming.is_known_to_both
-   9  two nodes that both went on alone are found out             fork.forked
-   9  one of the two gives way                                    fork.gives_way
-   9  what had two owners is stopped on both                      fork.owners
-   9  what the other may still have waits                         fork.held
-  10  a stop that fails blocks, or fences its owner               moves.fences
-  11  a deposed node comes back clean or not at all               join.unclean
-  12  a wall clock that jumps is a pause, until a new grant         clocks.moved
-  13  not again where it failed                                   recovery.objection
-  13  unless the cause of that failure is gone                    repairs.evidence
-  13  each further repair has to last longer                      repairs.wait_s
-  14  no start beside what a node reports as active               objections.active_outside
-  14  a report outlasts a short silence of its node               strays.is_kept
-  14  the report of a dead node expires                           strays.has_expired
-  15  the ledger has the owner's word on a pool's current devices mirrors.recorded
-  15  no pool is imported from stale devices alone                staleness.is_current
-  16  nothing of an earlier generation counts                     generations.is_outdated
-  16  a node that hears of a later generation leaves its own      generations.supersedes
-  16  survivors go on from the newest ledger that they have       forcing.newest
-  16  a leader that has just started listens for survivors        forcing.listens_until
+Rule 1, one ledger:
+* `paxos.newest`: a new ballot inherits the newest ledger that may have been chosen.
+* `voters.in_force`: both the old and the new voter set must accept a change of voters.
+* `paxos.required`: a candidate needs majorities of the sets in the newest ledger that it finds.
+* `voters.counts`: a voter with a new store ID is a different voter.
+* `paxos.merged`: a voter preserves the blocks that a writer has forgotten.
+* `join.is_restored`: a host that was restored from a backup has no vote.
+
+Rule 2, one leader:
+* `authority.refuses_for`: a voter refuses other ballots while its promise lasts.
+* `authority.disk_free_at`: on a quorum device, a candidate watches the leader's counter.
+* `authority.outlasts`: a candidate waits for the leases of a leader with a longer timeout.
+
+Rule 3, leases:
+* `lease.until`: a lease counts from the send time of the heartbeat, less the guard.
+* `lease.is_due`: a majority must have acknowledged a probe that was sent after the heartbeat arrived.
+
+Rule 4, self-fencing:
+* `lease.deadline`: a node with an active group has a failfast deadline.
+
+Rule 5, failover after a node failure:
+* `takeover.objection`: a node must be silent on all links for the timeout before its groups move.
+* `fencing.objection`: where fencing is required, a device must confirm that the boot has ended.
+* `proofs.key`: the proof for one boot applies to no other.
+* `proofs.leasable`: a node that is only fenced from its disks gets no further lease.
+* `fencing.refute`: a device that reports a live node as off is not believed.
+* `fence_requests.alive`: an operator's confirmation is refused for a node that is alive.
+* `retiming.step`: a failover waits for the longest lease that may be valid.
+* `fencing.runs_detached`: silence frees no group that runs without a lease.
+
+Rule 6, switchover:
+* `moves.confirmed`: an orderly start follows a confirmed stop.
+* `moves.taken`: an exclusive resource of one group is not started with another.
+
+Rule 7, permits:
+* `permits.objection`: no resource starts without a permit.
+
+Rule 8, coordinator restart:
+* `agent.adopted_state`: groups that are already running are adopted.
+
+Rule 9, the ping arbiter and split brain:
+* `arbiter.entitled`: the ping targets vote in place of a node only after it has fallen silent.
+* `arbiter.is_shared`: they do not vote in place of a node that may have a different timeout.
+* `arbiter.counts_from`: their vote is as old as the pings.
+* `arbiter.may_choose`: a ledger that was chosen alone is marked as such.
+* `arbiter.marked`: a ledger that is inherited alone gets a new version.
+* `retiming.is_known_to_both`: timeouts change only with the votes of both nodes.
+* `fork.forked`: a split brain is detected.
+* `fork.gives_way`: exactly one of the two nodes yields.
+* `fork.owners`: a group that had two owners is stopped on both.
+* `fork.held`: a group that the other node may still run is not started.
+
+Rule 10, failed stops:
+* `moves.fences`: a failed stop blocks the group, or fences its owner.
+
+Rule 11, joining:
+* `join.unclean`: an evicted node rejoins only without unassigned active groups.
+
+Rule 12, clock jumps:
+* `clocks.moved`: a jump of the wall clock counts as a pause until the next grant.
+
+Rule 13, no failover loops:
+* `recovery.objection`: a group does not start again on a node where it failed.
+* `repairs.evidence`: the exception is a failure whose cause is gone.
+* `repairs.wait_s`: each further repair has to last longer.
+
+Rule 14, strays:
+* `objections.active_outside`: no group starts while another node reports one of its resources as active.
+* `strays.is_kept`: a report outlasts a short silence of its node.
+* `strays.has_expired`: the report of a dead node expires.
+
+Rule 15, stale mirrors:
+* `mirrors.recorded`: the ledger has the owner's report of a pool's current devices.
+* `staleness.is_current`: no pool is imported from stale devices alone.
+
+Rule 16, forced quorum:
+* `generations.is_outdated`: nothing from an earlier generation counts.
+* `generations.supersedes`: a node that hears of a later generation leaves its own.
+* `forcing.newest`: the survivors continue from the newest ledger that they have.
+* `forcing.listens_until`: a leader that has just started listens for survivors.
 """

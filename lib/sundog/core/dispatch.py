@@ -1,4 +1,4 @@
-"""One handler for each class of things that can happen, found by its name when the machine is made."""
+"""Builds dispatch tables that map each event, effect or frame class to the handler method named after it."""
 
 import re
 import typing
@@ -8,9 +8,9 @@ _HUMPS = re.compile(r"(?<=[a-z])(?=[A-Z])")
 
 
 def handlers(kinds: Any, prefix: str, *parts: object) -> dict[type, Callable[..., None]]:
-    """Class -> method of the part that has it: ClockJumped -> on_clock_jumped. `kinds`: a Union.
+    """Map each class of the Union `kinds` to its handler method, for example ClockJumped to `on_clock_jumped`.
 
-    Raises AttributeError.
+    The method is taken from the first of `parts` that has it. Raises AttributeError if a class has no handler.
     """
     names = {kind: prefix + _HUMPS.sub("_", kind.__name__).lower() for kind in typing.get_args(kinds)}
     return {

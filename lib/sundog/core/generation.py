@@ -1,9 +1,12 @@
-"""Keeps a node in one generation of the ledger (rule 16; ledger/generations.py).
+"""Keeps a node within one generation of the ledger (rule 16; core/ledger/generations.py).
 
-Every frame and every block of a passive holder passes here first. What belongs to an earlier generation is ignored, and
-its sender gets our ledger. Any sign of a later generation ends this node's part in its own, durably: it neither leads
-nor votes nor takes a lease until it has a chosen ledger of the later one. Then it drops all that it knew, and joins as
-any node does that was away. The survivors of a forced quorum enter the new generation the same way.
+Each forced quorum begins a new generation. Every frame, and every block read from a quorum device, passes through this
+filter first. Anything from an earlier generation is ignored, and the sender of such a frame is sent our ledger.
+
+Any sign of a later generation ends this node's part in its own generation, and that fact is stored on disk. The node
+does not lead, vote or accept a lease until it has a chosen ledger of the later generation. It then discards its old
+state and joins like any node that has been away. The survivors of a forced quorum enter the new generation in the same
+way.
 """
 
 from dataclasses import replace
@@ -21,13 +24,15 @@ from sundog.core.vote import arbiter, paxos, voters
 
 
 class Generation:
+    """Filters frames and blocks by generation, and moves the node from one generation to the next."""
+
     def __init__(self, state: State, heartbeats: Heartbeats) -> None:
         self._state = state
         self._heartbeats = heartbeats
         self._voting = state.voting
-        self._shown: set[tuple[str, str]] = set()  # nodes and boots that have shown our generation
-        self._answered_at: dict[str, float] = {}  # node -> when it was last told that the generations differ
-        self._since: Optional[float] = None  # when this run of the daemon began in this generation
+        self._shown: set[tuple[str, str]] = set()  # (node, boot ID) pairs that have been seen in our generation
+        self._answered_at: dict[str, float] = {}  # node -> when it was last notified that the generations differ
+        self._since: Optional[float] = None  # when this run of the coordinator began in the current generation
 
     def start(self, now: float) -> None:
         if self._since is None:
@@ -36,11 +41,12 @@ class Generation:
     # ---- frames
 
     def admits(self, now: float, event: events.Heard, body: Body) -> bool:
-        """Is the frame of the generation that this node takes part in? If not, all that it calls for is done here."""
+        """Return whether the frame belongs to this node's generation. Any other frame is handled completely here."""
         ours = self._state.ledger.generation
         theirs = generation_of(body)
         if theirs is None:
-            # An answer to a write counts only for the ballot that it was asked under.
+            # This frame carries no generation. A reply to a write is safe, because it counts only for the ballot of
+            # that write.
             return (
                 not self._voting.generation or isinstance(body, Blocks) or (event.sender, event.boot_id) in self._shown
             )
@@ -54,23 +60,27 @@ class Generation:
             if isinstance(body, LedgerIs):
                 self.enter(now, body.ledger)
             elif self._may_answer(now, event.sender):
-                self._state.out.append(Send(event.sender, self._heartbeats.said(now)))  # answered with the ledger
+                # the peer replies with its ledger
+                self._state.out.append(Send(event.sender, self._heartbeats.said(now)))
             return False
         if ours:
             self._shown.add((event.sender, event.boot_id))
         return True
 
     def _may_answer(self, now: float, node: str) -> bool:
-        """Once a beat: a ledger may take many datagrams."""
+        """Return whether a reply may be sent now, and record it if so.
+
+        Each node gets at most one reply per heartbeat interval, because a ledger can take many datagrams.
+        """
         if now < self._answered_at.get(node, NEVER) + self._state.timing.beat_s:
             return False
         self._answered_at[node] = now
         return True
 
-    # ---- passive holders
+    # ---- quorum devices
 
     def screened(self, now: float, event: events.DiskAnswered) -> events.DiskAnswered:
-        """What was read, with only the pulse left of blocks of other generations."""
+        """Return the result of a device read, with blocks of other generations reduced to their disk heartbeat."""
         if not event.blocks:
             return event
         latest = generations.of_ballot(max(block.mbal for block in event.blocks))
@@ -88,20 +98,20 @@ class Generation:
                 self.enter(now, block.ledger)
         return replace(event, blocks=tuple(_within(block, self._state.ledger.generation) for block in event.blocks))
 
-    # ---- from one generation to another
+    # ---- changing the generation
 
     def _leave(self, now: float, generation: int) -> None:
-        """A later generation exists: nothing that ours has decided or granted counts any more."""
+        """Leave our generation because a later one exists. Its decisions and leases are no longer valid."""
         state = self._state
         self._voting.leave_generation(now, generation)
         self._shown.clear()
         if state.following.holds(now):
-            # The survivors may have these groups already, and an orderly stop would write to their pools.
+            # The survivors may already run these groups, and an orderly stop would write to their pools.
             state.out += state.agent.depose("quorum was forced without it, and its groups may run on another node")
         state.following.forget_leader(state.ledger.version)
 
     def enter(self, now: float, ledger: Ledger) -> None:
-        """Go on from a chosen ledger of a later generation."""
+        """Continue from a chosen ledger of a later generation."""
         state = self._state
         forced = ledger.forced
         assert forced is not None
@@ -112,8 +122,8 @@ class Generation:
             state.say(
                 "QUORUM-FORCED",
                 "warning",
-                f"{forced.by} has forced quorum: the cluster goes on with "
-                f"{survivors}, from ledger {forced.version - 1}",
+                f"{forced.by} has forced quorum: the cluster continues with {survivors}, from ledger "
+                f"{forced.version - 1}",
             )
         elif state.ledger.version:
             state.say(
@@ -133,17 +143,20 @@ class Generation:
         ledger = event.ledger
         if ledger.generation > self._voting.generation:
             self.enter(now, ledger)
-            told = LedgerIs(ledger, generations.first_ballot(ledger.generation))
-            self._state.out += [Send(node, told) for node in self._state.others()]
+            frame = LedgerIs(ledger, generations.first_ballot(ledger.generation))
+            self._state.out += [Send(node, frame) for node in self._state.others()]
 
-    # ---- what `sundog quorum force` decides by
+    # ---- input for `sundog quorum force`
 
     def survivor(self, now: float) -> Survivor:
+        """Return this node's state, as `sundog quorum force` needs it."""
         state = self._state
         voting = self._voting
         timeout_s = state.timing.timeout_s
         read = [block for disk in voting.disks.by_name.values() for block in disk.signs.values()]
-        block = paxos.newest(one for one in (*voting.blocks.values(), *read) if one.ledger is not None)
+        block = paxos.newest(
+            candidate for candidate in (*voting.blocks.values(), *read) if candidate.ledger is not None
+        )
         led_at = max(now if self._since is None else self._since, state.following.seen_at, voting.leads_until)
         heard = {
             node: link
@@ -169,22 +182,23 @@ class Generation:
         )
 
     def _answering(self, now: float) -> dict[str, str]:
+        """Return the store ID of each voter that this node can reach without another node, including itself."""
         state = self._state
         voting = self._voting
-        lives = {
+        store_ids = {
             name: disk.life
             for name, disk in voting.disks.by_name.items()
             if disk.read_at is not None and disk.read_at > now - state.timing.timeout_s
         }
         if not voting.roll.distrust:
-            lives[state.name] = voting.life
+            store_ids[state.name] = voting.life
         if arbiter.is_fresh(now, voting.arbiter.reached_at, state.timing.timeout_s):
-            lives[voters.ARBITER] = voters.PING
-        return lives
+            store_ids[voters.ARBITER] = voters.PING
+        return store_ids
 
 
 def generation_of(body: Body) -> Optional[int]:
-    """None if this kind of frame does not tell."""
+    """Return the generation of a frame, or None if this kind of frame does not carry one."""
     if isinstance(body, Heartbeat):
         return body.generation
     if isinstance(body, Write):
@@ -195,7 +209,10 @@ def generation_of(body: Body) -> Optional[int]:
 
 
 def _within(block: Block, generation: int) -> Block:
-    """A slot keeps its writer's last ledger, also under a ballot that was begun in a later generation."""
+    """Return the block without the parts that belong to another generation.
+
+    A slot keeps its writer's last ledger even after the writer has begun a ballot in a later generation.
+    """
     begun_in = generations.of_ballot(block.mbal)
     if generations.is_outdated(begun_in, generation) or generations.supersedes(begun_in, generation):
         return Block(block.writer, counter=block.counter)

@@ -1,4 +1,4 @@
-"""What a node does with what other nodes say: one short method for each kind of body (frames.py)."""
+"""Handles frames from other nodes, with one method for each frame class of core/ledger/frames.py."""
 
 from sundog.core.dispatch import handlers
 from sundog.core.generation import Generation
@@ -26,6 +26,8 @@ from sundog.core.vote import arbiter
 
 
 class Hearing:
+    """Records that the sender is alive, filters the frame, and dispatches it by its class."""
+
     def __init__(self, state: State, heartbeats: Heartbeats, leading: Leading, generation: Generation) -> None:
         self._state = state
         self.name = state.name
@@ -40,7 +42,7 @@ class Hearing:
         self._heartbeats = heartbeats
         self._leading = leading
         self._generation = generation
-        self.counters: dict[str, int] = {}  # what was dropped, by reason
+        self.counters: dict[str, int] = {}  # dropped frames, by reason
         self._bodies = handlers(Body, "_", self)
 
     def on_heard(self, now: float, event: events.Heard) -> None:
@@ -68,15 +70,16 @@ class Hearing:
             self._leading.early.append((now, event.sender, event.boot_id, body))
             return
         if body.ballot == leadership.ballot or body.vote in arbiter.FORKED:
-            # What was said before this leader was heard of may be of any age.
+            # A heartbeat that was sent before the sender knew of this leader may be arbitrarily old.
             leadership.dirty |= self._peers.beat(event.sender, event.boot_id, event.incarnation, body)
         leasable = self._leading.may_have_lease(now, leadership, event.sender, event.boot_id, body)
         leadership.take_beat(now, event.sender, event.boot_id, body, leasable, self._state.ledger)
 
     def _stranger(self, now: float, event: events.Heard) -> None:
-        """Of a node that our configuration does not have, or has no more. Whichever is the older one, the ledger tells.
+        """Handle a frame from a node that is not, or is no longer, in our configuration.
 
-        Who leads may have come to the cluster while we were away.
+        Either configuration may be the outdated one, and the ledger decides which. The sender may even be the leader,
+        if it joined the cluster while this node was away.
         """
         leadership = self._state.leadership
         ledger = self._state.ledger
@@ -102,16 +105,20 @@ class Hearing:
             self._out.append(Send(event.sender, LedgerIs(ledger, leadership.ballot)))
 
     def _is_of_a_fork(self, body: Body) -> bool:
-        """A node that has carried on alone follows nobody: it would be another ledger's leader."""
+        """Return whether the frame is a leader's and must be ignored.
+
+        A node that has changed the ledger alone follows no leader, because that leader would have a different ledger.
+        """
         return isinstance(body, (Grant, Elected, LedgerIs)) and self._voting.alone.forked
 
     def _look_for_fork(self, now: float, event: events.Heard, body: Heartbeat) -> None:
+        """Detect a split brain from the other node's heartbeat, and yield if this node is the loser (rule 9)."""
         voting = self._voting
         if fork.forked(voting.alone.forked, body.vote) and not voting.roll.distrust:
             succeeds = self._fork.succeeds
             self._out += self._fork.met(event, self._agent.reports, body, voting.alone.led)
             if self._fork.succeeds != succeeds:
-                self._heartbeats.report(now)  # the other waits for it
+                self._heartbeats.report(now)  # the other node waits for this acknowledgement
             if self._fork.gives_way:
                 voting.give_way(now, self._fork.gives_way)
                 self._out += self._agent.stop_all(self._fork.gives_way, self._following.doubtful)
@@ -121,7 +128,10 @@ class Hearing:
                 voting.alone.go_on()
 
     def _guard_name(self, now: float, node: str) -> None:
-        """The leader cannot be told by its namesake: its followers refuse the other host."""
+        """Refuse a second host that uses the leader's name.
+
+        The leader drops frames that carry its own name, so its followers have to send the refusal.
+        """
         beat = self._peers.peers[node].beat
         if node == self._state.leader and beat is not None:
             refusal = join.namesake(node, beat, self._state.ledger, self._peers, self._state.timing)
@@ -132,7 +142,7 @@ class Hearing:
             self._follow(now, event.sender, body.ballot)
 
     def _follow(self, now: float, leader: str, ballot: Ballot) -> bool:
-        """Some node says that it leads; says whether that is new to us."""
+        """Follow a node that claims to be the leader. Return whether the leader or its ballot is new to us."""
         new = self._following.follow(now, leader, ballot)
         if self._voting.leads and ballot > self._voting.writer.ballot:
             self._voting.resign(now)
@@ -153,7 +163,7 @@ class Hearing:
         if body.boot_id not in ("", self.boot.boot_id):
             return
         if self._following.holds(now) and not self._following.doubtful:
-            return  # it comes late: the cluster has admitted this boot since
+            return  # a late refusal: the cluster has admitted this boot in the meantime
         if body.fatal:
             self._out += join.left_for(self.name, body)
             return
@@ -168,9 +178,10 @@ class Hearing:
             self._voting.answered(now, event.sender, body)
 
     def _doubtful(self, now: float, event: events.Heard) -> bool:
-        of = (event.sender, event.boot_id)
-        return join.is_doubtful(now, *of, self._state.ledger, self._peers, self._state.timing) or join.is_restored(
-            *of, event.incarnation, self._state.ledger
+        """Return whether the sender's boot duplicates a live member or was restored from a backup."""
+        sender = (event.sender, event.boot_id)
+        return join.is_doubtful(now, *sender, self._state.ledger, self._peers, self._state.timing) or join.is_restored(
+            *sender, event.incarnation, self._state.ledger
         )
 
     def _ask(self, now: float, event: events.Heard, body: Ask) -> None:

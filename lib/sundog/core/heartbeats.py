@@ -1,4 +1,4 @@
-"""What a node does each beat, and what its heartbeats say."""
+"""Runs a node's periodic work once per heartbeat interval, and builds and sends its heartbeats."""
 
 from typing import Mapping, Optional
 
@@ -12,6 +12,8 @@ from sundog.core.state import State
 
 
 class Heartbeats:
+    """The heartbeat timer, and the results of preflights and stray checks that heartbeats carry."""
+
     def __init__(self, state: State) -> None:
         self._state = state
         self.name = state.name
@@ -29,16 +31,17 @@ class Heartbeats:
         self.rechecks: Mapping[str, Recheck] = {}
         self.strays: Optional[tuple[StrayReport, ...]] = None
         self._seq = 0
-        self._held = False  # whether there was a lease at the last beat
+        self._held = False  # whether the node held a lease at the previous interval
 
     def beat(self, now: float) -> None:
+        """Do the work of one heartbeat interval: probe the voters, send a heartbeat, resend requests and check the
+        links.
+        """
         self.next_at = now + self._state.timing.beat_s
-        held = self._following.holds(now)
-        if self._held and not held:
-            self._state.say(
-                "LEASE-LOST", "warning", f"{self.name} has no lease any more: it has not heard a leader in time"
-            )
-        self._held = held
+        has_lease = self._following.holds(now)
+        if self._held and not has_lease:
+            self._state.say("LEASE-LOST", "warning", f"{self.name} has lost its lease: no leader renewed it in time")
+        self._held = has_lease
         leadership = self._state.leadership
         ledger = self._state.ledger
         if (
@@ -46,10 +49,10 @@ class Heartbeats:
             and self._following.lags_for_long(now, leadership.elected_at)
             and any(node in self._voting.electorate()[0] for node in join.have(ledger, self._peers))
         ):
-            self._voting.step_aside(now)  # who has the configuration in force starts what it changes
+            self._voting.step_aside(now)  # only a leader with the active configuration can start the changed groups
         elif self._following.lags_for_long(now):
-            self._voting.stand_late()  # or two that lag would take turns
-        self._voting.alive = held or (self._agent.active and self._following.lease_until is not None)
+            self._voting.stand_late()  # otherwise two nodes with an outdated configuration would lead in turn
+        self._voting.alive = has_lease or (self._agent.active and self._following.lease_until is not None)
         self._voting.beat(now)
         self.report(now)
         leader = self._state.leader
@@ -62,16 +65,17 @@ class Heartbeats:
             self._out.append(Greet(peer))
 
     def report(self, now: float) -> None:
-        """A heartbeat: to the leader; while there is none to those who may lead next, some at a time."""
+        """Send a heartbeat to the leader. Without a leader, send it to a few of the possible candidates."""
         body = self.said(now)
         self._peers.heard(now, "self", self.name, self.boot.boot_id)
-        told = self._peers.beat(self.name, self.boot.boot_id, self.boot.incarnation, body)
+        has_news = self._peers.beat(self.name, self.boot.boot_id, self.boot.incarnation, body)
         leadership = self._state.leadership
         if leadership is not None:
-            leadership.dirty |= told
+            leadership.dirty |= has_news
             leadership.remind(now, self._state.others(), self._state.timing.beat_s, self._state.ledger.version)
             if self._voting.alone.forked:
-                # Who leads is followed by its beats only where it has forked.
+                # A leader sends heartbeats only after it has changed the ledger alone, so that a split brain is
+                # detected.
                 self._out += [Send(node, body) for node in self._state.others()]
             return
         self._following.sent(now, self._seq)
@@ -80,11 +84,15 @@ class Heartbeats:
             self._out.append(Send(node, body))
 
     def said(self, now: float) -> Heartbeat:
+        """Return the next heartbeat, which takes a new sequence number."""
         self._seq += 1
-        unknown = self._unknown(now)
-        # What is only taken to be here could go on here, but for that: the leader is to give it to another.
+        unconfigured = self._unknown(now)
+        # Omit a starting group that this node cannot start without the active configuration, so that the leader gives
+        # it to another node.
         reports = tuple(
-            one for one in self._agent.said(self._state.ledger) if one.state != "starting" or one.group not in unknown
+            report
+            for report in self._agent.said(self._state.ledger)
+            if report.state != "starting" or report.group not in unconfigured
         )
         if self.rechecks:
             self.rechecks = rechecks.still_due(self.rechecks, self._state.ledger, self.name)
@@ -94,7 +102,7 @@ class Heartbeats:
             self._state.ledger.version,
             self.boot.hostid,
             reports,
-            {**self.unfit, **unknown},
+            {**self.unfit, **unconfigured},
             self._state.digest,
             self._voting.alone.vote,
             self._links.silent(now),
@@ -107,13 +115,15 @@ class Heartbeats:
         )
 
     def _unknown(self, now: float) -> dict[str, str]:
-        """Groups of the ledger that this node cannot know: it has not got the configuration in force for long."""
+        """Return the groups that this node cannot run because its configuration has been outdated for long, each with
+        the reason.
+        """
         if not self._following.lags_for_long(now):
             return {}
         known = self._state.cluster.groups
         entries = self._state.ledger.groups
         return {
-            group: "it has not got the configuration that is in force"
+            group: "it does not have the active configuration"
             for group, entry in entries.items()
             if group not in known or entry.changed or (entry.epoch and known[group].holds != entry.holds)
         }

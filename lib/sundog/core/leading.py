@@ -1,4 +1,4 @@
-"""What a node does when it is elected and while it leads: it plans, proposes and grants leases."""
+"""Runs the leader's duties on this node: planning, proposing ledger changes and granting leases."""
 
 from collections import deque
 
@@ -14,11 +14,13 @@ from sundog.core.member import join
 from sundog.core.state import State
 from sundog.core.vote.electorate import Present
 
-_FIRST_PROBE = 0.25  # of a beat: after its election a leader's next probe leaves so soon
-_EARLY = 64  # two beats of 32 nodes
+_FIRST_PROBE = 0.25  # heartbeat intervals from an election to the leader's next probe
+_EARLY = 64  # two heartbeats from each of 32 nodes
 
 
 class Leading:
+    """Connects the voting layer with the `Leadership` that exists while this node leads."""
+
     def __init__(self, state: State, heartbeats: Heartbeats) -> None:
         self._state = state
         self.name = state.name
@@ -28,11 +30,14 @@ class Leading:
         self._following = state.following
         self._peers = state.peers
         self._heartbeats = heartbeats
-        self.early: deque[Waiting] = deque(maxlen=_EARLY)  # heartbeats that came while we did not lead
-        self.proposed = False  # a ledger, in this step
+        self.early: deque[Waiting] = deque(maxlen=_EARLY)  # received while this node was not the leader
+        self.proposed = False  # whether a ledger has been proposed in this step
 
     def lead(self, now: float) -> None:
-        """Take in what was chosen, plan, propose; once in a step, so that every ledger is durable before the next."""
+        """Apply the newly chosen ledger, plan the next one and propose it.
+
+        At most one ledger is proposed per step, so that each ledger is on disk before the next is written.
+        """
         voting = self._voting
         while True:
             chosen = voting.chosen
@@ -40,7 +45,7 @@ class Leading:
             if chosen is not None:
                 self._chosen(chosen)
             if voting.elected:
-                self.proposed = True  # the ledger that this one carries on
+                self.proposed = True  # the election itself has proposed the inherited ledger
                 self._begin_to_lead(now)
             leadership = self._state.leadership
             if leadership is not None and leadership.questions and voting.leading(now):
@@ -79,7 +84,7 @@ class Leading:
         voting.elected = False
         ballot = voting.writer.ballot
         self._following.lead(ballot, self._state.ledger.version)
-        early = [one for one in self.early if now < one[0] + self._state.timing.timeout_s]
+        early = [waiting for waiting in self.early if now < waiting[0] + self._state.timing.timeout_s]
         self._state.leadership = Leadership(now, self.name, ballot, voting.led_at, self._state.asking, early, self._out)
         self._state.say(
             "LEADER-ELECTED", "notice", f"{self.name} leads the cluster, ballot {generations.ballot_number(ballot)}"
@@ -87,7 +92,7 @@ class Leading:
         self._peers.forget_beats(now, self.name)
         self._heartbeats.report(now)
         self._state.leadership.announce(self._state.others(), self._state.ledger.version)
-        # The answers are heartbeats, which get their leases when a majority has acknowledged another probe.
+        # The nodes reply with heartbeats, which earn leases only after a majority has acknowledged another probe.
         self._heartbeats.next_at = min(self._heartbeats.next_at, now + _FIRST_PROBE * self._state.timing.beat_s)
 
     def _chosen(self, ledger: Ledger) -> None:
@@ -97,18 +102,26 @@ class Leading:
             self._state.leadership.chosen(self._state.now, before, ledger, self._state.others())
 
     def _refuse_self(self, now: float) -> None:
-        """Who leads and is no member is told so by nobody else."""
+        """Stop groups that are active here without an assignment, if this leader is not a member yet.
+
+        Any other node would be refused by the leader, but no node sends a refusal to the leader itself.
+        """
         own = self._peers.peers[self.name].beat
         if own is None or self._state.is_member(self.name, self.boot.boot_id):
             return
         wrong = join.unclean(self.name, own, self._state.ledger)
         if wrong:
-            self._state.stop_refused(now, f"{', '.join(wrong)} active here without right", "they are being stopped")
+            self._state.stop_refused(
+                now, f"{', '.join(wrong)} active on this node without being assigned to it", "they are being stopped"
+            )
 
     # ---- leases
 
     def renew(self, now: float) -> None:
-        """The leases of a leader's followers and its own, by the same reckoning: its probes are its heartbeats."""
+        """Renew the leases of the followers and of the leader itself.
+
+        The same rule applies to both: the leader's probes take the place of its heartbeats.
+        """
         if self._state.leadership is None or not self._voting.leading(now):
             return
         self._lease(now, self._state.leadership)
@@ -116,16 +129,17 @@ class Leading:
             self._following.hold(self._voting.acknowledged_at, self._state.ledger.lease_s(self._state.timing))
 
     def may_have_lease(self, now: float, leadership: Leadership, node: str, boot_id: str, body: Heartbeat) -> bool:
-        coming = self._voting.writer.own.ledger or self._state.ledger
+        """Return whether this boot of the node may get a lease for the heartbeat `body`."""
+        proposed = self._voting.writer.own.ledger or self._state.ledger
         return (
             self._state.is_member(node, boot_id)
-            and not join.may_restart(node, boot_id, body.groups, self._state.ledger, coming)
+            and not join.may_restart(node, boot_id, body.groups, self._state.ledger, proposed)
             and proofs.leasable(leadership.proofs.course(node, boot_id))
             and now < self._peers.deaf_at(node, boot_id)
         )
 
     def _lease(self, now: float, leadership: Leadership) -> None:
-        """The heartbeats that are due get their leases, if that is still right."""
+        """Grant leases for the heartbeats that are due, to the nodes that are still eligible."""
         for _, node, boot_id, beat in leadership.due(self._voting.acknowledged_at):
             if self.may_have_lease(now, leadership, node, boot_id, beat):
                 self._peers.peers[node].leased_at = now

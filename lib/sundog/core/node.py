@@ -1,7 +1,8 @@
-"""One node's machine: events in, effects out, and nothing else. It dispatches; the modules beside it decide.
+"""The state machine of one node: events go in and effects come out.
 
-A step ends the same way whatever began it: what was chosen is learned, the leader plans, the groups here follow the
-ledger, failfast's deadline follows the lease, and what must be durable goes out first.
+This module only dispatches; the modules beside it make the decisions. Every step ends in the same way, whichever event
+began it. The node applies the newly chosen ledger, the leader plans, the local groups follow the ledger, and the
+failfast deadline follows the lease. State that must be durable is stored by the first effect, before any frame is sent.
 """
 
 from dataclasses import replace
@@ -27,11 +28,14 @@ from sundog.core.member import clocks
 from sundog.core.state import State
 from sundog.core.tending import Tending
 
-_DISK = "disk:"  # a pulse on a disk counts as heard on the link of this name
+_DISK = "disk:"  # a disk heartbeat is recorded as traffic on the link with this prefix
 
 
 class Node:
-    """`stored` is what the last Store of this node held, `boot` the life of the host that it runs in."""
+    """The core of one coordinator.
+
+    `stored` is the content of this node's last Store effect. `boot` identifies the current boot of the host.
+    """
 
     def __init__(self, cluster: Cluster, name: str, boot: events.Boot, stored: Stored) -> None:
         state = self._state = State(cluster, name, boot, stored)
@@ -55,11 +59,11 @@ class Node:
         self._reported: tuple[object, ...] = ()
         self._handlers = handlers(events.Event, "on_", self, self._hearing, self._tending, self._generation)
 
-    # ---- what others may look at
+    # ---- read-only state
 
     @property
     def cluster(self) -> Cluster:
-        """This node's configuration, with the timing that is in force."""
+        """This node's configuration, with the timing that is currently active."""
         return self._state.cluster
 
     @property
@@ -68,53 +72,57 @@ class Node:
 
     @property
     def leader(self) -> Optional[str]:
-        """Who leads, as far as this node knows."""
+        """The leader, as far as this node knows."""
         return self._state.leader
 
     @property
     def assigned(self) -> Mapping[str, str]:
-        """What of it must be taken to be active here when its daemon starts: group -> as in Adopted."""
+        """The groups that must be assumed active here when the coordinator starts, with values as in `Adopted`."""
         return self._agent.assigned(self.ledger)
 
     @property
     def unsure(self) -> bool:
-        """May there be more here than is known? Then failfast is not disarmed."""
+        """Whether more groups may be active here than the node knows of. If so, failfast stays armed."""
         return self._agent.unsure
 
     @property
     def lease_until(self) -> Optional[float]:
-        """When this node's lease ends, or ended; None: it has had none since its daemon started."""
+        """The end of this node's last lease, or None if it has had no lease since its coordinator started."""
         return self._following.lease_until
 
     @property
     def leased_from(self) -> float:
-        """When the heartbeat left that this lease answers."""
+        """The send time of the heartbeat that earned the current lease."""
         return self._following.leased_from
 
     @property
     def detached(self) -> bool:
-        """May this run of the daemon end while its groups run on? Failfast is disarmed then."""
+        """Whether this coordinator may exit while its groups keep running. If so, failfast is disarmed."""
         return self._tending.detached
 
     @property
     def leads_until(self) -> float:
-        """Until when this node leads; in the past when it does not."""
+        """The end of this node's authority as leader. The time is in the past if the node does not lead."""
         return self.voting.leads_until if self.voting.leads else float("-inf")
 
     @property
-    def parting(self) -> Mapping[str, float]:  # nodes that have said that they end, where this one leads
+    def parting(self) -> Mapping[str, float]:
+        """The nodes that have announced their shutdown, and since when. Empty unless this node leads."""
         return {} if self._state.leadership is None else self._state.leadership.leaving
 
     def heard(self, node: str) -> Mapping[str, float]:
-        """When each link last brought something from `node`."""
+        """Return when each link last delivered anything from `node`."""
         return self._peers.heard_on(node)
 
     def link_states(self, now: float, node: str) -> Mapping[str, str]:
-        """Each link to `node`, and "disk:NAME" for pulses: up | lost | down | never (links.py)."""
+        """Return the state of each link to `node`: up, lost, down or never (core/lead/links.py).
+
+        Disk heartbeats appear as links named "disk:NAME".
+        """
         return self.links.states(now, self._peers, node)
 
     def leader_view(self, now: float) -> Optional[View]:
-        """What this node plans by while it leads; None if it does not."""
+        """Return the view from which this node plans, or None if it is not the leader."""
         leadership = self._state.leadership
         return (
             None
@@ -123,7 +131,7 @@ class Node:
         )
 
     def explain(self, now: float, group: str) -> Placement:
-        """Why the group would go where; raises KeyError for a group that is not configured."""
+        """Return where the group would be placed, and why. Raises KeyError if the group is not configured."""
         view = self.leader_view(now)
         nodes = (
             plan.nodes_seen(view, self.ledger)
@@ -133,21 +141,21 @@ class Node:
         return placement.place(self.cluster.groups[group], nodes, self.ledger)
 
     def known(self, group: str) -> Mapping[str, str]:
-        """What tells the things of a group from others of their names: "pool tank" -> its GUID."""
+        """Return the identities of the group's resources, for example "pool tank" -> its GUID."""
         return mirrors.known(self.ledger.groups.get(group, GroupEntry()))
 
     def survivor(self, now: float) -> Survivor:
-        """What `sundog quorum force` needs to know of this node."""
+        """Return this node's state, as `sundog quorum force` needs it."""
         return self._generation.survivor(now)
 
     def fence_wanted(self, node: str, boot_id: str) -> bool:
-        """Should a Fence that is under way be gone on with?"""
+        """Return whether a fence operation in progress should continue."""
         return self._state.leadership is not None and fencing.wanted(
             self._state.leadership.proofs, node, boot_id, self.ledger, self.cluster
         )
 
     def wake_at(self, now: float) -> float:
-        """The earliest instant at which a Tick can matter; at most a beat away."""
+        """Return the earliest time at which a Tick can have an effect, at most one heartbeat interval from now."""
         voting = self.voting
         at = self._heartbeats.next_at
         if voting.quiet_until < at:
@@ -158,14 +166,14 @@ class Node:
                 at = min(at, self._state.leadership.plan_at)
         return max(at, now)
 
-    # ---- a step
+    # ---- steps
 
     def step(self, now: float, event: events.Event) -> list[Effect]:
-        """Take an event at an instant of this node's clock; the effects are to be carried out in order."""
+        """Process an event at time `now` of this node's clock. Return the effects, to be carried out in order."""
         self._state.now = now
         self._leading.proposed = False
         if type(event) is events.Heard and event.body is None and now < self.wake_at(now):
-            # The copy of a frame that came over another link: only that it came is new, and nothing else is due.
+            # A duplicate frame from another link only shows that the link works, and no timer is due.
             self._hearing.on_heard(now, event)
             return []
         timing = self._state.timing
@@ -174,10 +182,12 @@ class Node:
         self._handlers[type(event)](now, event)
         self.voting.check(now)
         if self._state.leadership is not None and not self.voting.leading(now):
-            # Before the beat: who was paused must not go on to tell others that it leads.
+            # This must precede the heartbeat, so that a leader that was paused stops announcing itself.
             self._state.leadership = None
             self._state.say(
-                "LEADER-LOST", "warning", f"{self.name} leads no longer: no majority has acknowledged it in time"
+                "LEADER-LOST",
+                "warning",
+                f"{self.name} is no longer the leader: a majority of the voters did not acknowledge it in time",
             )
         if not self._is_answered(now, event):
             if now >= self._heartbeats.next_at:
@@ -204,7 +214,7 @@ class Node:
         return effects
 
     def _is_answered(self, now: float, event: events.Event) -> bool:
-        """Was it a heartbeat that the leader has only answered? Most are: then nothing else is due."""
+        """Return whether the event is a heartbeat that gave the leader nothing else to do, as most do."""
         leadership = self._state.leadership
         return (
             type(event) is events.Heard
@@ -233,7 +243,7 @@ class Node:
         self._out += self._following.fetch(now, self.ledger, self._state.digest, self.leader or self.name)
 
     def _give_way(self) -> None:
-        """When nothing is active here any more, as the other knows, forget the ledger that is not the cluster's."""
+        """Discard the losing ledger of a split brain, once no group is active here and the winner has acknowledged."""
         if not self._agent.active and self._fork.is_known and not self._fork.forgotten:
             self._fork.forgotten = True
             self._out.append(Forget(self._fork.gives_way))
@@ -241,7 +251,7 @@ class Node:
     # ---- events
 
     def on_tick(self, now: float, event: events.Tick) -> None:
-        """Time alone: the end of every step looks at the clock."""
+        """Do nothing: every step ends by checking the timers."""
 
     def on_disk_answered(self, now: float, event: events.DiskAnswered) -> None:
         for node in self.voting.disk_answered(now, self._generation.screened(now, event)):
@@ -249,7 +259,7 @@ class Node:
                 self._peers.pulse(now, _DISK + event.holder, node)
 
     def on_operator_disabled(self, now: float, event: events.OperatorDisabled) -> None:
-        # Only the group's own instance is disabled by that; it is enabled again if somebody uses the group.
+        # svcadm disables only the group's own instance, which is enabled again if the group is in use.
         self._forward(self._asking.from_smf(now, OfflineGroup(event.group)))
 
     def on_operator_enabled(self, now: float, event: events.OperatorEnabled) -> None:

@@ -1,4 +1,4 @@
-"""What the parts of one node's machine share: configuration, ledger, vote, lease and the effects of a step."""
+"""The state that the parts of a node share: configuration, ledger, vote, lease and the effects of the current step."""
 
 from dataclasses import replace
 from typing import Optional
@@ -19,9 +19,11 @@ from sundog.core.vote.voting import Voting
 
 
 class State:
-    """`cluster` is `configured` with the timing that is in force.
+    """Shared state of one node.
 
-    Both are replaced, as are `digest`, `timing`, `ledger`, `leadership` and `now`; the rest lasts for the run.
+    `configured` is the node's configuration, and `cluster` is the same with the timing that is currently active. These
+    two, `digest`, `timing`, `ledger`, `leadership` and `now` are reassigned, so other objects must not cache them. The
+    remaining attributes last as long as the coordinator runs.
     """
 
     def __init__(self, cluster: Cluster, name: str, boot: events.Boot, stored: Stored) -> None:
@@ -32,7 +34,7 @@ class State:
         self.timing = cluster.timing
         self.ledger: Ledger = stored.ledger
         self.leadership: Optional[Leadership] = None
-        self.now = float("-inf")  # of the last step
+        self.now = float("-inf")  # time of the last step
         self.out: list[Effect] = []
         self.links = Watch(name, cluster)
         self.peers = Membership(cluster.nodes, cluster.timing.timeout_s)
@@ -48,29 +50,34 @@ class State:
 
     @property
     def leader(self) -> Optional[str]:
-        """Who leads, as far as this node knows."""
+        """The leader, as far as this node knows."""
         if self.voting.leading(self.now):
             return self.name
         return self.following.leader_now(self.now)
 
     def say(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:
+        """Add a journal entry to the effects of this step."""
         self.out.append(Journal(code, severity, text, group, node or self.name))
 
     def others(self) -> list[str]:
         return [node for node in self.peers.peers if node != self.name]
 
     def is_member(self, node: str, boot_id: str) -> bool:
-        """By what is chosen, and by what is on its way: a node that is being deposed gets no lease in between."""
+        """Return whether this boot is a member by both the chosen and the proposed ledger.
+
+        Checking both keeps a node from getting a lease while its eviction is being chosen.
+        """
         return join.is_member(node, boot_id, self.ledger) and join.is_member(
             node, boot_id, self.voting.writer.own.ledger or self.ledger
         )
 
     def learn(self, ledger: Ledger) -> None:
+        """Adopt a chosen ledger if it is newer than ours."""
         if ledger.version > self.ledger.version:
             self.take(ledger)
 
     def take(self, ledger: Ledger) -> None:
-        """Act on this chosen ledger from now on. One of a later generation may have a lower version."""
+        """Act on this chosen ledger from now on. A ledger of a later generation may have a lower version than ours."""
         self.peers.learned(ledger)
         self.ledger = ledger
         self.agent.learned(ledger)
@@ -84,7 +91,7 @@ class State:
             self.configure(self.configured)
 
     def configure(self, configured: Cluster) -> None:
-        """Another configuration or another timing is in force on this node."""
+        """Activate a new configuration, or new timing, on this node."""
         timing = self.ledger.timing(configured)
         cluster = configured if timing == configured.timing else replace(configured, timing=timing)
         self.configured = configured
@@ -104,8 +111,9 @@ class State:
             self.leadership.dirty = True
 
     def stop_refused(self, now: float, reason: str, remedy: str) -> None:
-        new, due = self.following.refused(now, reason)
-        stops = self.agent.stop_all(reason, self.following.doubtful) if due else []
-        if new or any(isinstance(one, Deactivate) for one in stops):
+        """Log that the cluster does not admit this node, and stop its groups. The stop is retried once per timeout."""
+        is_new, is_due = self.following.refused(now, reason)
+        stops = self.agent.stop_all(reason, self.following.doubtful) if is_due else []
+        if is_new or any(isinstance(effect, Deactivate) for effect in stops):
             self.say("REFUSED", "error", f"the cluster does not admit {self.name} yet: {reason}; {remedy}")
         self.out += stops

@@ -1,4 +1,6 @@
-"""A node's own groups: they follow the ledger, failfast's deadline follows the lease, and methods get permits."""
+"""Manages a node's own groups: reconciles them with the ledger, ties the failfast deadline to the lease, and issues
+permits.
+"""
 
 from typing import Optional
 
@@ -10,6 +12,8 @@ from sundog.core.state import State
 
 
 class Tending:
+    """Passes group and resource events to the node's `Agent`, and decides whether it may start groups."""
+
     def __init__(self, state: State) -> None:
         self._state = state
         self.name = state.name
@@ -23,38 +27,40 @@ class Tending:
         self.detached = False
 
     def reconcile(self, now: float) -> None:
+        """Start and stop the local groups as the ledger says, and update the failfast deadline first."""
         if self._following.doubtful and not join.is_member(self.name, self.boot.boot_id, self._state.ledger):
-            self._out += self._agent.depose("it was paused past its lease, and the cluster has gone on without it")
+            self._out += self._agent.depose("it was paused past its lease, and the cluster has continued without it")
         self.detached = self._is_detached()
         until = None if self.detached else self._right_until(now)
-        lags = self._state.ledger.config_digest not in ("", self._state.digest)
+        is_config_outdated = self._state.ledger.config_digest not in ("", self._state.digest)
         may_start = until is not None and now < until
-        orders = self._agent.reconcile(self._state.ledger, may_start, lags)
+        orders = self._agent.reconcile(self._state.ledger, may_start, is_config_outdated)
         if self._agent.tends:
             orders += self._agent.tend(now, self._state.ledger, may_start)
         self._out += self._standing.follow(now, self._agent, self._following.lease_until, self.detached)
         self._out += orders
 
     def _is_detached(self) -> bool:
-        """Rule 4: does every later leader know that what is active here needs no lease?"""
+        """Return whether every future leader will know that the groups here run without a lease (rule 4)."""
         ledger = self._state.ledger
         boot = self.boot
-        one = ledger.detached.get(self.name)
-        if one is None or (one.boot_id, one.incarnation) != (boot.boot_id, boot.incarnation):
+        record = ledger.detached.get(self.name)
+        if record is None or (record.boot_id, record.incarnation) != (boot.boot_id, boot.incarnation):
             return False
         if ledger.alone and not self.detached:
-            return False  # the other node may carry on from a ledger without it
-        ours = ledger.held(self.name, boot.boot_id)
-        return all(report.state == "stopped" or report.group in ours for report in self._agent.reports)
+            return False  # the other node may continue from a ledger without this record
+        assigned = ledger.held(self.name, boot.boot_id)
+        return all(report.state == "stopped" or report.group in assigned for report in self._agent.reports)
 
     def answer_permits(self) -> None:
+        """Grant or refuse the pending requests for permits."""
         if not self._agent.known:
-            return  # it is about to say what runs here; a refusal is for good
+            return  # wait until the running groups are adopted, because a refusal is final
         until = self._right_until(self._state.now) if self._standing.at is not None else None
         self._out += self._applicants.answers(self._state.now, self._state.ledger, until, self._agent.stopping)
 
     def _right_until(self, now: float) -> Optional[float]:
-        """The lease by which groups may start here, if what is ours by the ledger is ours."""
+        """Return the end of the lease under which groups may start here, or None if our ledger may be outdated."""
         return self._following.right_until(self._state.ledger.version) if self._voting.may_start(now) else None
 
     # ---- events
@@ -68,8 +74,8 @@ class Tending:
     def on_adopted(self, now: float, event: events.Adopted) -> None:
         self._agent.adopt(event.groups, self._state.ledger)
         if event.groups:
-            found = ", ".join(f"{group} ({what})" for group, what in sorted(event.groups.items()))
-            self._state.say("ADOPTED", "notice", f"{self.name} adopts what runs: {found}")
+            listed = ", ".join(f"{group} ({state})" for group, state in sorted(event.groups.items()))
+            self._state.say("ADOPTED", "notice", f"{self.name} adopts running groups: {listed}")
 
     def on_activated(self, now: float, event: events.Activated) -> None:
         self._out += self._agent.activated(event)

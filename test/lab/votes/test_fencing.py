@@ -175,7 +175,7 @@ def test_without_its_plug_a_node_holds_its_groups_until_an_operator_confirms(sit
     site.spent = True
     site.configure(fence=each(ipmi, manual))
     confirm, remove = (line.replace("n2", "n1") for line in commands("Replace a host"))
-    assert "is heard" in site.sh("n2", f"{confirm} --yes 2>&1; true")
+    assert "still sending heartbeats" in site.sh("n2", f"{confirm} --yes 2>&1; true")
     site.lab.kill("n1", plug=True)
     waits = "waits for fencing of n1: ipmi"
     site.until("it is said why", lambda: waits in group(site, "tcp").get("why", ""), PATIENCE_S)

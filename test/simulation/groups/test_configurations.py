@@ -360,7 +360,7 @@ def test_a_configuration_that_is_applied_where_the_one_in_force_is_missing_is_re
     world.behind = {"n1"}
     world.agreed(with_group(before, "db", ("n2", "n3"), True, "manual"), "n2")
     said = world.answered(world.apply(replace(before, source="another"), "n1"))
-    assert not said.ok and "has come into force" in said.text and world.online("db") == "n2"
+    assert not said.ok and "has become active" in said.text and world.online("db") == "n2"
 
 
 def test_a_configuration_that_changes_a_group_which_has_come_online_meanwhile_is_refused() -> None:
@@ -368,7 +368,7 @@ def test_a_configuration_that_changes_a_group_which_has_come_online_meanwhile_is
     world = World(1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5)
     ask = world.apply(replace(world.cluster, groups={}), "n3")
     said = world.answered(ask)
-    assert not said.ok and "group web: its resources change while it is not offline" in said.text
+    assert not said.ok and "group web: its resources cannot change while it is not offline" in said.text
 
 
 def test_a_group_that_has_left_the_configuration_can_be_taken_offline() -> None:

@@ -50,7 +50,7 @@ def test_an_operators_word_frees_what_waits(world: World) -> None:
     settled(world).devices["n1"].failing = True
     world.power_off("n1").run(10)
     assert world.owner("web") == "n1"
-    assert world.answered(world.confirm("n1")).text == "n1 is taken to be off; freed: web"
+    assert world.answered(world.confirm("n1")).text == "n1 is confirmed off; released groups: web"
     world.run(until=lambda: world.online("web") == "n2", within_s=1)
 
 
@@ -68,10 +68,10 @@ def test_nor_is_it_called_wrong_later(world: World) -> None:
 def test_an_operators_word_is_not_taken_for_a_node_that_is_heard_or_that_nothing_waits_for(world: World) -> None:
     settled(world)
     answer = world.answered(world.ask_fence("fence-confirm", "n1"))
-    assert not answer.ok and "is heard" in answer.text
+    assert not answer.ok and "still sending heartbeats" in answer.text
     world.power_off("n1").run(until=lambda: world.online("web") == "n2")
     answer = world.answered(world.confirm("n1", "n2"))
-    assert not answer.ok and answer.text == "nothing waits for n1"
+    assert not answer.ok and answer.text == "no group is waiting for n1 to be fenced"
 
 
 def test_an_operators_word_does_not_count_for_a_later_boot(world: World) -> None:
@@ -80,7 +80,7 @@ def test_an_operators_word_does_not_count_for_a_later_boot(world: World) -> None
     world.power_off("n1").boot("n1").run(until=lambda: world.joined("n1"))
     world.freeze("n1").run(5)
     answer = world.answered(world.submit(ConfirmFence("n1", boot), at="n2"))
-    assert not answer.ok and "has booted since" in answer.text
+    assert not answer.ok and "has rebooted since" in answer.text
 
 
 def test_a_node_that_boots_again_needs_no_fence(world: World) -> None:
@@ -175,7 +175,7 @@ def test_an_operator_does_not_fence_away_the_majority_unless_forced(world: World
     settled(world).power_off("n3").run(5)
     victim = "n1" if world.leader() == "n2" else "n2"
     answer = world.answered(world.ask_fence("fence", victim))
-    assert not answer.ok and "no majority" in answer.text
+    assert not answer.ok and "no quorum" in answer.text
     assert world.answered(world.ask_fence("fence-forced", victim)).ok
     world.run(until=lambda: world.devices[victim].orders == 1)
 
@@ -188,7 +188,7 @@ def test_the_leader_does_not_fence_itself_nor_a_node_without_device(world: World
     if leader != "n1":
         world.power_off(leader).run(until=lambda: world.leader() not in (None, leader)).boot(leader).run(30)
     if world.leader() == "n1":
-        assert "leads the cluster" in world.answered(world.ask_fence("fence", "n1")).text
+        assert "is the leader" in world.answered(world.ask_fence("fence", "n1")).text
 
 
 def test_another_host_of_a_fenced_nodes_name_does_not_stand_for_it(world: World) -> None:

@@ -98,6 +98,6 @@ def test_who_is_told_to_end_with_the_others_passes_no_vote_on() -> None:
         world.machines[key].happen(Preflight(dict.fromkeys(("web", parting.MARK), parting.LEAVING)))
     world.run(0.5).ask("leave", "web", at="n1")
     asked = world.submit(QueryShutdown("n3"), at="n3")
-    assert "n1 would have no majority" in world.answered(asked).text
+    assert "n1 would lose quorum" in world.answered(asked).text
     world.run(until=lambda: world.entry("web").state == "offline")
     assert not world.answered(world.submit(QueryShutdown("n3"), at="n3")).text and world.voters_are_whole()

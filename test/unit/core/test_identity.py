@@ -53,12 +53,12 @@ def test_a_pool_that_gets_another_guid_while_it_is_online_is_known_by_that() -> 
 def test_another_pool_of_that_name_counts_once_an_operator_accepts_it() -> None:
     site = Site().settled()
     site.happen("n1", Identified("web", TANK))
-    assert site.run(0.5).asks("accept") == "group web is known by what it has on n1"
+    assert site.run(0.5).asks("accept") == "group web now accepts the resource identities found on n1"
     assert site.known() == TANK
     site.asks("offline")
     assert of(Deactivate, site.done["n1"])
     site.happen("n1", Deactivated("web", 1, True))
-    assert site.run(0.5).asks("accept") == "group web takes what its next start finds as pool tank"
+    assert site.run(0.5).asks("accept") == "group web will accept a new identity for pool tank at its next start"
     assert site.known() == {}
 
 
@@ -78,7 +78,7 @@ def test_where_a_program_is_that_a_group_runs_is_known_as_it_was_told_last() -> 
         assert site.run(0.5).known() == {**TANK, "program /opt/shop/run": place}
     site.asks("offline")
     site.happen("n1", Deactivated("web", 1, True))
-    assert site.run(0.5).asks("accept") == "group web takes what its next start finds as pool tank"
+    assert site.run(0.5).asks("accept") == "group web will accept a new identity for pool tank at its next start"
 
 
 def test_a_pool_that_goes_to_another_group_is_known_there() -> None:

@@ -237,7 +237,7 @@ def test_a_group_whose_restarts_do_not_help_moves_once_and_stays_where_it_is_ill
     site = Site().falls_ill("db")
     assert site.made(Restart) == ["n1", "n1", "n2", "n2"] and site.made(Activate) == ["n1", "n2"]
     assert (site.web.state, site.web.owner) == ("online", "n2")
-    assert site.web.why == f"ill on n2: db: {SILENT}; stays: db has failed on n1 as well, so that moving does not help"
+    assert site.web.why == f"ill on n2: db: {SILENT}; stays: db has failed on n1 as well, so a failover would not help"
     site.sick.clear()
     site.happen("n2", ResourceWell("web", "db"))
     assert site.run(1.0).web.why == "it was ill, and serves again"
@@ -251,7 +251,7 @@ def test_a_group_that_is_ill_everywhere_moves_later_each_time() -> None:
         before = len(site.made(Activate))
         moved += [site.now] * (len(site.run(1.0).made(Activate)) - before)
     assert [round((later - one) / 10) for one, later in zip(moved, moved[1:])] == [4, 8]
-    assert "waits longer each time" in site.web.why
+    assert "each failover waits longer" in site.web.why
 
 
 def test_a_group_that_no_other_node_can_run_stays_and_goes_when_one_can() -> None:

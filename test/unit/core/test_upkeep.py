@@ -142,7 +142,7 @@ def test_nothing_is_suspended_in_the_middle_of_a_move() -> None:
     moving = replace(cell.entry(), state="stopping", target="n2")
     ledger = cell.nodes["n2"].ledger.with_group("web", moving)
     said = upkeep.carry_out(BeginMaintenance(PATCHING), cell.cluster, ledger, upkeep.placement.Nodes())
-    assert not said.ok and said.text.startswith("web: on its way") and said.ledger is ledger
+    assert not said.ok and said.text.startswith("web: starting or moving") and said.ledger is ledger
 
 
 def test_the_end_of_one_suspension_does_not_end_the_next() -> None:

@@ -1,7 +1,7 @@
-"""An operator's consent to start a group on stale devices (rule 15).
+"""Records an operator's consent to start a group on stale devices, with loss of data (rule 15).
 
-The consent names the devices, and holds for one start: Ledger.with_groups drops it when that start ends, however it
-ends, or when the group is taken offline.
+The consent names the devices and is valid for one start. `Ledger.with_groups` removes it when that start ends, whatever
+the result, or when the group is taken offline.
 """
 
 from dataclasses import replace
@@ -17,6 +17,7 @@ from sundog.core.ledger.requests import AcceptDataLoss
 
 
 def carry_out(request: AcceptDataLoss, ledger: Ledger, group: Optional[Group], nodes: placement.Nodes) -> Outcome:
+    """Record the consent and start the group on the requested node, or refuse."""
     if group is None:
         return Outcome(ledger, False, f"there is no group {request.group}", "sundog status lists the groups")
     entry = ledger.groups.get(request.group, NEW)
@@ -25,10 +26,11 @@ def carry_out(request: AcceptDataLoss, ledger: Ledger, group: Optional[Group], n
             ledger,
             False,
             f"group {request.group} was started again while its devices were checked, so no loss was accepted",
-            f"see 'sundog explain {request.group}', and repeat the command if need be",
+            f"see 'sundog explain {request.group}', and repeat the command if necessary",
         )
     records = {
-        thing: replace(record, accepted=request.device_tags.get(thing, ())) for thing, record in entry.devices.items()
+        resource: replace(record, accepted=request.device_tags.get(resource, ()))
+        for resource, record in entry.devices.items()
     }
     wanted = replace(recovery.cleared(entry, request.node), devices=records, wanted=ONLINE, target=request.node)
     accepted = ledger.with_group(request.group, wanted.because(Cause(codes.ONLINE_REQUESTED)))
@@ -44,9 +46,10 @@ def carry_out(request: AcceptDataLoss, ledger: Ledger, group: Optional[Group], n
 
 
 def without_preflight(nodes: placement.Nodes, ledger: Ledger) -> placement.Nodes:
-    """Ignore the preflight of the node where a loss is accepted: it has failed because of those very devices.
+    """Return `nodes` without the preflight failure of the node where a loss was accepted.
 
-    The start finds whatever else is wrong there, and so no consent is left waiting for a later situation.
+    That preflight has failed because of the same stale devices. The start itself finds any other problem, so no consent
+    is left over for a later situation.
     """
     accepted = {
         (entry.target, name)
@@ -58,7 +61,7 @@ def without_preflight(nodes: placement.Nodes, ledger: Ledger) -> placement.Nodes
     return replace(
         nodes,
         unfit={
-            node: {name: why for name, why in unfit.items() if (node, name) not in accepted}
+            node: {name: reason for name, reason in unfit.items() if (node, name) not in accepted}
             for node, unfit in nodes.unfit.items()
         },
     )

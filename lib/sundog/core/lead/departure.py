@@ -1,6 +1,6 @@
-"""Prepare nodes for their removal from the cluster, without an intermediate configuration. Pure.
+"""Prepares nodes for their removal from the cluster, without an intermediate configuration.
 
-The coordinator that removes a node repeats the request PrepareRemoval until the answer is empty, and then applies the
+The coordinator that removes a node repeats the request PrepareRemoval until the reply is empty, and then applies the
 configuration without the node. The leader first checks everything that could prevent the removal. Then it moves the
 node's groups, waits until they are online elsewhere, and takes the node's vote last.
 
@@ -24,26 +24,26 @@ from sundog.core.vote import electorate, voters
 #: Stands for the configuration without the nodes, whose digest is not known before it is applied.
 _PENDING_DIGEST = "pending"
 _EXPIRES_AFTER_S = 15.0
-_LEAVES = "it leaves the cluster"
+_LEAVES = "it is being removed from the cluster"
 
 
 def current(view: View, ledger: Ledger) -> dict[str, Departure]:
-    """Return the departures that are still being asked for, by node."""
+    """Return the departures that are still being requested, by node."""
     return {
-        node: one
-        for node, one in view.departures.items()
-        if one.config_version == ledger.config_version and view.now < one.asked_at + _EXPIRES_AFTER_S
+        node: departure
+        for node, departure in view.departures.items()
+        if departure.config_version == ledger.config_version and view.now < departure.asked_at + _EXPIRES_AFTER_S
     }
 
 
 def away(view: View, ledger: Ledger) -> dict[str, str]:
-    """Node -> why it takes no group, for placement."""
+    """Return the departing nodes, each with the reason why placement must skip it."""
     return dict.fromkeys(current(view, ledger), _LEAVES)
 
 
 def wanted_voters(view: View, ledger: Ledger) -> tuple[str, ...]:
     """Return the voters of the configuration, without the departing nodes that are empty."""
-    empty = [node for node, one in current(view, ledger).items() if one.empty]
+    empty = [node for node, departure in current(view, ledger).items() if departure.empty]
     return tuple(name for name in voters.wanted(view.cluster) if name not in empty)
 
 
@@ -62,13 +62,14 @@ def carry_out(
     present: electorate.Present,
     refused: Optional[Outcome],
 ) -> Outcome:
-    """Take the next step. The answer's text says what the nodes still have; an empty text lets them go.
+    """Take the next step of a removal. The reply's text says what the nodes still have; it is empty when they can be
+    removed.
 
-    `refused`: what the caller has found against the configuration without these nodes.
+    `refused` is the caller's refusal of the configuration without these nodes, if there is one.
     """
     ledger = draft.ledger
     going = [node for node in request.leaving if node]
-    before = next((one for node, one in current(view, ledger).items() if node in going), None)
+    before = next((known for node, known in current(view, ledger).items() if node in going), None)
     cancel(request.leaving, view)
     if not going:
         return Outcome(ledger, True, "")
@@ -91,7 +92,8 @@ def carry_out(
     )
     departure = Departure(ledger.config_version, view.now, groups)
     if obstacle is not None:
-        # A node that was silent for a moment, or a new leader that has not heard everybody, is no reason to refuse.
+        # Allow one timeout before refusing: a node may be silent briefly, or a new leader may not have heard every
+        # node.
         since = view.now if before is None or before.blocked_at is None else before.blocked_at
         if view.now >= since + view.cluster.timing.timeout_s:
             return replace(obstacle, ledger=ledger)
@@ -109,7 +111,10 @@ def carry_out(
 
 
 def unfenced(going: Sequence[str], ledger: Ledger) -> Optional[Outcome]:
-    """Return the refusal for a node that is down and may still run groups. No wait would end that."""
+    """Return a refusal if one of the nodes is down and may still run groups, else None.
+
+    Waiting would not resolve that.
+    """
     for node in going:
         member = ledger.members.get(node)
         groups = [name for name, entry in ledger.groups.items() if entry.owner == node and entry.state != OFFLINE]
@@ -142,14 +147,14 @@ def _vote_obstacle(
     ledger: Ledger,
     present: electorate.Present,
 ) -> Optional[Outcome]:
-    """Check the voters that are left, and the final request as it will be judged when the nodes are empty."""
+    """Check the remaining voters, and the final request as it will be judged when the nodes are empty."""
     left = tuple(name for name in voters.wanted(view.cluster) if name not in going)
-    why = electorate.refusal(ledger, left, present.answering)
-    if why is not None:
+    reason = electorate.refusal(ledger, left, present.answering)
+    if reason is not None:
         return Outcome(
             ledger,
             False,
-            f"without {', '.join(going)} the cluster would have no quorum: {why}",
+            f"without {', '.join(going)} the cluster would have no quorum: {reason}",
             "see 'sundog quorum status'; bring the silent voters back, or add others first",
         )
     emptied = replace(ledger, groups={}, voters=electorate.without(ledger.voters, going), next_voters={})
@@ -159,6 +164,7 @@ def _vote_obstacle(
 
 
 def _group_obstacle(moving: list[str], view: View, staying: placement.Nodes, ledger: Ledger) -> Optional[Outcome]:
+    """Return a refusal if one of the groups cannot move to a remaining node, else None."""
     for name in moving:
         entry = ledger.groups[name]
         group = view.cluster.groups.get(name)
@@ -178,12 +184,12 @@ def _group_obstacle(moving: list[str], view: View, staying: placement.Nodes, led
             )
         if group is None or entry.wanted != ONLINE or entry.state != OFFLINE and entry.owner not in staying.down:
             continue
-        found = placement.place(group, staying, ledger)
-        if found.node is None:
+        placed = placement.place(group, staying, ledger)
+        if placed.node is None:
             return Outcome(
                 ledger,
                 False,
-                shortened(f"no other node can run group {name}: {found.reasons}"),
+                shortened(f"no other node can run group {name}: {placed.reasons}"),
                 f"see 'sundog explain {name}', or run 'sundog group offline {name}'",
             )
     return None

@@ -1,4 +1,4 @@
-"""What the leader plans from, and what a plan is made of."""
+"""The input (`View`) and the output (`Draft`) of the leader's planning."""
 
 from dataclasses import dataclass, field
 from typing import Mapping, Optional
@@ -20,18 +20,21 @@ from sundog.core.place.manual import ColdStart
 
 @dataclass(frozen=True)
 class Departure:
-    """A node that is being removed from the cluster (departure.py)."""
+    """A node that is being removed from the cluster (core/lead/departure.py)."""
 
     config_version: int
     asked_at: float
-    groups: tuple[str, ...]  # those that it has had since the removal began
-    empty: bool = False  # all of them run elsewhere, so its vote is taken
-    blocked_at: Optional[float] = None  # since when something prevents the removal
+    groups: tuple[str, ...]  # the groups that it has owned since the removal began
+    empty: bool = False  # all of them run elsewhere, so its vote can be removed
+    blocked_at: Optional[float] = None  # since when the removal has been blocked
 
 
 @dataclass(frozen=True)
 class View:
-    """What the leader sees. `led_at`: no other leader has granted a lease by a later acknowledgement."""
+    """The leader's knowledge beyond the ledger.
+
+    `led_at` is the latest acknowledgement on which an earlier leader can have based a lease.
+    """
 
     now: float
     me: str
@@ -41,53 +44,58 @@ class View:
     led_at: float
     proofs: Proofs = field(default_factory=Proofs)
     fork: double.View = double.NO_FORK
-    leaving: Mapping[str, float] = field(default_factory=dict)  # nodes that are about to end: since when
+    leaving: Mapping[str, float] = field(default_factory=dict)  # node -> when it announced its shutdown
+    # for groups whose graceful stop was aborted
     holdups: Holdups = field(default_factory=Holdups)
-    tours: Holdups = field(default_factory=Holdups)  # of groups that have moved since they were ill
-    retries: Holdups = field(default_factory=Holdups)  # of groups that have failed on all their nodes
-    #: Groups that an operator has put where they are: the epoch, and when this leader first saw it.
+    tours: Holdups = field(default_factory=Holdups)  # for groups that have failed over because they were unhealthy
+    retries: Holdups = field(default_factory=Holdups)  # for groups that have failed on all their nodes
+    #: Groups that an operator has placed: the epoch, and when this leader first saw it.
     chosen: dict[str, tuple[int, float]] = field(default_factory=dict)
-    configured_s: float = 0.0  # timing.timeout of the configuration; `cluster` has the one in force
-    retimed_at: float = 0.0  # since when this leader knows the ledger's time-outs to be chosen
+    configured_s: float = 0.0  # `timing.timeout` as configured; `cluster` has the active value
+    retimed_at: float = 0.0  # when this leader learned that the ledger's timeouts were chosen
     cold_start: ColdStart = field(default_factory=ColdStart)
     #: The inputs of the last placement that changed nothing.
     in_vain: list[object] = field(default_factory=list)
-    load: Optional[Load] = None  # of `cluster`, kept from plan to plan
-    departures: dict[str, Departure] = field(default_factory=dict)  # by node, kept from plan to plan
-    evidence: Stopwatch = field(default_factory=Stopwatch)  # that the cause of a failure is gone
-    repaired: Stopwatch = field(default_factory=Stopwatch)  # (group, node) whose failure was cleared for that
+    load: Optional[Load] = None  # derived from `cluster`, and kept between plans
+    departures: dict[str, Departure] = field(default_factory=dict)  # by node, kept between plans
+    evidence: Stopwatch = field(default_factory=Stopwatch)  # times the evidence that the cause of a failure is gone
+    # time since the failure of (group, node) was cleared by such evidence
+    repaired: Stopwatch = field(default_factory=Stopwatch)
 
     def shown_formats(self) -> dict[str, int]:
-        """Return the newest format that each node has shown in its heartbeats."""
+        """Return the newest ledger format that each node has announced in its heartbeats."""
         return {
             node: formats.FIRST if peer.beat is None else formats.shown(peer.beat.unfit)
             for node, peer in self.peers.peers.items()
         }
 
     def earlier_leases_over(self, ledger: Ledger) -> bool:
-        """Can no lease that an earlier leader granted be alive any more?"""
+        """Return whether every lease that an earlier leader granted has expired."""
         return self.now >= takeover.due(NEVER, self.led_at, ledger.wait_s(self.cluster.timing))
 
 
 @dataclass
 class Draft:
-    """A ledger in the making, and what is to be said. `wake_at`: when time alone may change the plan."""
+    """The next ledger while it is being planned, and the effects that go with it.
+
+    `wake_at` is the time at which the plan may change without any event.
+    """
 
     ledger: Ledger
     wake_at: float = float("inf")
-    said: list[Effect] = field(default_factory=list)  # at once
-    answers: list[tuple[str, Told]] = field(default_factory=list)  # when the change is chosen: node, answer
-    fences: list[Fence] = field(default_factory=list)  # at once
-    confirmed: dict[Key, str] = field(default_factory=dict)  # an operator says that these boots are over
-    refuted: dict[Key, str] = field(default_factory=dict)  # boots that are not over, though it was said
-    ordered: set[Key] = field(default_factory=set)  # an operator wants these boots fenced
-    held_up: set[str] = field(default_factory=set)  # groups that go on, though they were to stop
-    relieved: set[str] = field(default_factory=set)  # groups that move since they are ill (relief.tour)
-    failed: set[str] = field(default_factory=set)  # groups that wait, as they have failed everywhere
+    said: list[Effect] = field(default_factory=list)  # emitted at once
+    answers: list[tuple[str, Told]] = field(default_factory=list)  # (node, reply), sent when the change is chosen
+    fences: list[Fence] = field(default_factory=list)  # emitted at once
+    confirmed: dict[Key, str] = field(default_factory=dict)  # boots that an operator confirms as off
+    refuted: dict[Key, str] = field(default_factory=dict)  # boots that were reported as off but are still heard
+    ordered: set[Key] = field(default_factory=set)  # boots that an operator wants fenced
+    held_up: set[str] = field(default_factory=set)  # groups whose graceful stop was aborted
+    relieved: set[str] = field(default_factory=set)  # groups that fail over because they are unhealthy (`relief.tour`)
+    failed: set[str] = field(default_factory=set)  # groups that wait because they have failed on all their nodes
     windows: set[str] = field(default_factory=set)  # groups whose failback window is open
-    vacated: set[str] = field(default_factory=set)  # nodes that are about to leave the cluster
-    waits: str = ""  # why a change of the voters waits
-    behind: str = ""  # nodes that may not know the newest format
+    vacated: set[str] = field(default_factory=set)  # nodes that are about to be removed from the cluster
+    waits: str = ""  # the reason why a change of the voters has to wait
+    behind: str = ""  # nodes that may not support the newest ledger format
 
     def entry(self, group: str) -> GroupEntry:
         return self.ledger.groups.get(group, NEW)

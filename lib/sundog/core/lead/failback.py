@@ -1,6 +1,6 @@
-"""A group goes back to a node that it prefers: at once (`failback: automatic`), or in its window of the day.
+"""Moves a group back to a preferred node, either at once (`failback: automatic`) or in its daily failback window.
 
-The core has no wall clock. While a window is open, the leader's daemon sends the request OpenFailbackWindow
+The core has no wall clock. While a window is open, the leader's coordinator sends the request OpenFailbackWindow
 (daemon/windows.py).
 """
 
@@ -14,16 +14,16 @@ from sundog.core.group import moves, placement
 from sundog.core.lead.draft import Draft, View
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, Member
 
-_HOME_AFTER = 10  # L for which a preferred node is up before a group goes home to it
+_HOME_AFTER = 10  # number of timeouts for which a preferred node must be up before a failback
 
 
 def preferred(group: Group, owner: Optional[str]) -> tuple[str, ...]:
-    """The nodes that the group would go back to from `owner`."""
+    """Return the nodes to which the group would fail back from `owner`."""
     return group.nodes[: group.nodes.index(owner)] if group.failback != "manual" and owner in group.nodes else ()
 
 
 def reconfigured(old: Cluster, ledger: Ledger) -> Ledger:
-    """Mark every group when a configuration is accepted, so that only failbacks that were due before it happen."""
+    """Mark every group when a configuration is accepted, so that only failbacks that were already due take place."""
     return ledger.with_groups(
         {
             name: replace(entry, reconfigured=True, homes=preferred(old.groups[name], entry.owner))
@@ -36,9 +36,10 @@ def reconfigured(old: Cluster, ledger: Ledger) -> Ledger:
 
 
 def send_home(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> None:
-    """Only to a node that this leader has heard long enough without a break.
+    """Begin a failback if a preferred node is ready and this leader has heard it for long enough without a gap.
 
-    What an operator or a new configuration has left elsewhere stays until that node has been away, and is back.
+    A group that an operator or a new configuration has left on another node stays there until the preferred node has
+    gone down and returned.
     """
     entry = draft.entry(group.name)
     homes = preferred(group, entry.owner) if entry.state == ONLINE else ()
@@ -61,27 +62,33 @@ def send_home(view: View, draft: Draft, group: Group, nodes: placement.Nodes) ->
 
 
 def _is_chosen(entry: GroupEntry) -> bool:
-    """Is the group where an operator has put it?"""
+    """Return whether the group is on the node where an operator put it."""
     return entry.cause.code in codes.OPERATOR_PLACED
 
 
 def _is_freshly_repaired(view: View, group: Group, entry: GroupEntry, node: str) -> bool:
-    """A node whose failure was cleared has to stay well for as long as one that has come back."""
+    """Return whether the node's failure was cleared too recently.
+
+    It must stay healthy as long as a node that has returned.
+    """
     return (
         node in entry.repairs
-        and all(one.node != node for one in entry.failures)
+        and all(failure.node != node for failure in entry.failures)
         and view.repaired.age_s(view.now, (group.name, node)) < _home_after(view, node)
     )
 
 
 def _left_at(view: View, group: Group, entry: GroupEntry, node: str) -> float:
-    """When the group was left where it is on purpose; the node has to have come up after that."""
+    """Return when the group was deliberately left on its node. The preferred node must have come up after that time."""
     epoch, chosen_at = view.chosen.get(group.name, (0, 0.0))
     return chosen_at if epoch == entry.epoch and (_is_chosen(entry) or node not in entry.homes) else float("-inf")
 
 
 def _home_after(view: View, node: str) -> float:
-    """Seconds; twice as long for each time that it has come back within the window (rule 13)."""
+    """Return the seconds for which a node must be up.
+
+    The time doubles with each return within `recovery.window` (rule 13).
+    """
     window_s = view.cluster.recovery.window_s
     again = max(0, view.peers.returns(node, view.now - window_s) - 1)
     least_s = _HOME_AFTER * view.cluster.timing.timeout_s

@@ -1,6 +1,16 @@
-"""Is a silent node's boot surely over, and what is asked of devices to make it so? (rule 5). Instants: the leader's.
+"""Decides when an evicted node is fenced, and when its groups are free to fail over (rule 5).
 
-A deposed node keeps its groups in the ledger until its boot is over, where the fence is required.
+The leader evicts a node when its lease has expired (core/member/takeover.py). By then the node should have reset
+itself. Where fencing is required, that is not enough: the node keeps its groups in the ledger until there is proof that
+its boot has ended. Proof is a fence device's confirmation, a later boot of the same host, or an operator's
+confirmation. Where fencing is not required, a fence device is still tried, but the failover does not wait for it.
+
+A device that only blocks the node's disk access (the node is "barred") does not remove its IP addresses. Those end with
+its lease, so a barred node gets no further lease. A detached node runs groups without a lease, so its silence never
+frees them, and neither does barring it.
+
+If a node keeps sending frames after a device has reported it off, the device belongs to another host, and its
+confirmation is discarded.
 """
 
 from typing import Optional
@@ -23,17 +33,17 @@ _FORCED = "an operator confirmed it by forcing quorum"
 
 
 def line(event: FenceDone) -> Journal:
-    """What a device answered, for the journal."""
+    """Return the journal entry for the result of a fence operation."""
     outcome = f"{_end(event.barred)}: {event.reason}" if event.ok else f"could not be fenced: {event.reason}"
     return Journal("FENCED" if event.ok else "FENCE-FAILED", "warning", f"{event.node} {outcome}", "", event.node)
 
 
 def _end(barred: bool) -> str:
-    return "is kept from its disks" if barred else "is off"
+    return "is fenced from its disks" if barred else "is off"
 
 
 def wanted(proofs: Proofs, node: str, boot_id: str, ledger: Ledger, cluster: Cluster) -> bool:
-    """Is there still a need to go on with a fence that is under way?"""
+    """Return whether a fence operation in progress is still needed."""
     member = ledger.members.get(node)
     if member is None or member.boot_id != boot_id or proofs.over(node, boot_id):
         return False
@@ -41,17 +51,19 @@ def wanted(proofs: Proofs, node: str, boot_id: str, ledger: Ledger, cluster: Clu
 
 
 def required(node: str, cluster: Cluster) -> bool:
-    """Must a device confirm that the node is off before its groups start elsewhere?
+    """Return whether a device must confirm that the node is off before its groups start elsewhere.
 
-    Of one that our configuration does not know yet, the one in force may say so.
+    A node that our configuration does not include yet is assumed to have a device, because the active configuration may
+    give it one.
     """
     return (node in cluster.fence or node not in cluster.nodes) and cluster.recovery.fencing == "required"
 
 
 def objection(node: str, boot_id: str, cluster: Cluster, proofs: Proofs) -> Optional[Cause]:
-    """Rule 5: why a deposed node's groups may not go elsewhere yet; None when its boot is over, or need not be proved.
+    """Return why an evicted node's groups may not fail over yet, or None if its boot has ended or needs no proof (rule
+    5).
 
-    It is asked only of nodes that were silent for L, and whose lease has run out (takeover.objection).
+    Call this only for a node that has been silent for the timeout, and whose lease has expired (`takeover.objection`).
     """
     if not required(node, cluster) or proofs.over(node, boot_id):
         return None
@@ -59,13 +71,16 @@ def objection(node: str, boot_id: str, cluster: Cluster, proofs: Proofs) -> Opti
 
 
 def runs_detached(node: str, boot_id: str, ledger: Ledger, proofs: Proofs) -> bool:
-    """Rule 5: may groups run on there without a lease? Disks that refuse the host do not end its addresses."""
-    course = proofs.course(node, boot_id)
-    return ledger.is_detached(node, boot_id) and (course.barred or not course.over)
+    """Return whether groups may still run on this boot without a lease (rule 5).
+
+    Disk fencing does not remove its IP addresses.
+    """
+    status = proofs.course(node, boot_id)
+    return ledger.is_detached(node, boot_id) and (status.barred or not status.over)
 
 
 def stop_failed(node: str, ledger: Ledger, cluster: Cluster) -> bool:
-    """Rule 10: is something there that does not stop, and a device that can end it?"""
+    """Return whether a group has failed to stop on the node, and a fence device may be used to end it (rule 10)."""
     return (
         node in cluster.fence
         and moves.fences(cluster.recovery.on_stop_failed)
@@ -74,10 +89,13 @@ def stop_failed(node: str, ledger: Ledger, cluster: Cluster) -> bool:
 
 
 def verdict(view: View, ledger: Ledger, node: str, beat: Beat) -> join.Verdict:
-    """As join.verdict: a refusal of a boot that is taken to be over; WAIT while one before it may not be over."""
+    """Decide on a join as far as fencing is concerned, with the results of `join.verdict`.
+
+    A boot that counts as fenced is refused. A new boot waits while the previous one may still be running.
+    """
     if view.proofs.over(node, beat.boot_id):
         return Refused(
-            f"this boot of {node} is taken to be over: {view.proofs.course(node, beat.boot_id).said}",
+            f"this boot of {node} counts as fenced: {view.proofs.course(node, beat.boot_id).said}",
             "reboot it: it joins with its next boot",
             False,
             beat.boot_id,
@@ -97,12 +115,15 @@ def verdict(view: View, ledger: Ledger, node: str, beat: Beat) -> join.Verdict:
 
 
 def _follows(node: str, member: Member, beat: Beat, ledger: Ledger) -> bool:
-    """Is it of the same host, in the member's boot or a later one? A later one is proof that the member's is over."""
+    """Return whether the heartbeat is from the member's host, in the same boot or a later one.
+
+    A later boot proves that the member's boot has ended.
+    """
     return member.hostid == beat.hostid and not join.is_restored(node, beat.boot_id, beat.incarnation, ledger)
 
 
 def follow(view: View, draft: Draft) -> None:
-    """Free what boots have that are over; have those fenced that may not be."""
+    """Free the groups of boots that have ended, and request the fencing of boots that may still be running."""
     awaited = {entry.owner for entry in draft.ledger.groups.values() if entry.cause.code == codes.WAITS_FOR_FENCE}
     for node, member in draft.ledger.members.items():
         if is_this(view, node, member):
@@ -115,75 +136,91 @@ def follow(view: View, draft: Draft) -> None:
 
 
 def is_this(view: View, node: str, member: Member) -> bool:
-    """Is the member the boot that leads? An earlier one of the same host may be: then it is deposed as any other."""
+    """Return whether the member is the leader's current boot.
+
+    An earlier boot of the same host is evicted like any other.
+    """
     own = view.peers.peers[view.me].beat
     return node == view.me and (own is None or own.boot_id == member.boot_id)
 
 
 def _of_living(view: View, draft: Draft, node: str, member: Member, awaited: bool) -> None:
-    """`awaited`: a group waits for its fence. Only then are all groups searched."""
+    """Fence a joined member if a stop has failed there or an operator has asked for it.
+
+    `awaited` means that a group waits for this node to be fenced. Only then are all groups searched.
+    """
     refute(view, draft, node, member)
     for group, entry in draft.ledger.held(node, member.boot_id).items() if awaited else ():
         if entry.cause.code == codes.WAITS_FOR_FENCE:
             draft.put(group, entry.because(Cause(codes.NODE_RETURNED, node)))
     if stop_failed(node, draft.ledger, view.cluster):
-        _want(view, draft, node, member, f"a group does not stop on {node}")
+        _want(view, draft, node, member, f"a group failed to stop on {node}")
     elif by_boot.key(node, member.boot_id) in view.proofs.ordered:
         _want(view, draft, node, member, "an operator asked for it")
 
 
 def refute(view: View, draft: Draft, node: str, member: Member) -> None:
-    """A device that says "off" of a node that goes on speaking is another host's: its word is forgotten."""
-    course = view.proofs.course(node, member.boot_id)
+    """Discard a device's confirmation if the node keeps sending frames, because the device must belong to
+    another host.
+    """
+    status = view.proofs.course(node, member.boot_id)
     heard_at = view.peers.spoke_at(node, member.boot_id)
-    if course.over and not course.barred and heard_at > course.at + view.cluster.timing.timeout_s / 2:
-        said = f"{course.said}, but {node} is heard: is it {node}'s device?"
-        draft.refuted[by_boot.key(node, member.boot_id)] = said
-        draft.said.append(Journal("FENCE-WRONG", "error", said, "", node))
+    if status.over and not status.barred and heard_at > status.at + view.cluster.timing.timeout_s / 2:
+        text = f"{status.said}, but {node} is still sending heartbeats: check that this is {node}'s fence device"
+        draft.refuted[by_boot.key(node, member.boot_id)] = text
+        draft.said.append(Journal("FENCE-WRONG", "error", text, "", node))
 
 
-def _of_deposed(view: View, draft: Draft, node: str, member: Member, said: Optional[str]) -> None:
-    """Free what the boot has if it is over, or tell what that waits for. `said`: an operator's word that it is."""
+def _of_deposed(view: View, draft: Draft, node: str, member: Member, confirmation: Optional[str]) -> None:
+    """Free the boot's groups if it has ended, or record what they wait for.
+
+    `confirmation` is an operator's confirmation that the node is off, if there is one.
+    """
     refute(view, draft, node, member)
-    course = view.proofs.course(node, member.boot_id)
+    status = view.proofs.course(node, member.boot_id)
     timing = view.cluster.timing
     if join.has_yet_to_say(view.now, node, draft.ledger, view.peers, timing):
-        return  # what a later boot has been stopping was told to another leader
+        return  # a later boot may have reported the groups that it is stopping to another leader
     if (
-        said is None
-        and course.over
-        and not course.barred
+        confirmation is None
+        and status.over
+        and not status.barred
         and view.now < view.peers.spoke_at(node, member.boot_id) + timing.timeout_s / 2
     ):
-        return  # it was deposed since it does not hear; if it is off it falls silent now
-    has = draft.ledger.held(node, member.boot_id)
-    stops = join.stops(view.now, node, draft.ledger, view.peers, timing)
-    if said is None and runs_detached(node, member.boot_id, draft.ledger, view.proofs):
-        has = {}  # its silence frees nothing, and is no reason to fence it
-    waits, over = _end_of(view, draft.ledger, node, member, said, bool(stops))
-    for group, entry in has.items():
-        if group in stops:
-            continue  # a later boot says that it is active there
+        return  # it was evicted because it does not receive; if it is really off, it falls silent now
+    owned = draft.ledger.held(node, member.boot_id)
+    stopping = join.stops(view.now, node, draft.ledger, view.peers, timing)
+    if confirmation is None and runs_detached(node, member.boot_id, draft.ledger, view.proofs):
+        owned = {}  # its silence frees no group, and is no reason to fence it
+    waits, ended = _end_of(view, draft.ledger, node, member, confirmation, bool(stopping))
+    for group, entry in owned.items():
+        if group in stopping:
+            continue  # a later boot reports the group as active
         if waits is not None:
             draft.put(group, entry.because(waits))
-        elif view.earlier_leases_over(draft.ledger):  # before that a later boot may have said so to another leader
-            draft.put(group, moves.free(entry, over))
+        elif view.earlier_leases_over(draft.ledger):  # until then, a later boot may have reported it to another leader
+            draft.put(group, moves.free(entry, ended))
     ordered = by_boot.key(node, member.boot_id) in view.proofs.ordered
-    if not stops and (ordered or (has and node in view.cluster.fence and said is None and not course.over)):
+    if not stopping and (
+        ordered or (owned and node in view.cluster.fence and confirmation is None and not status.over)
+    ):
         _want(view, draft, node, member, sentences.sentence(_silent(view, draft.ledger, node)))
 
 
 def _end_of(
-    view: View, ledger: Ledger, node: str, member: Member, said: Optional[str], stops: bool
+    view: View, ledger: Ledger, node: str, member: Member, confirmation: Optional[str], is_stopping: bool
 ) -> tuple[Optional[Cause], Cause]:
-    """What keeps a deposed boot from being over, or None, and why it is. `stops`: a later one says what it stops."""
-    course = view.proofs.course(node, member.boot_id)
-    beat = view.peers.peers[node].beat if stops else None
-    waits = None if said is not None else objection(node, member.boot_id, view.cluster, view.proofs)
-    ended = codes.NODE_BARRED if course.barred else codes.NODE_OFF
+    """Return the cause that the boot's groups wait for (or None), and the cause to record when they are freed.
+
+    The last argument says that a later boot reports groups that it is stopping.
+    """
+    status = view.proofs.course(node, member.boot_id)
+    beat = view.peers.peers[node].beat if is_stopping else None
+    waits = None if confirmation is not None else objection(node, member.boot_id, view.cluster, view.proofs)
+    ended = codes.NODE_BARRED if status.barred else codes.NODE_OFF
     if waits is not None and beat is not None and _follows(node, member, beat, ledger):
         return None, Cause(ended, node, detail="it has booted again")
-    proof = said or (course.said if course.over else "")
+    proof = confirmation or (status.said if status.over else "")
     return waits, Cause(ended, node, detail=proof) if proof else _silent(view, ledger, node)
 
 
@@ -191,13 +228,14 @@ def _silent(view: View, ledger: Ledger, node: str) -> Cause:
     return Cause(codes.NODE_SILENT, node, detail=f"{ledger.wait_s(view.cluster.timing):g} s")
 
 
-def _want(view: View, draft: Draft, node: str, member: Member, why: str) -> None:
-    course = view.proofs.course(node, member.boot_id)
+def _want(view: View, draft: Draft, node: str, member: Member, reason: str) -> None:
+    """Add a fence operation to the draft, unless one is running, has succeeded, or is not due for a retry."""
+    status = view.proofs.course(node, member.boot_id)
     if node == view.me:
-        return  # its device would end this boot, not that one: an operator has to say so
-    if course.running or course.over or any(one.node == node for one in draft.fences):
+        return  # the device would end the leader's own boot, so an operator has to confirm the earlier one
+    if status.running or status.over or any(fence.node == node for fence in draft.fences):
         return
-    if view.now < course.retry_at:
-        draft.wake_at = min(draft.wake_at, course.retry_at)
+    if view.now < status.retry_at:
+        draft.wake_at = min(draft.wake_at, status.retry_at)
         return
-    draft.fences.append(Fence(node, member.boot_id, why))
+    draft.fences.append(Fence(node, member.boot_id, reason))

@@ -1,6 +1,13 @@
-"""Two nodes that each carried on alone hear each other again (rule 9): who gives way, and what had two owners.
+"""Detects and resolves a split brain of two nodes with a ping arbiter (rule 9).
 
-And, while one node is alone: which groups wait, since the other may still have them.
+If both nodes reach the ping targets but not each other, each continues alone and changes its own copy of the ledger.
+Their heartbeats show this when they hear each other again, and both apply the same rule to decide which node yields.
+The losing node stops all its groups and waits for the winner's acknowledgement. It then discards its ledger, and joins
+with a new store ID. With `on_double_owner: stop-both`, a group that was active on both nodes is stopped on both, and
+stays offline until an operator has checked its data.
+
+While a node is alone, it also holds back any group whose floating IP address still answers, because the other node may
+be running that group.
 """
 
 from dataclasses import dataclass, field, replace
@@ -20,14 +27,19 @@ STOP_BOTH = "stop-both"
 
 
 def forked(alone: bool, vote: str) -> bool:
-    """Have both nodes changed the ledger without the other? `alone`: we have; `vote`: as the other's heartbeat says."""
+    """Return whether both nodes have changed the ledger without the other.
+
+    `alone` says that this node has. `vote` is the vote state in the other node's heartbeat.
+    """
     return alone and vote in FORKED
 
 
 def gives_way(me: str, order: Sequence[str], led: bool, vote: str) -> bool:
-    """Rule 9: does this node give way? One that has not led in this run does, to one that has; else the later named.
+    """Return whether this node loses the split brain (rule 9).
 
-    Having led does not go away while a daemon runs, and who gives way never leads: both cannot come to it.
+    A node that has not led in this run yields to one that has. Otherwise the node that comes later in the configuration
+    yields. Both cannot yield on current information: having led stays true while a coordinator runs, and a node that
+    has yielded never leads.
     """
     if vote == GAVE_WAY:
         return False
@@ -37,16 +49,16 @@ def gives_way(me: str, order: Sequence[str], led: bool, vote: str) -> bool:
 
 
 def owners(on_double_owner: str, here: Iterable[GroupReport], there: Iterable[GroupReport]) -> frozenset[str]:
-    """Rule 9: the groups to stop on both nodes, since each says of itself that it is active there."""
+    """Return the groups to stop on both nodes, because each node reports them as active (rule 9)."""
     if on_double_owner != STOP_BOTH:
         return frozenset()
-    active = [{one.group for one in side if one.state != "stopped"} for side in (here, there)]
+    active = [{report.group for report in side if report.state != "stopped"} for side in (here, there)]
     return frozenset(active[0] & active[1])
 
 
 @dataclass(frozen=True)
 class View:
-    """What planning takes from here. `answering`: group -> its address that answers on the LAN."""
+    """The split-brain state that planning needs. `answering` maps a group to its address that answers on the LAN."""
 
     absent: bool = False  # the other node has been silent, and has acknowledged nothing since
     doubled: frozenset[str] = frozenset()
@@ -57,17 +69,20 @@ NO_FORK = View()
 
 
 class Fork:
-    """What a node keeps of it. `gives_way`: why it does; empty: it does not."""
+    """One node's state in the resolution of a split brain.
+
+    The reason why this node yields is kept as text, which is empty if it does not yield.
+    """
 
     def __init__(self, cluster: Cluster, me: str) -> None:
         self._me = me
         self.doubled: frozenset[str] = frozenset()
         self.answering: dict[str, str] = {}
         self.gives_way = ""
-        self.is_known = False  # the other knows it, and all that we found on both
-        self.succeeds = 0  # the run of the other that has given way to us
+        self.is_known = False  # the other node knows that we yield, and which groups we found on both
+        self.succeeds = 0  # the incarnation of the other node that has yielded to us
         self.forgotten = self._told = False
-        self.found: tuple[str, ...] = ()  # on both, by us or the other: what heartbeats say
+        self.found: tuple[str, ...] = ()  # groups that either node found active on both; sent in heartbeats
         self.configured(cluster)
 
     def configured(self, cluster: Cluster) -> None:
@@ -78,19 +93,20 @@ class Fork:
         return View(absent, self.doubled, self.answering if absent else {})
 
     def met(self, event: Heard, here: Sequence[GroupReport], beat: Heartbeat, led: bool) -> list[Effect]:
-        """A heartbeat of the other node, which has carried on alone as we have."""
-        said: list[Effect] = []
+        """Handle a heartbeat of the other node, which has continued alone as we have. Return the journal entries."""
+        entries: list[Effect] = []
         other = event.sender
         self.succeeds = event.incarnation if beat.vote == GAVE_WAY else 0
-        # The other may have heard us long before we hear it, and have stopped what it found.
-        both = owners(self._policy, here, beat.groups) | (frozenset(beat.doubled) & {one.group for one in here})
+        # The other node may have heard us long before we hear it, and may already have stopped the groups that it
+        # found.
+        both = owners(self._policy, here, beat.groups) | (frozenset(beat.doubled) & {report.group for report in here})
         for group in sorted(both - self.doubled):
-            said.append(
+            entries.append(
                 Journal(
                     "DOUBLE-OWNER",
                     "error",
-                    f"group {group} is active on {self._me} and on {other}: both "
-                    f"stop it; look at its data, then: sundog group online {group}",
+                    f"group {group} is active on {self._me} and on {other}: both nodes stop it; check its data, then "
+                    f"run: sundog group online {group}",
                     group,
                     self._me,
                 )
@@ -98,36 +114,43 @@ class Fork:
         self.doubled |= both
         self.found = tuple(sorted({*self.found, *both, *beat.doubled}))
         if gives_way(self._me, self._order, led, beat.vote):
-            self.gives_way = f"{other} and {self._me} have each carried on alone, and {other} goes on"
+            self.gives_way = f"split brain: {other} and {self._me} have each continued alone, and {other} wins"
         if not self._told:
             self._told = True
-            said.append(
+            entries.append(
                 Journal(
                     "FORK",
                     "error",
-                    self.gives_way or f"{other} and {self._me} have each carried on alone: {other} gives way",
+                    self.gives_way
+                    or f"split brain: {other} and {self._me} have each continued alone, and {other} yields",
                     "",
                     self._me,
                 )
             )
-        return said
+        return entries
 
     def answered(self, other: str, run: int, beat: Heartbeat) -> list[Effect]:
-        """The other node has spoken again since this one gives way. `run`: our incarnation.
+        """Handle a heartbeat that arrives after this node has yielded. `run` is our incarnation.
 
-        It may have been to what the other said once, and it has no ledger to go on with by now, or gives way as well.
-        Then this one takes it back, and is judged anew.
+        We may have yielded because of an outdated heartbeat. If the other node no longer has a ledger of its own, or
+        has yielded too, this node withdraws its decision, and the split brain is judged again.
         """
         self.is_known = self.is_known or (beat.succeeds == run and set(self.found) <= set(beat.doubled))
         if self.is_known or beat.vote in (ALONE, LED_ALONE):
             return []
         self.gives_way = ""
         return [
-            Journal("FORK", "warning", f"{other} does not go on with what it did alone: {self._me} does", "", self._me)
+            Journal(
+                "FORK",
+                "warning",
+                f"split brain: {other} has given up its own ledger, so {self._me} continues",
+                "",
+                self._me,
+            )
         ]
 
     def learned(self, ledger: Ledger) -> None:
-        """A newer ledger is chosen: what it says an operator must begin again needs no word of ours any more."""
+        """Stop tracking the doubly owned groups that the chosen ledger now keeps offline."""
         self.doubled = frozenset(
             name for name in self.doubled if ledger.groups.get(name, GroupEntry()).wanted != OFFLINE
         )
@@ -137,7 +160,9 @@ class Fork:
 
 
 def settled(ledger: Ledger, me: str, view: View) -> Ledger:
-    """The ledger that says who is alone, and that an operator must begin again what had two owners."""
+    """Return the ledger with the mark of a node that is alone, and with doubly owned groups offline until an operator
+    starts them.
+    """
     alone = me if view.absent else ""
     if ledger.alone != alone:
         ledger = replace(ledger, alone=alone)
@@ -151,7 +176,9 @@ def settled(ledger: Ledger, me: str, view: View) -> Ledger:
 
 
 def held(cluster: Cluster, me: str, view: View) -> dict[str, str]:
-    """Rule 9: group -> why no node takes it for now, since the other may still have it."""
+    """Return the groups that must not start because the other node may still run them, each with the reason
+    (rule 9).
+    """
     other = next((node for node in cluster.nodes if node != me), "")
     return {
         name: f"{address} of {name} still answers on the LAN: {other} may be alive"

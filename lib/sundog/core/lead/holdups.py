@@ -1,5 +1,7 @@
-"""What the leader has tried with a group in vain it does not try again at once: a move away from who uses it, or to a
-node where it is as ill. Its seconds.
+"""Exponential backoff for actions on a group that did not help.
+
+The leader uses it for a move that was aborted because the group was in use, for a failover after which the group was
+still unhealthy, and for a start that failed on all nodes. Times are seconds on the leader's clock.
 """
 
 from typing import Iterable
@@ -9,13 +11,13 @@ _LONGEST_S = 86400.0
 
 
 class Holdups:
-    """What one leader knows of it; its successor tries once more."""
+    """The current pause of each group. It is kept in memory only, so a new leader tries once more."""
 
     def __init__(self) -> None:
-        self._pauses: dict[str, tuple[float, float]] = {}  # group -> until when, and how long
+        self._pauses: dict[str, tuple[float, float]] = {}  # group -> end and length of its pause
 
     def note(self, now: float, groups: Iterable[str], first_s: float = _FIRST_S) -> None:
-        """It is tried with these now. Each time in a row the pause is twice as long."""
+        """Record an attempt for these groups. The pause doubles with each consecutive attempt."""
         for group in groups:
             until, before_s = self._pauses.get(group, (0.0, 0.0))
             in_a_row = before_s and now < until + before_s
@@ -27,13 +29,13 @@ class Holdups:
             self._pauses.pop(group, None)
 
     def shorten(self, until: float, groups: Iterable[str]) -> None:
-        """Their pauses end by then."""
+        """Make the pauses of these groups end no later than `until`."""
         for group in self._pauses.keys() & set(groups):
             ends, pause_s = self._pauses[group]
             self._pauses[group] = min(ends, until), pause_s
 
     def is_over(self, now: float, group: str) -> bool:
-        """Has a pause ended of late, so that the next is in a row with it?"""
+        """Return whether the group's pause has ended so recently that the next attempt counts as consecutive."""
         until, pause_s = self._pauses.get(group, (now, 0.0))
         return until <= now < until + pause_s
 

@@ -1,4 +1,10 @@
-"""What a node keeps and says while it leads, and no longer: since when, what was asked, which change is on its way."""
+"""The state that a node keeps only while it leads: open requests, the change in flight, backoffs and heartbeats that
+await a lease.
+
+The leader does not answer a heartbeat at once. It grants the lease only when a majority has acknowledged a probe that
+was sent after the heartbeat arrived (rule 3). Any later leader learns of that acknowledgement during its election, and
+waits for the lease to expire.
+"""
 
 from dataclasses import replace
 from typing import Iterable, Mapping, Optional
@@ -24,19 +30,20 @@ from sundog.core.member.open_requests import Asking
 from sundog.core.place.manual import ColdStart
 from sundog.core.vote.electorate import Present
 
-#: When it came, of whom, of which boot, and what it says.
+#: Arrival time, node, boot ID and the heartbeat itself.
 Waiting = tuple[float, str, str, Heartbeat]
 
 _REMEMBERED = 200
 _MISSED_BEATS = 3
-_RETRY_S = 60.0  # a group that has failed on all its nodes; then after twice as long each time
+_RETRY_S = 60.0  # first retry of a group that has failed on all its nodes; doubles each time
 
 
 class Leadership:
-    """`led_at`: no other leader was acknowledged later (rule 5). Effects go into the list `out`.
+    """One term of this node as leader. Effects are appended to `out`.
 
-    `early`: heartbeats from before the election. Those that came before its last write was sent get their leases at
-    once (rule 3), so that no owner has to wait for another probe.
+    `led_at` is the latest time at which another leader can have been acknowledged (rule 5). `early` has the heartbeats
+    from before the election. Those that arrived before the election's last write was sent get their leases at once
+    (rule 3), so that no owner has to wait for another probe.
     """
 
     def __init__(
@@ -53,17 +60,17 @@ class Leadership:
         self.ballot = ballot
         self.elected_at = now
         self.led_at = led_at
-        self.dirty = True  # something has happened that may change the plan
+        self.dirty = True  # an event may have changed the plan
         self.plan_at = now
         self._asking = asking
         self._out = out
         self._asks: dict[str, tuple[str, RequestEnvelope]] = {}
-        self.questions: list[tuple[str, RequestEnvelope]] = []  # those that need no plan, each with its node
+        self.questions: list[tuple[str, RequestEnvelope]] = []  # requests that need no plan, each with its node
         self._load: Optional[tuple[Cluster, Load]] = None
         self._told: dict[str, Told] = {}
         self._pending: Optional[Draft] = None
-        self._awaited: dict[str, float] = {}  # node -> when it last beat to us, or was told to
-        self._unanswered = early  # heartbeats that have yet to get their leases
+        self._awaited: dict[str, float] = {}  # node -> when it last sent us a heartbeat, or was asked to
+        self._unanswered = early  # heartbeats that await a lease
         self._learned: recovery.Learned = {}
         self.proofs = Proofs()
         self._holdups = Holdups()
@@ -76,9 +83,9 @@ class Leadership:
         self._cold_start = ColdStart()
         self._departures: dict[str, Departure] = {}
         self._in_vain: list[object] = []
-        self.waits = ""  # why a change of the voters that is due waits
-        self._behind = ""  # who has been named as keeping the ledger's format back
-        self._leaving: dict[str, float] = {}  # node -> since when it has said that it is about to end
+        self.waits = ""  # the reason why a due change of the voters has to wait
+        self._behind = ""  # the nodes that were logged as holding back the ledger format
+        self._leaving: dict[str, float] = {}  # node -> when it announced its shutdown
 
     @property
     def leaving(self) -> Mapping[str, float]:
@@ -111,21 +118,21 @@ class Leadership:
         )
 
     def fence_done(self, now: float, event: FenceDone, timeout_s: float) -> None:
-        # A device that stays dead is asked for ever: the same answer is said once.
+        # A dead device is retried for ever, so log a repeated failure only once.
         if event.ok or event.reason != self.proofs.course(event.node, event.boot_id).said:
             self._out.append(fencing.line(event))
         self.proofs.done(now, event, timeout_s)
         self.dirty = True
 
     def remind(self, now: float, others: Iterable[str], beat_s: float, version: int) -> None:
-        """Tell those that do not beat to us once more: the announcement may be lost, and they beat to others."""
+        """Announce the election again to nodes that send us no heartbeats, because they may have missed it."""
         for node in others:
             if now > self._awaited.setdefault(node, now) + _MISSED_BEATS * beat_s:
                 self._awaited[node] = now
                 self._out.append(Send(node, Elected(self.ballot, version)))
 
     def announce(self, others: Iterable[str], version: int) -> None:
-        """Tell everybody to beat to us; take up what was asked on this node meanwhile."""
+        """Announce the election to all nodes, and take over the requests that are open on this node."""
         self._out += [Send(node, Elected(self.ballot, version)) for node in others]
         for ask in self._asking.open():
             self.asked(self.me, ask)
@@ -133,14 +140,19 @@ class Leadership:
     # ---- requests
 
     def asked(self, origin: str, ask: Ask) -> None:
-        """A request came in, perhaps again: it is planned next, unless it has its answer or is on its way."""
+        """Queue a request for the next plan.
+
+        A repeated request gets its earlier reply, or is ignored while it is in flight.
+        """
         envelope = request_codec.decode(ask)
-        told = self._told.get(envelope.id)
-        if told is not None:
-            self._answer([(origin, told)])
+        reply = self._told.get(envelope.id)
+        if reply is not None:
+            self._answer([(origin, reply)])
         elif isinstance(envelope.request, QueryStandbys):
             self.questions.append((origin, envelope))
-        elif self._pending is None or all(one.ask != envelope.id for _, one in self._pending.answers):
+        elif self._pending is None or all(
+            pending_reply.ask != envelope.id for _, pending_reply in self._pending.answers
+        ):
             self._asks.setdefault(envelope.id, (origin, envelope))
             self.dirty = True
 
@@ -149,12 +161,12 @@ class Leadership:
         self.questions = []
         self._answer([(origin, plan.standbys(view, ledger, envelope)) for origin, envelope in asked])
 
-    def _answer(self, answers: list[tuple[str, Told]]) -> None:
-        for origin, told in answers:
-            self._told[told.ask] = told
+    def _answer(self, replies: list[tuple[str, Told]]) -> None:
+        for origin, reply in replies:
+            self._told[reply.ask] = reply
             if len(self._told) > _REMEMBERED:
                 del self._told[next(iter(self._told))]
-            self._out += self._asking.told(told) if origin == self.me else [Send(origin, told)]
+            self._out += self._asking.told(reply) if origin == self.me else [Send(origin, reply)]
 
     # ---- the ledger
 
@@ -168,7 +180,7 @@ class Leadership:
         fork: ForkView,
         configured_s: float,
     ) -> Optional[Ledger]:
-        """The ledger to propose now; None when the chosen one is as it should be."""
+        """Return the ledger to propose now, or None if the chosen ledger needs no change."""
         self.dirty = False
         self._leaving = parting.since(now, peers, self._leaving)
         view = replace(self.view(now, cluster, peers, fork), configured_s=configured_s)
@@ -189,12 +201,12 @@ class Leadership:
         self._pending = draft
         return draft.ledger
 
-    def _say_waits(self, why: str) -> None:
-        if why and why != self.waits:
+    def _say_waits(self, reason: str) -> None:
+        if reason and reason != self.waits:
             self._out.append(
-                Journal("VOTERS-WAIT", "warning", f"the change of the vote holders waits: {why}", "", self.me)
+                Journal("VOTERS-WAIT", "warning", f"the change of the voters has to wait: {reason}", "", self.me)
             )
-        self.waits = why
+        self.waits = reason
 
     def _say_behind(self, nodes: str) -> None:
         if nodes and not self._behind:
@@ -202,8 +214,8 @@ class Leadership:
                 Journal(
                     "FORMAT-WAITS",
                     "notice",
-                    f"{nodes}: not heard yet, or of an earlier version of Sundog. Until all have "
-                    "this one no pool is known by its GUID, and no stop is given up for somebody who uses a group",
+                    f"{nodes}: not heard yet, or running an earlier version of Sundog. Until all nodes run this "
+                    "version, pools are not identified by GUID, and a stop is not aborted for a group that is in use",
                     "",
                     self.me,
                 )
@@ -211,7 +223,7 @@ class Leadership:
         self._behind = self._behind or nodes
 
     def chosen(self, now: float, before: Ledger, after: Ledger, others: Iterable[str]) -> None:
-        """A change was chosen: say what it is, answer those who asked for it, and spread it."""
+        """Log a chosen change, reply to the requests that caused it, and send the ledger to all nodes."""
         self.dirty = True
         if after.timeouts != before.timeouts:
             self._retimed_at = now
@@ -225,7 +237,10 @@ class Leadership:
     # ---- leases
 
     def take_beat(self, now: float, node: str, boot_id: str, beat: Heartbeat, member: bool, ledger: Ledger) -> None:
-        """A member gets its lease with the next acknowledgement; whoever is not one yet learns who leads."""
+        """Queue a member's heartbeat for a lease.
+
+        Tell any other sender who the leader is, and send the ledger to a node that lags.
+        """
         self._awaited[node] = now
         if member:
             self._unanswered.append((now, node, boot_id, beat))
@@ -236,8 +251,10 @@ class Leadership:
             self._out.append(Send(node, LedgerIs(ledger, self.ballot)))
 
     def due(self, acknowledged_at: float) -> list[Waiting]:
-        """The heartbeats that are to be answered with leases now, by what a majority has acknowledged."""
-        due = [one for one in self._unanswered if lease.is_due(one[0], acknowledged_at)]
+        """Remove and return the heartbeats that have earned a lease, given the newest probe that a majority
+        acknowledged.
+        """
+        due = [pending for pending in self._unanswered if lease.is_due(pending[0], acknowledged_at)]
         if due:
             self._unanswered = self._unanswered[len(due) :]
         return due

@@ -1,8 +1,9 @@
-"""Nodes whose coordinators are about to end: when they may go, and whose votes are passed on before. Pure.
+"""Decides when a node that is shutting down may exit, and hands its vote over first if necessary.
 
-Such a node says so in its heartbeats. While others serve it goes when a majority is left without it; where none would
-be, the voters first change to those that answer and stay (electorate.py). So disabling one coordinator after the other
-takes the lease of nobody who serves, and the last one has the majority that an orderly end needs.
+A node announces its shutdown in its heartbeats. While other nodes run groups, it may exit only if they keep quorum
+without it. If they would not, the voters first change to those that respond and stay (core/vote/electorate.py).
+Disabling one coordinator after another therefore never costs a serving node its lease, and the last node still has the
+quorum that it needs for an orderly stop.
 """
 
 from typing import Iterable, Mapping
@@ -15,17 +16,19 @@ from sundog.core.ledger.requests import QueryShutdown
 from sundog.core.member.membership import Membership
 from sundog.core.vote import electorate, voters
 
-#: Why a node that is about to end takes no group, by groups; those in no group's nodes say it by the mark alone.
+#: The reason why a node that shuts down takes no group. Heartbeats carry it for each group and under MARK, which also
+#: covers a node that is in no group's node list. Nodes of all versions compare this text, so it must not change.
 LEAVING = "its coordinator is being stopped"
 MARK = "/leaves"
-#: Who is told to end within so many seconds of another ends with it: the votes stay as they are, for the next start.
+#: Nodes that are told to shut down within this many seconds of each other exit together. The voters then stay unchanged
+#: for the next start.
 TOGETHER_S = 3.0
-#: Seconds that a node which leaves may take to stop its groups before it counts as one that stays.
+#: Seconds that a node may take to stop its groups before it counts as a node that keeps serving.
 _PATIENCE_S = 60.0
 
 
 def since(now: float, peers: Membership, before: Mapping[str, float]) -> dict[str, float]:
-    """The nodes that say that they leave, and since when they have been heard to."""
+    """Return the nodes that announce their shutdown, each with the time at which the leader first heard that."""
     return {
         node: before.get(node, now)
         for node, peer in peers.peers.items()
@@ -34,24 +37,24 @@ def since(now: float, peers: Membership, before: Mapping[str, float]) -> dict[st
 
 
 def _owners(view: View, ledger: Ledger) -> set[str]:
-    """The nodes that need a lease."""
+    """Return the nodes that need a lease."""
     owners = {entry.owner for entry in ledger.groups.values() if entry.state != OFFLINE and entry.owner is not None}
     return owners - {node for node in ledger.detached if _has_disarmed(view, node, ledger)}
 
 
 def _has_disarmed(view: View, node: str, ledger: Ledger) -> bool:
-    """A detached node needs its lease until it has learned that it is detached."""
+    """Return whether a detached node can do without a lease. It needs one until it has learned that it is detached."""
     beat = view.peers.peers[node].beat
-    one = ledger.detached[node]
+    record = ledger.detached[node]
     return (
         beat is None
         or not ledger.members[node].joined
-        or (beat.incarnation == one.incarnation and beat.version >= one.version)
+        or (beat.incarnation == record.incarnation and beat.version >= record.version)
     )
 
 
 def _serving(view: View, ledger: Ledger) -> set[str]:
-    """Those that need a majority for longer than their own end takes."""
+    """Return the nodes that need quorum for longer than their own shutdown takes."""
     return {
         owner
         for owner in _owners(view, ledger)
@@ -60,7 +63,7 @@ def _serving(view: View, ledger: Ledger) -> set[str]:
 
 
 def passing(view: View, ledger: Ledger) -> frozenset[str]:
-    """The nodes whose votes are to go to those that stay, if these need them."""
+    """Return the nodes whose votes are handed over, if the remaining nodes need that for quorum."""
     idle = view.leaving.keys() - _owners(view, ledger)
     return (
         frozenset(node for node in idle if view.now >= view.leaving[node] + TOGETHER_S)
@@ -70,24 +73,24 @@ def passing(view: View, ledger: Ledger) -> frozenset[str]:
 
 
 def answer(request: QueryShutdown, view: View, ledger: Ledger, present: electorate.Present) -> Outcome:
-    """May this node end now? The empty text says so."""
+    """Return the reason why the node may not exit yet, as the text of the reply. An empty text lets it exit."""
     others = _owners(view, ledger) - {request.node}
     going = (view.leaving.keys() - others) | {request.node}
     staying = electorate.without(present.answering, going)
     if request.node not in ledger.detached and any(
         entry.owner == request.node and entry.state not in (OFFLINE, STOP_FAILED) for entry in ledger.groups.values()
     ):
-        return Outcome(ledger, True, f"{request.node} has been given a group just then")
+        return Outcome(ledger, True, f"{request.node} has just been assigned a group")
     if not others:
         return Outcome(ledger, True, "")
     if not voters.agree(voters.in_force(ledger, {}), staying):
-        return Outcome(ledger, True, f"{_listed(others)} would have no majority of votes without {_listed(going)}")
+        return Outcome(ledger, True, f"{_listed(others)} would lose quorum without {_listed(going)}")
     late = [node for node in others if not _knows(view, node, ledger)]
-    return Outcome(ledger, True, f"{_listed(late)} has yet to learn who votes" if late else "")
+    return Outcome(ledger, True, f"{_listed(late)} has not received the new voter set yet" if late else "")
 
 
 def told(before: Ledger, after: Ledger, parting: frozenset[str]) -> list[Effect]:
-    """An operator must know which hosts the next start needs."""
+    """Log a handover of votes, because the operator must know which nodes the next cluster start needs."""
     gone = before.voters.keys() - after.next_voters.keys()
     if before.next_voters or not after.next_voters or not gone & parting:
         return []
@@ -95,14 +98,17 @@ def told(before: Ledger, after: Ledger, parting: frozenset[str]) -> list[Effect]
         Journal(
             "VOTES-PASSED-ON",
             "warning",
-            f"{_listed(gone)}: ended, ending or silent. Until they are back "
-            f"the cluster decides, and starts, by a majority of {_listed(after.next_voters)}",
+            f"{_listed(gone)}: stopped, stopping or silent. Until they are back, the cluster needs a majority of "
+            f"{_listed(after.next_voters)} to run and to start",
         )
     ]
 
 
 def _knows(view: View, node: str, ledger: Ledger) -> bool:
-    """Whoever is to lead alone stands only when it knows that nobody else is needed."""
+    """Return whether the node has the newest ledger.
+
+    A node must know that it needs no other vote before it can lead alone.
+    """
     peer = view.peers.peers.get(node)
     return peer is None or peer.beat is None or peer.beat.version >= ledger.version
 

@@ -1,4 +1,4 @@
-"""The leader starts what placement has decided, and retries groups that have failed on all their nodes."""
+"""Starts the groups for which placement has chosen a node, and retries groups that have failed on all their nodes."""
 
 from dataclasses import replace
 
@@ -14,6 +14,7 @@ from sundog.core.place import decide
 
 
 def place(view: View, draft: Draft, nodes: placement.Nodes) -> None:
+    """Assign a node in the draft to each group that should be online and can start."""
     due = decide.due(view.cluster, draft.ledger)
     if not due:
         return
@@ -22,14 +23,15 @@ def place(view: View, draft: Draft, nodes: placement.Nodes) -> None:
         if entry.cause.code in codes.NEVER_STARTED and not group.rules.independent:
             draft.put(group.name, replace(entry, reconfigured=True))
     barred = _barred(view, draft, due)
-    # Groups without a home are due at every beat, and many of them would keep the leader busy.
+    # A group that no node can run is due at every heartbeat. Skip unchanged inputs, or many such groups would keep the
+    # leader busy.
     inputs = [view.cluster, draft.ledger, replace(nodes, load=None)]
     if inputs != view.in_vain:
         decisions = decide.decide(view.cluster, nodes, draft.ledger, barred)
         changed = {
-            name: _forced(view, draft, one.entry)
-            for name, one in decisions.items()
-            if one.entry != draft.ledger.groups.get(name)
+            name: _forced(view, draft, decision.entry)
+            for name, decision in decisions.items()
+            if decision.entry != draft.ledger.groups.get(name)
         }
         if changed:
             draft.ledger = draft.ledger.with_groups(changed)
@@ -42,10 +44,11 @@ def place(view: View, draft: Draft, nodes: placement.Nodes) -> None:
 
 
 def _barred(view: View, draft: Draft, due: list[Group]) -> dict[str, Cause]:
-    """Group -> why it must not start on any node."""
+    """Return the groups that must not start on any node, each with the cause."""
     groups = view.cluster.groups
     ledger = draft.ledger
-    # No configuration gives one thing to two groups: only entries that differ from ours can have what another needs.
+    # A valid configuration never gives one exclusive resource to two groups. So only entries that differ from our
+    # configuration can conflict.
     differing = replace(
         ledger,
         groups={
@@ -56,9 +59,9 @@ def _barred(view: View, draft: Draft, due: list[Group]) -> dict[str, Cause]:
     )
     barred = {}
     for group in due:
-        one = held(ledger.upkeep, group.name) if ledger.upkeep else None
-        if one is not None:
-            barred[group.name] = Cause(codes.SUSPENDED, detail=str(one))
+        suspension = held(ledger.upkeep, group.name) if ledger.upkeep else None
+        if suspension is not None:
+            barred[group.name] = Cause(codes.SUSPENDED, detail=str(suspension))
             continue
         objection = holdings.objection(group, draft.entry(group.name), view.cluster, differing)
         if objection is not None:
@@ -67,7 +70,10 @@ def _barred(view: View, draft: Draft, due: list[Group]) -> dict[str, Cause]:
 
 
 def _forced(view: View, draft: Draft, entry: GroupEntry) -> GroupEntry:
-    """Alone, we may not know of all that the other has had; its leases are over."""
+    """Force the pool import of a start while this node is alone.
+
+    The other node may have run the group without our knowledge, and its leases have expired.
+    """
     force = (
         draft.ledger.alone == view.me
         and entry.state == STARTING
@@ -82,7 +88,10 @@ def _forced(view: View, draft: Draft, entry: GroupEntry) -> GroupEntry:
 
 
 def _again(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> None:
-    """What fails everywhere at once lacks something from outside, which may be back long before the failures age."""
+    """Retry a group that has failed on all its nodes, with backoff.
+
+    Such a group probably lacks something external, which may return long before the failures expire.
+    """
     node = None if view.retries.waits(view.now, group.name) else placement.once_more(group, nodes, draft.ledger)
     if node is None:
         return

@@ -1,6 +1,9 @@
-"""What the leader makes of the ledger, now: one new value from the chosen one and what it has heard. No state.
+"""Computes the next ledger from the chosen ledger and the leader's view.
 
-Order: who is in, who is out, what owners report, what operators ask, where groups go, which go home.
+The steps run in a fixed order. The leader admits nodes, changes the voters, evicts silent nodes and fences them. It
+then records the owners' reports and carries out operator requests. Last, it places offline groups, and begins
+failovers, failbacks and drains. Each step changes a draft, and all changes of one plan are proposed as one ledger
+version. This module keeps no state.
 """
 
 from dataclasses import replace
@@ -43,12 +46,13 @@ from sundog.core.member import join, takeover
 from sundog.core.place import manual, restarts, stops
 from sundog.core.vote import arbiter, electorate, voters
 
-#: A node not heard for this part of L gets no group, and a new leader waits for these beats before it places any.
+#: A node that has been silent for this fraction of the timeout gets no group. A new leader waits _SETTLE_BEATS
+#: heartbeat intervals before it places any group.
 _QUIET = 0.5
 _SETTLE_BEATS = 2
-_AT_REST = 0.5  # of L: from one plan to the next while nothing waits
-_REMEMBERED = 16  # requests in the ledger
-_UPGRADES = 30  # L after which the leader names those that keep the ledger's format back
+_AT_REST = 0.5  # fraction of the timeout between two plans while nothing is pending
+_REMEMBERED = 16  # IDs of completed requests that the ledger keeps
+_UPGRADES = 30  # timeouts after which the leader logs the nodes that hold back the ledger format
 
 
 def make(
@@ -58,7 +62,7 @@ def make(
     learned: recovery.Learned,
     present: electorate.Present,
 ) -> Draft:
-    """The next ledger, of the same version when nothing is to be changed."""
+    """Return the draft of the next ledger. Its version is unchanged if there is nothing to change."""
     draft = Draft(ledger)
     if not ledger.config_version:
         draft.ledger = replace(ledger, config_version=1, config_digest=view.cluster.digest)
@@ -69,7 +73,7 @@ def make(
     _depose(view, draft)
     fencing.follow(view, draft)
     _follow_reports(view, draft)
-    # Who is away may come back with a configuration from before: for it what has changed since stays marked.
+    # An absent node may return with an older configuration, so changed groups stay marked until all nodes are back.
     away = any(node not in ledger.members or not ledger.members[node].joined for node in view.cluster.nodes)
     draft.ledger = holdings.followed(view.cluster, draft.ledger, present.agreed and not away)
     _forget_failures(view, draft, learned)
@@ -86,11 +90,11 @@ def make(
     for origin, envelope in asks.values():
         outcome = request_handlers.carry_out(envelope, view, draft, nodes, present)
         if outcome.ledger is not draft.ledger:
-            done = (*draft.ledger.carried_out, envelope.id)[-_REMEMBERED:]
-            outcome = replace(outcome, ledger=replace(outcome.ledger, carried_out=done))
+            request_ids = (*draft.ledger.carried_out, envelope.id)[-_REMEMBERED:]
+            outcome = replace(outcome, ledger=replace(outcome.ledger, carried_out=request_ids))
         draft.ledger = stops.taken_along(view.cluster.groups, draft.ledger, outcome.ledger)
-        told = Told(envelope.id, outcome.ok, outcome.text, outcome.remedy, outcome.findings, outcome.code)
-        draft.answers.append((origin, told if ledger.format >= formats.THIRD else replace(told, code="")))
+        reply = Told(envelope.id, outcome.ok, outcome.text, outcome.remedy, outcome.findings, outcome.code)
+        draft.answers.append((origin, reply if ledger.format >= formats.THIRD else replace(reply, code="")))
     if draft.ledger.config_version != before.config_version:
         draft.ledger = failback.reconfigured(view.cluster, draft.ledger)
         view.chosen.clear()
@@ -121,17 +125,24 @@ def make(
 
 
 def standbys(view: View, ledger: Ledger, envelope: RequestEnvelope) -> Told:
-    """Every `sundog status` asks this, so it is answered by the chosen ledger, without a plan."""
+    """Report the groups that have no standby.
+
+    Every `sundog status` asks this, so the reply uses the chosen ledger without a plan.
+    """
     alone = placement.alone(view.cluster.groups.values(), nodes_seen(view, ledger), ledger)
     outcome = requests.answered(envelope.request, ledger, Findings(alone))
     return Told(envelope.id, True, outcome.text, findings=outcome.findings)
 
 
 def _settled_at(view: View, ledger: Ledger) -> float:
-    """When those that live have been heard, and what another leader may have changed is known."""
+    """Return when a new leader may place groups: once it has heard the live nodes, and no earlier leader's changes can
+    be unknown.
+    """
     settled_at = view.elected_at + _SETTLE_BEATS * view.cluster.timing.beat_s
-    if view.cluster.arbiter is not None or any(voters.ARBITER in one for one in voters.in_force(ledger, {})):
-        # What another leader has changed by the arbiter's vote is not known here: its leases must end first.
+    if view.cluster.arbiter is not None or any(
+        voters.ARBITER in voter_set for voter_set in voters.in_force(ledger, {})
+    ):
+        # Changes that another leader made with the arbiter's vote are unknown here, so its leases must expire first.
         settled_at = max(settled_at, view.led_at + ledger.wait_s(view.cluster.timing))
     own = view.peers.peers[view.me].beat
     if (
@@ -145,7 +156,10 @@ def _settled_at(view: View, ledger: Ledger) -> float:
 
 
 def _look_again_after(view: View, draft: Draft) -> float:
-    """Seconds; a beat while anything waits. What is reported, or due at a known time, is not waited for."""
+    """Return the seconds until the next plan: one heartbeat interval while anything is pending, otherwise longer.
+
+    Reports and known deadlines trigger a plan sooner.
+    """
     ledger = draft.ledger
     at_rest = (
         not (draft.waits or ledger.next_voters or view.cluster.arbiter)
@@ -160,7 +174,7 @@ def _look_again_after(view: View, draft: Draft) -> float:
 
 
 def nodes_seen(view: View, ledger: Ledger) -> placement.Nodes:
-    """Which nodes could take a group, as the leader sees them."""
+    """Return which nodes could take a group, as the leader sees them."""
     timeout_s = view.cluster.timing.timeout_s
     down: dict[str, str] = {}
     unfit: dict[str, Mapping[str, str]] = {}
@@ -169,7 +183,7 @@ def nodes_seen(view: View, ledger: Ledger) -> placement.Nodes:
         if member is None or not member.joined:
             down[node] = "it is not in the cluster now"
         elif view.proofs.barred_at(node, member.boot_id) is not None:
-            down[node] = "it is kept from its disks, until it boots"
+            down[node] = "it is fenced from its disks until it reboots"
         elif node != view.me and (
             peer.beat is None or view.peers.heard_at(node, member.boot_id) < view.now - _QUIET * timeout_s
         ):
@@ -189,12 +203,14 @@ def nodes_seen(view: View, ledger: Ledger) -> placement.Nodes:
 
 
 def _active_elsewhere(view: View, ledger: Ledger) -> dict[str, str]:
-    """Group -> why no node takes it for now: one that is heard says that it is active there, by right or not."""
+    """Return the groups that must not start because a live node reports them as active, or may do so, each with the
+    reason.
+    """
     waits: dict[str, str] = {}
     for node, peer in view.peers.peers.items():
         beat = peer.beat
         if node != view.me and join.has_yet_to_say(view.now, node, ledger, view.peers, view.cluster.timing):
-            waits.update(dict.fromkeys(view.cluster.groups, f"{node} has yet to say what is active there"))
+            waits.update(dict.fromkeys(view.cluster.groups, f"{node} has not reported its active groups yet"))
         if (
             beat is not None
             and not view.proofs.over(node, beat.boot_id)
@@ -202,15 +218,16 @@ def _active_elsewhere(view: View, ledger: Ledger) -> dict[str, str]:
         ):
             waits.update(
                 {
-                    name: f"{node} says that it is {one.state} there"
-                    for name, one in beat.groups.items()
-                    if one.state != "stopped" and ledger.groups.get(name, NEW).state == OFFLINE
+                    name: f"{node} reports it as {report.state}"
+                    for name, report in beat.groups.items()
+                    if report.state != "stopped" and ledger.groups.get(name, NEW).state == OFFLINE
                 }
             )
     return waits
 
 
 def _admit(view: View, draft: Draft) -> None:
+    """Admit the boots that may join, refuse the others, and free the groups of the boots that they replace."""
     beat_s = view.cluster.timing.beat_s
     for node, peer in view.peers.peers.items():
         beat = peer.beat
@@ -223,7 +240,7 @@ def _admit(view: View, draft: Draft) -> None:
         ):
             draft.ledger = draft.ledger.with_member(node, replace(member, incarnation=beat.incarnation))
         if member is None and view.cluster.digest != draft.ledger.config_digest:
-            continue  # the configuration in force may not have it any more
+            continue  # the node may have been removed from the active configuration
         if (
             beat is None
             or (node != view.me and beat.vote in arbiter.FORKED)
@@ -231,12 +248,12 @@ def _admit(view: View, draft: Draft) -> None:
             or view.now > view.peers.spoke_at(node, beat.boot_id) + join.SILENT_BEATS * beat_s
         ):
             continue
-        verdict = fencing.verdict(view, draft.ledger, node, beat) or join.verdict(
+        decision = fencing.verdict(view, draft.ledger, node, beat) or join.verdict(
             view.now, node, beat, draft.ledger, view.peers, view.cluster.timing
         )
-        if isinstance(verdict, Refused):
-            draft.said += _refuse(view, draft.ledger, node, verdict)
-        elif verdict is None and view.now < view.peers.deaf_at(node, beat.boot_id):
+        if isinstance(decision, Refused):
+            draft.said += _refuse(view, draft.ledger, node, decision)
+        elif decision is None and view.now < view.peers.deaf_at(node, beat.boot_id):
             if join.is_restored(node, beat.boot_id, beat.incarnation, draft.ledger):
                 draft.ledger = electorate.distrusting(draft.ledger, {node: draft.ledger.voters.get(node, "")})
             draft.ledger = draft.ledger.with_member(node, Member(beat.boot_id, beat.incarnation, beat.hostid))
@@ -246,7 +263,8 @@ def _admit(view: View, draft: Draft) -> None:
 
 
 def _refuse(view: View, ledger: Ledger, node: str, refused: Refused) -> list[Effect]:
-    # Who leaves takes its vote along: those who vote are taken in before that, so that a majority is left.
+    # A node that is refused permanently exits and takes its vote along. Admit the other voters first, so that quorum
+    # remains.
     if refused.fatal and view.now < _settled_at(view, ledger):
         return []
     if node != view.me:
@@ -270,7 +288,10 @@ def _vote(view: View, draft: Draft, present: electorate.Present) -> electorate.P
 
 
 def _raise_format(view: View, draft: Draft) -> None:
-    """Only by the configuration in force: a node that ours does not name might know less."""
+    """Raise the ledger format to the newest that all nodes support.
+
+    This needs the active configuration, because a node that ours does not name might support less.
+    """
     if draft.ledger.format < formats.NEWEST and view.cluster.digest == draft.ledger.config_digest:
         known = view.shown_formats()
         draft.ledger = replace(draft.ledger, format=formats.agreed(draft.ledger.format, known.values()))
@@ -279,7 +300,10 @@ def _raise_format(view: View, draft: Draft) -> None:
 
 
 def _note_releases(view: View, draft: Draft) -> None:
-    """Only the leader hears every node's version, and every node's status shows it."""
+    """Record each node's release in the ledger.
+
+    Only the leader hears all of them, but every node's status shows them.
+    """
     known = draft.ledger.releases
     releases = {
         node: known.get(node, "") if peer.beat is None else peer.beat.unfit.get(formats.RELEASE, "")
@@ -291,6 +315,7 @@ def _note_releases(view: View, draft: Draft) -> None:
 
 
 def _depose(view: View, draft: Draft) -> None:
+    """Evict the members whose leases have expired (rule 5)."""
     timeout_s = draft.ledger.wait_s(view.cluster.timing)
     for node, member in draft.ledger.members.items():
         if not member.joined or fencing.is_this(view, node, member):
@@ -299,30 +324,30 @@ def _depose(view: View, draft: Draft) -> None:
         heard_at = view.peers.heard_at(node, member.boot_id)
         deaf_at = view.peers.deaf_at(node, member.boot_id)
         if barred_at is not None or view.now >= deaf_at:
-            # It has had no lease from us for what it has said since.
+            # None of its heartbeats since that time has earned a lease.
             heard_at = min(heard_at, deaf_at, float("inf") if barred_at is None else barred_at)
         if takeover.objection(view.now, heard_at, view.led_at, timeout_s) is not None:
             draft.wake_at = min(draft.wake_at, takeover.due(heard_at, view.led_at, timeout_s))
             continue
-        over = "and the lease that it had has run out"
-        why = (
-            f"{node} is kept from its disks, {over}"
-            if barred_at is not None
-            else f"{node} does not hear this leader any more, {over}"
-            if view.now >= deaf_at
-            else f"{node} has been silent on all links for {timeout_s:g} s: its lease has run out"
-        )
+        if barred_at is not None:
+            reason = f"{node} is fenced from its disks, and its lease has run out"
+        elif view.now >= deaf_at:
+            reason = f"{node} no longer hears the leader, and its lease has run out"
+        else:
+            reason = f"{node} has been silent on all links for {timeout_s:g} s: its lease has run out"
+        # Incident reports of all versions parse "last heard N s ago" (core/cause/legacy.py).
         since = (
             f"last heard {view.now - heard_at:.3f} s ago"
             if heard_at > view.elected_at - timeout_s
             else "not heard since this leader was elected"
         )
         if not draft.ledger.is_detached(node, member.boot_id):
-            draft.said.append(Journal("NODE-DOWN", "warning", f"{why}; {since}", "", node))
+            draft.said.append(Journal("NODE-DOWN", "warning", f"{reason}; {since}", "", node))
         draft.ledger = draft.ledger.with_member(node, replace(member, joined=False))
 
 
 def _follow_reports(view: View, draft: Draft) -> None:
+    """Update each active group from its owner's newest heartbeat."""
     for group, entry in draft.ledger.groups.items():
         peer = view.peers.peers.get(entry.owner) if entry.owner is not None else None
         if peer is None or peer.beat is None or entry.state == OFFLINE or peer.beat.boot_id != entry.boot_id:
@@ -338,7 +363,8 @@ def _follow_reports(view: View, draft: Draft) -> None:
             if (report.state, report.epoch) == ("online", entry.epoch):
                 draft.put(group, holdings.released(group, peer.beat, view.cluster, draft.ledger))
         elif current and entry.state == STARTING and group in peer.beat.unfit:
-            # It knows that it is to start it, and has not begun: nothing else would ever come of it.
+            # The owner knows of the assignment but cannot start the group, which would otherwise stay in this state for
+            # ever.
             cause = Cause(codes.CANNOT_START, entry.owner or "", detail=peer.beat.unfit[group])
             draft.put(group, moves.stop(entry, cause))
 
@@ -350,7 +376,10 @@ def _forget_failures(view: View, draft: Draft, learned: recovery.Learned) -> Non
 
 
 def _forget_removed(view: View, draft: Draft) -> None:
-    """A group that has left the configuration begins anew if it is ever added again; its epoch goes on."""
+    """Reset the groups that were removed from the configuration, in case they are added again.
+
+    Their epochs continue.
+    """
     if view.cluster.digest == draft.ledger.config_digest:
         for group, entry in draft.ledger.groups.items():
             if group not in view.cluster.groups and entry.state == OFFLINE:
@@ -359,7 +388,7 @@ def _forget_removed(view: View, draft: Draft) -> None:
 
 
 def _move_groups(view: View, draft: Draft, nodes: placement.Nodes) -> None:
-    """Running groups that are ill, that have to leave their node, or that go home."""
+    """Begin the failovers, node removals, failbacks and drains that are due for running groups."""
     groups = view.cluster.groups
     for group in groups.values():
         before = draft.ledger
@@ -367,7 +396,7 @@ def _move_groups(view: View, draft: Draft, nodes: placement.Nodes) -> None:
             continue
         relief.relieve(view, draft, group, nodes)
         if draft.entry(group.name).state == STARTING:
-            view.holdups.forget([group.name])  # it has stopped, so nobody holds it up any more
+            view.holdups.forget([group.name])  # the group did stop, so it is no longer in use
         if not view.holdups.waits(view.now, group.name):
             _send_off(draft, group, nodes)
             failback.send_home(view, draft, group, nodes)
@@ -378,10 +407,12 @@ def _move_groups(view: View, draft: Draft, nodes: placement.Nodes) -> None:
 
 
 def _send_off(draft: Draft, group: Group, nodes: placement.Nodes) -> None:
-    """From a node that an operator takes out of the cluster, as soon as another can take it."""
+    """Move a group off a node that is being removed, as soon as another node can run it."""
     entry = draft.entry(group.name)
     if entry.state == ONLINE and entry.owner in draft.vacated:
-        staying = replace(nodes, down={**nodes.down, **dict.fromkeys(draft.vacated, "it leaves the cluster")})
+        staying = replace(
+            nodes, down={**nodes.down, **dict.fromkeys(draft.vacated, "it is being removed from the cluster")}
+        )
         target = placement.place(group, staying, draft.ledger).node
         if target is not None:
             draft.put(group.name, moves.stop(entry, Cause(codes.NODE_REMOVED, entry.owner or ""), target, True))

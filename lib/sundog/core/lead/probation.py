@@ -1,8 +1,8 @@
-"""Groups whose health a coordinator verifies after it has applied a configuration. Pure.
+"""Holds back recovery for groups whose health a coordinator verifies after it has applied a configuration.
 
-If such a group fails, the likely cause is the change, and the remedy is a rollback. So it is neither restarted nor
-moved, and after a failed start it stays offline. Ordinary recovery resumes when the coordinator says so, when that
-coordinator is gone, or when somebody else applies a later configuration.
+If such a group fails, the likely cause is the change, and the remedy is a rollback. So the group is neither restarted
+nor moved, and stays offline after a failed start. Normal recovery resumes when the coordinator ends the probation, when
+that coordinator is gone, or when a later configuration is applied.
 """
 
 from dataclasses import replace
@@ -13,17 +13,19 @@ from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.requests import BeginProbation, EndProbation
 from sundog.core.place import restarts
 
-#: Why an ill group stays where it is.
+#: The reason why an unhealthy group does not fail over.
 REASON = "a change of the configuration is being verified"
 
 
 def mark(node: str, base_version: int) -> str:
-    """GroupEntry.probation for the change that `node` makes to the configuration of that version."""
+    """Return the value of `GroupEntry.probation` for the change that `node` makes to the configuration of
+    that version.
+    """
     return f"{node}/{base_version}"
 
 
 def carried_out(request: Union[BeginProbation, EndProbation], ledger: Ledger) -> Ledger:
-    """The ledger after the request; the same one if nothing changes."""
+    """Return the ledger after the request, or the same ledger if nothing changes."""
     entries = {name: ledger.groups[name] for name in request.groups if name in ledger.groups}
     if isinstance(request, EndProbation):
         changed = {name: _ended(entry) for name, entry in entries.items() if entry.probation == request.mark}
@@ -35,7 +37,9 @@ def carried_out(request: Union[BeginProbation, EndProbation], ledger: Ledger) ->
 
 
 def followed(before: Ledger, ledger: Ledger) -> Ledger:
-    """Keep a group that has just failed from starting elsewhere, and end probations that nobody attends to."""
+    """Keep a group that has just failed from starting elsewhere, and end probations that their coordinator has
+    abandoned.
+    """
     changed = {}
     for name, entry in ledger.groups.items():
         if not entry.probation:
@@ -48,12 +52,12 @@ def followed(before: Ledger, ledger: Ledger) -> Ledger:
 
 
 def failures(entry: GroupEntry) -> set[tuple[str, int]]:
-    """Each failure that is held against the group, as its node and its number there."""
-    return {(one.node, one.count) for one in entry.failures}
+    """Return the group's recorded failures as (node, count) pairs."""
+    return {(failure.node, failure.count) for failure in entry.failures}
 
 
 def _is_attended(probation: str, before: Ledger, ledger: Ledger) -> bool:
-    """Does the same run of that coordinator live, and is its change the latest?"""
+    """Return whether the same run of that coordinator is still a member, and its change is still the latest."""
     node = _node(probation)
     member = ledger.members.get(node)
     return (
@@ -65,7 +69,7 @@ def _is_attended(probation: str, before: Ledger, ledger: Ledger) -> bool:
 
 
 def _ended(entry: GroupEntry) -> GroupEntry:
-    """The leader starts a group that was kept offline."""
+    """End the probation. If it kept the group offline, the leader now starts the group."""
     waits = entry.restarter == _node(entry.probation)
     return replace(entry, probation="", restarter=restarts.LEADER if waits else entry.restarter)
 

@@ -1,6 +1,7 @@
-"""What one leader knows of boots that are over, and of the fencing that is under way. Instants: the leader's.
+"""Tracks the fence operations of one leader, and the boots that are proven to have ended.
 
-A boot that is over stays so: proof is kept by node and boot id, and never speaks for a later boot.
+Proof is kept by node and boot ID, so it never applies to a later boot (rule 5). Times are seconds on the leader's
+clock.
 """
 
 from dataclasses import dataclass, replace
@@ -10,42 +11,48 @@ from sundog.core.ledger.effects import Fence
 from sundog.core.ledger.events import FenceDone
 from sundog.core.member.membership import NEVER
 
-Key = tuple[str, str]  # node, boot id
+Key = tuple[str, str]  # node, boot ID
 _LONGEST_PAUSE_S = 30.0
 
 
 def key(node: str, boot_id: str) -> Key:
-    """What is known goes by the boot: it never speaks for another of the same node."""
+    """Return the key of a fence status.
+
+    It includes the boot ID, so that proof never applies to another boot of the node.
+    """
     return node, boot_id
 
 
 @dataclass(frozen=True)
 class Course:
-    """How far the fencing of one boot has come."""
+    """The progress of fencing one boot."""
 
     tries: int = 0
-    running: bool = False  # the devices are at work; a FenceDone will come
+    running: bool = False  # the devices are working, and a FenceDone will follow
     retry_at: float = NEVER
-    over: bool = False  # proved: nothing of this boot runs any more
-    at: float = NEVER  # when the devices, or the operator, answered
-    said: str = ""  # what they said
-    barred: bool = False  # proved by its disks alone: it may go on speaking
+    over: bool = False  # the boot is proven to be off or barred
+    at: float = NEVER  # when the devices replied, or the operator confirmed
+    said: str = ""  # the text of that reply or confirmation
+    barred: bool = False  # only its disk access is blocked, so it may still send frames
 
 
-def leasable(course: Course) -> bool:
-    """Rule 5: may this boot have another lease? One that is barred may not: its addresses are over with its last."""
-    return not (course.over and course.barred)
+def leasable(status: Course) -> bool:
+    """Return whether this boot may get another lease (rule 5).
+
+    A barred boot may not, so that its IP addresses end with its last lease.
+    """
+    return not (status.over and status.barred)
 
 
 _NONE = Course()
 
 
 class Proofs:
-    """What one leader knows of it. Its successor begins anew: a node that is off is found off."""
+    """The fence status of each boot. It is kept in memory only: a new leader asks the devices again."""
 
     def __init__(self) -> None:
         self.courses: dict[Key, Course] = {}
-        self.ordered: set[Key] = set()  # an operator has asked for these; tried once
+        self.ordered: set[Key] = set()  # boots that an operator wants fenced; each is tried once
 
     def course(self, node: str, boot_id: str) -> Course:
         return self.courses.get(key(node, boot_id), _NONE)
@@ -54,25 +61,28 @@ class Proofs:
         return self.course(node, boot_id).over
 
     def barred_at(self, node: str, boot_id: str) -> Optional[float]:
-        """From when a boot that speaks on has been granted no lease; None: it is not barred."""
+        """Return since when a barred boot has been granted no lease, or None if the boot is not barred."""
         course = self.course(node, boot_id)
         return None if leasable(course) else course.at
 
     def planned(
         self, now: float, fences: list[Fence], confirmed: dict[Key, str], ordered: set[Key], refuted: dict[Key, str]
     ) -> None:
-        """What a plan asks for, what operators said in it, and which answers have turned out wrong."""
+        """Record a plan's fence operations, operator confirmations and orders, and refuted device replies."""
         for fence in fences:
             before = self.course(fence.node, fence.boot_id)
             self.courses[key(fence.node, fence.boot_id)] = replace(before, running=True)
-        for boot, said in confirmed.items():
-            self.courses[boot] = Course(over=True, at=now, said=said)
-        for boot, said in refuted.items():
-            self.courses[boot] = replace(self.courses[boot], over=False, said=said)
+        for boot, reason in confirmed.items():
+            self.courses[boot] = Course(over=True, at=now, said=reason)
+        for boot, reason in refuted.items():
+            self.courses[boot] = replace(self.courses[boot], over=False, said=reason)
         self.ordered |= ordered
 
     def done(self, now: float, event: FenceDone, timeout_s: float) -> None:
-        """The devices have answered: for good, or to be asked again after a pause that doubles from L up to 30 s."""
+        """Record the result of a fence operation.
+
+        A failed one is retried after a pause that doubles from one timeout up to 30 s.
+        """
         boot = key(event.node, event.boot_id)
         before = self.course(event.node, event.boot_id)
         self.ordered.discard(boot)

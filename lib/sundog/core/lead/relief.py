@@ -1,11 +1,12 @@
-"""What the leader does about a group that is ill where it runs, and that a restart there does not help. Pure.
+"""Decides on the failover of a group that is unhealthy, and that local restarts have not recovered.
 
-It moves, if another node could run it now, if it has not moved for such a reason as often as `recovery.moves` allows,
-and if the same resource has not failed elsewhere lately. Else it stays, says so, and the configured final action is
-taken. Never is a working copy given up for none.
+The group fails over if another node can run it now, `recovery.moves` is not used up, and the same resource has not
+recently failed on another node. Otherwise the group stays, the ledger records why, and the configured final action is
+taken. A running copy is never stopped for a failover that has no target.
 
-A group is not blamed for what the cluster can explain. A fault of its host moves it whatever its budget, and leads to
-no final action. While a group that it needs does not serve, it neither moves nor gets its final action.
+A group is not blamed for a failure that the cluster can explain. After a fault of its host it fails over regardless of
+its limit, and no final action is taken. While a group that it depends on is not serving, it gets neither a failover nor
+its final action.
 """
 
 from dataclasses import replace
@@ -24,12 +25,12 @@ from sundog.kinds import MOVE, RESET, RecoveryAction
 
 
 def relieve(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> None:
-    """The next step for an online group, by what its owner has said last."""
+    """Take the next recovery step for an online group, based on its owner's newest report."""
     entry = draft.entry(group.name)
     report = _report(view, group.name, entry)
     if entry.state != ONLINE or report is None or (report.epoch, report.state) != (entry.epoch, "online"):
         return
-    if report.finding.code in (codes.NONE, codes.ADOPTED):  # the first release reports the latter of any group
+    if report.finding.code in (codes.NONE, codes.ADOPTED):  # the first release reports ADOPTED for any group
         if entry.is_unhealthy:
             draft.put(group.name, entry.because(Cause(codes.RECOVERED)))
     elif report.cure != RecoveryAction.WAIT and not nodes.awaited:
@@ -37,84 +38,92 @@ def relieve(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> N
 
 
 def tour(group: str, host_fault: bool) -> str:
-    """The name under which `View.tours` counts moves: those for faults of hosts apart from the group's own."""
+    """Return the group's key in `View.tours`. Failovers for host faults are counted separately from the group's own."""
     return f"{group}/host" if host_fault else group
 
 
 def _report(view: View, group: str, entry: GroupEntry) -> Optional[GroupReport]:
-    """What the boot that has the group says of it."""
+    """Return the newest report on the group from the boot that owns it."""
     peer = view.peers.peers.get(entry.owner) if entry.owner is not None else None
     beat = None if peer is None else peer.beat
     return beat.groups.get(group) if beat is not None and beat.boot_id == entry.boot_id else None
 
 
 def _relieved(view: View, draft: Draft, group: Group, nodes: placement.Nodes, report: GroupReport) -> GroupEntry:
+    """Return the entry of an unhealthy group after the decision: failover, final action, or stay."""
     entry = draft.entry(group.name)
-    cure = report.cure or MOVE
+    action = report.cure or MOVE
     finding = report.finding
     assert entry.owner is not None
     if entry.probation:
         return entry.because(*whys.stays(entry.owner, finding, probation.REASON))
     host_fault = report.cause == causes.HOST_FAULT
-    needed = None if host_fault or cure == RESET else dependencies.first_failing(group, draft.ledger)
+    needed = None if host_fault or action == RESET else dependencies.first_failing(group, draft.ledger)
     if needed is not None:
-        because = f"it needs group {needed}, which does not serve"
-        return entry.because(*whys.stays(entry.owner, finding, because))
-    if report.cause == causes.DEPENDENCY and cure != RESET:
-        return entry  # the owner has yet to learn that the other group serves again
+        reason = f"it depends on group {needed}, which is not serving"
+        return entry.because(*whys.stays(entry.owner, finding, reason))
+    if report.cause == causes.DEPENDENCY and action != RESET:
+        return entry  # the owner has not learned yet that the other group is serving again
     steps = recovery.steps(group, finding.resource, finding.monitor)
-    target, because = _elsewhere(draft, group, entry, finding.resource, steps, nodes, host_fault)
+    target, reason = _elsewhere(draft, group, entry, finding.resource, steps, nodes, host_fault)
     if target is not None and entry.is_unhealthy and view.tours.waits(view.now, tour(group.name, host_fault)):
         target = None
-        because = "it was ill wherever it went, so that it waits longer each time before it moves"
-    if target is not None and cure == RESET:
-        because = _cost_of_reset(view, draft, group, entry, nodes)
-        target = None if because else target
+        reason = "it was unhealthy on every node that it moved to, so each failover waits longer"
+    if target is not None and action == RESET:
+        reason = _cost_of_reset(view, draft, group, entry, nodes)
+        target = None if reason else target
     if target is not None:
         draft.relieved.add(tour(group.name, host_fault))
         failed = recovery.failed(entry, entry.owner, finding, True, report.cause)
-        return replace(moves.stop(failed, finding.recoded(codes.FAILOVER, entry.owner), target), resets=cure == RESET)
-    final = steps.final if cure == MOVE and not host_fault else "nothing"
+        return replace(moves.stop(failed, finding.recoded(codes.FAILOVER, entry.owner), target), resets=action == RESET)
+    final = steps.final if action == MOVE and not host_fault else "nothing"
     if final == "stop-group":
         return replace(moves.stop(entry, finding.recoded(codes.FINAL_STOP, entry.owner)), wanted=OFFLINE)
     if (
         final == "reset-host"
         and draft.ledger.format >= formats.SECOND
-        and all(one.node != entry.owner for one in entry.failures)
+        and all(failure.node != entry.owner for failure in entry.failures)
         and not fence_requests.costs_majority(view, draft.ledger, entry.owner)
     ):
-        # Once: where it comes back to a host that was reset for it, it stays.
+        # Reset a host only once for a group. If the group fails there again, it stays.
         failed = recovery.failed(entry, entry.owner, finding, True, causes.FINAL_RESET)
         return replace(moves.stop(failed, finding.recoded(codes.FINAL_RESET, entry.owner)), resets=True)
-    return entry.because(*whys.stays(entry.owner, finding, because))
+    return entry.because(*whys.stays(entry.owner, finding, reason))
 
 
 def _elsewhere(
     draft: Draft, group: Group, entry: GroupEntry, resource: str, steps: Steps, nodes: placement.Nodes, host_fault: bool
 ) -> tuple[Optional[str], str]:
-    """Where it goes; or None, and why it stays."""
+    """Return the target node, or None and the reason why the group stays."""
     others = placement.others(group, nodes, draft.ledger)
     if not others:
         return None, "it has no other node"
-    # A host fault that no preflight has confirmed may be on every node: only a start there would show it.
-    alike = [one for one in entry.failures if one.cause == causes.HOST_FAULT] if host_fault else recovery.blamed(entry)
-    too = [one.node for one in alike if one.node in others and one.resource == resource]
-    if resource and too:
-        return None, f"{resource} has failed on {too[-1]} as well, so that moving does not help"
-    moved = 0 if host_fault else sum(one.count for one in recovery.blamed(entry) if one.ran)
+    # A host fault that no preflight has confirmed may affect every node. Only a start there would show it.
+    similar = (
+        [failure for failure in entry.failures if failure.cause == causes.HOST_FAULT]
+        if host_fault
+        else recovery.blamed(entry)
+    )
+    also_failed = [failure.node for failure in similar if failure.node in others and failure.resource == resource]
+    if resource and also_failed:
+        return None, f"{resource} has failed on {also_failed[-1]} as well, so a failover would not help"
+    moved = 0 if host_fault else sum(failure.count for failure in recovery.blamed(entry) if failure.ran)
     if moved >= steps.moves:
-        return None, f"it moves no more than {steps.moves} times for that (recovery.moves)"
-    against = [(node, placement.objection(group, node, nodes, draft.ledger)) for node in others]
-    target = next((node for node, why in against if why is None), None)
-    return target, "; ".join(f"{node}: {why}" for node, why in against if why is not None)
+        return None, f"it has reached its failover limit of {steps.moves} (recovery.moves)"
+    objections_by_node = [(node, placement.objection(group, node, nodes, draft.ledger)) for node in others]
+    target = next((node for node, reason in objections_by_node if reason is None), None)
+    return target, "; ".join(f"{node}: {reason}" for node, reason in objections_by_node if reason is not None)
 
 
 def _cost_of_reset(view: View, draft: Draft, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> str:
-    """What speaks against the reset of its host; empty: nothing. Other groups there must have a place to go, too."""
+    """Return why the owner's host must not be reset, or "" if it may.
+
+    Its other groups must have somewhere to go too.
+    """
     if not moves.fences(view.cluster.recovery.on_stop_failed):
         return f"only a reset of {entry.owner} would help, and recovery.on_stop_failed is block"
     if fence_requests.costs_majority(view, draft.ledger, entry.owner or ""):
-        return f"only a reset of {entry.owner} would help, and without it no majority of votes is left"
+        return f"only a reset of {entry.owner} would help, and the cluster would have no quorum without it"
     for name, other in draft.ledger.held(entry.owner or "", entry.boot_id).items():
         report = _report(view, name, other)
         configured = view.cluster.groups.get(name)

@@ -1,12 +1,14 @@
-"""The leader finds the cause of each remembered failure, and clears the failure when that cause is gone (rule 13).
+"""Finds the cause of each recorded failure, and clears the failure when that cause is gone (rule 13).
 
-A failure keeps a group off a node for `recovery.window`. It ends earlier on evidence that fits its cause (causes.py):
-the node's preflight passes after a host fault, a failed preflight or a boot; a host monitor is good again; the group
-that it needs serves again; the resource is configured differently. A preflight that never failed is no evidence.
+A failure keeps a group off a node for `recovery.window`. It ends earlier on evidence that fits its cause
+(core/ledger/causes.py): the node's preflight passes after a host fault, a failed preflight or a reboot; a host monitor
+is healthy again; the group that it depends on is serving again; or the resource's configuration has changed. A
+preflight that never failed is no evidence.
 
 Evidence can mislead, and a link can flap. So the ledger counts the repairs on each node (`GroupEntry.repairs`). The
-first counts at once. Each later one counts only when the evidence has lasted four times as long as for the one before.
-That soon exceeds the window, and the failure then ages like any other. Instants are seconds of the leader's clock.
+first repair counts at once. Each later one counts only when the evidence has lasted four times as long as for the one
+before. That soon exceeds the window, and the failure then expires like any other. Times are seconds on the leader's
+clock.
 """
 
 from dataclasses import replace
@@ -24,12 +26,12 @@ from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 
 _SECOND_REPAIR_S = 30.0
 _GROWTH = 4
-_MOST_REPAIRS = 8  # their wait is several days
+_MOST_REPAIRS = 8  # the wait is several days by then
 _ENDED_BY_BOOT = (causes.UNCHECKED, causes.UNEXPLAINED, causes.HOST_MONITOR)
 
 
 def follow(view: View, draft: Draft, chosen: Ledger) -> None:
-    """Bring the failures of all groups up to date. `chosen` is the ledger that the draft was made from."""
+    """Update the failures of all groups. `chosen` is the ledger that the draft was made from."""
     if draft.ledger.format < formats.THIRD:
         return
     for name, entry in draft.ledger.groups.items():
@@ -42,21 +44,21 @@ def follow(view: View, draft: Draft, chosen: Ledger) -> None:
 
 
 def end_pauses(groups: tuple[str, ...], view: View) -> None:
-    """An operator who clears a group's failures also ends the pauses that they have caused."""
+    """End the backoffs that the groups' failures have caused, because an operator clears those failures."""
     for name in groups:
         view.tours.forget((relief.tour(name, host_fault=False), relief.tour(name, host_fault=True)))
         view.retries.forget((name,))
 
 
 def wait_s(repairs: int) -> float:
-    """How long evidence has to last on a node that has had so many repairs lately."""
+    """Return how long the evidence must last on a node that has had this many recent repairs."""
     return _SECOND_REPAIR_S * _GROWTH ** (repairs - 1) if repairs else 0.0
 
 
 def evidence(failure: Failure, recheck: Optional[Recheck], group: Group, ledger: Ledger) -> Optional[str]:
-    """What shows that the cause of the failure is gone, for the journal; None if nothing does."""
+    """Return the evidence that the cause of the failure is gone, as text for the journal, or None if there is none."""
     if failure.cause == causes.DEPENDENCY:
-        return None if dependencies.first_failing(group, ledger) else "the groups that it needs serve again"
+        return None if dependencies.first_failing(group, ledger) else "the groups that it depends on are serving again"
     if recheck is None or not recheck.passed:
         return None
     if failure.cause in (causes.HOST_FAULT, causes.PREFLIGHT):
@@ -64,19 +66,21 @@ def evidence(failure: Failure, recheck: Optional[Recheck], group: Group, ledger:
     if failure.cause == causes.REBOOTED:
         return "the node has booted since, and its preflight passes"
     good = [name for name in failure.bad_monitors if name not in recheck.bad_monitors]
-    return f"host monitor {good[0]} is good again" if failure.cause == causes.HOST_MONITOR and good else None
+    return f"host monitor {good[0]} is healthy again" if failure.cause == causes.HOST_MONITOR and good else None
 
 
 def definition(cluster: Cluster, group: Group, resource: str) -> int:
-    """A checksum of what the configuration says of a resource, of those that it needs, and of their health checks."""
-    resources = sorted(rechecks.covered(group, resource), key=lambda one: one.name)
-    names = {one.name for one in resources}
-    monitors = sorted((one for one in group.monitors if one.resource in names), key=lambda one: one.name)
-    files = [cluster.files.get(word) for one in resources for word in one.words if isinstance(word, str)]
+    """Return a checksum of the configuration of a resource, of the resources that it needs, and of their
+    health checks.
+    """
+    resources = sorted(rechecks.covered(group, resource), key=lambda item: item.name)
+    names = {item.name for item in resources}
+    monitors = sorted((item for item in group.monitors if item.resource in names), key=lambda item: item.name)
+    files = [cluster.files.get(word) for item in resources for word in item.words if isinstance(word, str)]
     described = (
-        [(one.name, one.type, one.needs, one.params, one.watch) for one in resources],
+        [(item.name, item.type, item.needs, item.params, item.watch) for item in resources],
         files,
-        [(one.type, one.params, one.watch, one.tries, one.start_wait_s, one.zone) for one in monitors],
+        [(item.type, item.params, item.watch, item.tries, item.start_wait_s, item.zone) for item in monitors],
     )
     return crc32(repr(described).encode(errors="replace"))
 
@@ -92,19 +96,19 @@ def _follow_failure(view: View, draft: Draft, chosen: Ledger, group: Group, old:
         failure = replace(failure, config_version=draft.ledger.config_version, definition=present)
     entry = draft.entry(group.name)
     if failure != old:
-        failures = tuple(failure if one is old else one for one in entry.failures)
+        failures = tuple(failure if other is old else other for other in entry.failures)
         draft.put(group.name, replace(entry, failures=failures))
     if failure.cause == causes.PREFLIGHT != old.cause:
-        # Preflight sees this fault, so a node that passes it is worth a move.
+        # Preflight detects this fault, so a failover to a node that passes preflight is worthwhile.
         view.tours.forget((relief.tour(group.name, host_fault=True),))
-    shown = evidence(failure, recheck, group, draft.ledger)
+    proof = evidence(failure, recheck, group, draft.ledger)
     repairs = entry.repairs.get(failure.node, 0)
-    if shown and view.evidence.age_s(view.now, (group.name, failure.node, failure.epoch)) >= wait_s(repairs):
-        _clear(view, draft, group.name, failure, shown, min(repairs + 1, _MOST_REPAIRS))
+    if proof and view.evidence.age_s(view.now, (group.name, failure.node, failure.epoch)) >= wait_s(repairs):
+        _clear(view, draft, group.name, failure, proof, min(repairs + 1, _MOST_REPAIRS))
 
 
 def _recheck(view: View, ledger: Ledger, group: str, failure: Failure) -> Optional[Recheck]:
-    """What the present boot of the node has found since this very failure."""
+    """Return the result of the check that the node's current boot ran after this failure, if there is one."""
     peer = view.peers.peers.get(failure.node)
     member = ledger.members.get(failure.node)
     if peer is None or peer.beat is None or member is None or not member.joined or peer.beat.boot_id != member.boot_id:
@@ -120,7 +124,10 @@ def _has_booted(node: str, before: Ledger, after: Ledger) -> bool:
 
 
 def _with_cause(failure: Failure, recheck: Optional[Recheck], group: Group, ledger: Ledger, booted: bool) -> Failure:
-    """Only the first check after a failure can explain it: what goes wrong later was not its cause."""
+    """Return the failure with its cause.
+
+    Only the first check after a failure can explain it, since later faults did not cause it.
+    """
     if booted and failure.cause in _ENDED_BY_BOOT:
         return replace(failure, cause=causes.REBOOTED, bad_monitors=())
     if failure.cause == causes.UNCHECKED and not failure.ran and dependencies.first_failing(group, ledger):
@@ -135,7 +142,7 @@ def _with_cause(failure: Failure, recheck: Optional[Recheck], group: Group, ledg
     return replace(failure, cause=cause, bad_monitors=recheck.bad_monitors)
 
 
-def _clear(view: View, draft: Draft, group: str, failure: Failure, because: str, repairs: int) -> None:
+def _clear(view: View, draft: Draft, group: str, failure: Failure, reason: str, repairs: int) -> None:
     entry = recovery.cleared(draft.entry(group), failure.node)
     draft.put(group, replace(entry, repairs={**entry.repairs, failure.node: repairs}) if repairs else entry)
     view.tours.shorten(view.now, (relief.tour(group, failure.cause in causes.EXPLAINED),))
@@ -143,7 +150,7 @@ def _clear(view: View, draft: Draft, group: str, failure: Failure, because: str,
         Journal(
             "FAILURE-CLEARED",
             "notice",
-            f"group {group} may run on {failure.node} again: {because}",
+            f"group {group} may run on {failure.node} again: {reason}",
             group,
             failure.node,
         )
@@ -151,8 +158,8 @@ def _clear(view: View, draft: Draft, group: str, failure: Failure, because: str,
 
 
 def _without_old_repairs(view: View, group: str, entry: GroupEntry) -> GroupEntry:
-    """The count of a node begins anew after a whole window in which no failure was held against it."""
-    failed = {one.node for one in entry.failures}
+    """Reset the repair count of each node that has had no failure for a whole `recovery.window`."""
+    failed = {failure.node for failure in entry.failures}
     kept: dict[str, int] = {
         node: count
         for node, count in entry.repairs.items()

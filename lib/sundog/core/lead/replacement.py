@@ -1,8 +1,8 @@
-"""Let a reinstalled host take the place of a node. Pure.
+"""Lets a reinstalled host take the place of a node.
 
 The node stays in the configuration and in the ledger, so a host that returns from an old backup is still recognised.
 The vote of the old installation is revoked, because the new one does not remember what the old one acknowledged. The
-new installation has a new life, which electorate.py makes a voter by an ordinary change of the voters.
+new installation has a new store ID, which core/vote/electorate.py adds by an ordinary change of the voters.
 """
 
 from dataclasses import replace
@@ -18,7 +18,10 @@ from sundog.core.vote import electorate, voters
 
 
 def carry_out(request: ReplaceNode, base_digest: str, view: View, ledger: Ledger) -> Outcome:
-    """A replacement gets a configuration version, with the same texts, so that the history shows it."""
+    """Revoke the node's vote and clear its failures, or refuse.
+
+    A replacement gets a new configuration version with the same files, so that the history shows it.
+    """
     node = request.node
     refused = _refusal(node, view, ledger)
     if refused is not None or request.dry_run:
@@ -31,7 +34,8 @@ def carry_out(request: ReplaceNode, base_digest: str, view: View, ledger: Ledger
             "repeat the command in a moment",
         )
     if voters.ARBITER not in ledger.voters:
-        # The ping arbiter needs both nodes among the voters. There the old life ends when the new host is admitted.
+        # The ping arbiter needs both nodes among the voters. With it, the old store ID is revoked when the new host
+        # joins.
         ledger = electorate.distrusting(ledger, {node: ledger.voters.get(node, voters.NOBODY)})
     ledger = ledger.with_groups(
         {name: recovery.cleared(entry, node) for name, entry in ledger.groups.items() if entry.failures}

@@ -1,7 +1,7 @@
-"""The leader's table of requests: one handler for each request class. Pure.
+"""The leader's table of requests, with one handler for each request class.
 
-A handler returns the reply with the ledger after the request. It may also leave notes in the draft or the view, which
-later steps of the plan act on. QueryStandbys has no handler here, because it is answered without a plan.
+A handler returns the reply together with the ledger after the request. It may also leave notes in the draft or the
+view, which later steps of the plan act on. QueryStandbys has no handler here, because it is answered without a plan.
 """
 
 from dataclasses import dataclass
@@ -74,7 +74,7 @@ from sundog.core.vote import electorate
 
 @dataclass(frozen=True)
 class RequestContext:
-    """What a handler may use beside its request."""
+    """The state that a handler may use besides its request."""
 
     view: View
     draft: Draft
@@ -92,7 +92,7 @@ def carry_out(
 ) -> Outcome:
     """Run the handler of a request, unless the ledger shows that the request was carried out before."""
     if envelope.id in draft.ledger.carried_out:
-        # It comes again where its answer is lost and the leader dies: what was asked after it is not undone.
+        # A request is repeated if its reply is lost and the leader dies. It must not undo later requests.
         return Outcome(draft.ledger, True, "it was carried out already")
     context = RequestContext(view, draft, nodes, present, envelope.base_digest)
     return _HANDLERS[type(envelope.request)](envelope.request, context)
@@ -150,35 +150,36 @@ def _check_new_members(nodes: tuple[str, ...], context: RequestContext) -> Optio
 
 
 def _too_early(view: View, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[Outcome]:
-    """The refusal where a node does not know that others come or go.
+    """Return a refusal if a node may run a version that does not support adding and removing nodes, else None.
 
-    One that is away matters where one comes: back, and leading, it would not hear that, nor have it fenced.
+    An absent node matters if a node is being added. If it returned and became the leader, it would neither hear the new
+    node nor fence it.
     """
     if ledger.format >= formats.SECOND:
         return None
     gone = requests.gone(nodes, ledger)
-    comes = not nodes or any(name not in ledger.members for name in nodes)
+    adds_node = not nodes or any(name not in ledger.members for name in nodes)
     old = [
         node
         for node, newest in view.shown_formats().items()
         if newest < formats.SECOND
         and node in ledger.members
-        and (ledger.members[node].joined or (comes and node not in gone))
+        and (ledger.members[node].joined or (adds_node and node not in gone))
     ]
     if not old:
         return None
     return Outcome(
         ledger,
         False,
-        f"{', '.join(old)}: not heard yet, or of an earlier version",
-        "sundog log tells it with FORMAT; a host that stays away is taken out first",
+        f"{', '.join(old)}: not heard yet, or running an earlier version",
+        "wait for the entry FORMAT in 'sundog log'; remove a node that will not return first",
     )
 
 
 def _not_clean(view: View, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[Outcome]:
-    """The refusal of a configuration without a node that has something active without right.
+    """Return a refusal if a node to be removed has, or may have, an active group that is not assigned to it, else None.
 
-    Nobody listens to it once it is out, and what it has would start elsewhere.
+    The cluster ignores a removed node, so the group would start a second time elsewhere.
     """
     timing = view.cluster.timing
     for node in requests.gone(nodes, ledger):
@@ -189,14 +190,18 @@ def _not_clean(view: View, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[O
             or view.proofs.over(node, beat.boot_id)
             or view.now >= view.peers.spoke_at(node, beat.boot_id) + timing.timeout_s
         )
-        wrong = [] if beat is None or silent else join.unclean(node, beat, ledger)
-        if wrong or join.has_yet_to_say(view.now, node, ledger, view.peers, timing):
-            what = f"{', '.join(wrong)} active there without right" if wrong else "it has yet to say what is active"
+        unassigned = [] if beat is None or silent else join.unclean(node, beat, ledger)
+        if unassigned or join.has_yet_to_say(view.now, node, ledger, view.peers, timing):
+            reason = (
+                f"{', '.join(unassigned)} active there without being assigned to it"
+                if unassigned
+                else "it has not reported its active groups yet"
+            )
             return Outcome(
                 ledger,
                 False,
-                f"{node} cannot leave the cluster yet: {what}",
-                "do the same again when that has stopped, or the host is off: sundog log",
+                f"{node} cannot leave the cluster yet: {reason}",
+                "repeat the command when they have stopped or the host is off; see 'sundog log'",
             )
     return None
 

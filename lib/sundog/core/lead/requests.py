@@ -1,4 +1,9 @@
-"""What an operator asks for, as changes of the ledger, or a refusal that says why. Pure."""
+"""Turns an operator's requests about groups and the configuration into ledger changes or refusals.
+
+Commands and coordinators of earlier versions recognise some refusals by their text (see core/cause/legacy.py). These
+phrases must stay: "there is no group" at the start, "is no request", and "it is suspended" or "it is drained" in a text
+that begins with "group NAME".
+"""
 
 from dataclasses import dataclass, replace
 from typing import Any, Callable, Iterable, Mapping, Optional, Union
@@ -34,19 +39,21 @@ from sundog.core.vote import electorate, voters
 
 @dataclass(frozen=True)
 class Outcome:
+    """The reply to a request, and the ledger after it."""
+
     ledger: Ledger
     ok: bool
     text: str
     remedy: str = ""
     findings: Optional[Findings] = None
-    code: str = ""  # of a refusal
+    code: str = ""  # the error code of a refusal
 
 
-def answered(request: LeaderRequest, ledger: Ledger, found: Findings) -> Outcome:
-    """The answer to a question, in the format that every node reads."""
+def answered(request: LeaderRequest, ledger: Ledger, findings: Findings) -> Outcome:
+    """Return the reply to a query, in a format that every node can read."""
     if ledger.format < formats.SECOND:
-        return Outcome(ledger, True, as_text(request_codec.name_of(request), found))
-    return Outcome(ledger, True, "", findings=found)
+        return Outcome(ledger, True, as_text(request_codec.name_of(request), findings))
+    return Outcome(ledger, True, "", findings=findings)
 
 
 def carry_out(request: GroupRequest, ledger: Ledger, group: Optional[Group], nodes: placement.Nodes) -> Outcome:
@@ -55,14 +62,14 @@ def carry_out(request: GroupRequest, ledger: Ledger, group: Optional[Group], nod
     if group is not None:
         return _GROUP_HANDLERS[type(request)](request, ledger, group, entry, nodes)
     if isinstance(request, OfflineGroup) and request.group in ledger.groups:
-        return _offline(request, ledger, None, entry, nodes)  # it has left the configuration while it ran
+        return _offline(request, ledger, None, entry, nodes)  # it was removed from the configuration while it ran
     return Outcome(
         ledger, False, f"there is no group {request.group}", "sundog status lists the groups", code=codes.UNKNOWN_GROUP
     )
 
 
 def for_each(batch: BatchRequest, ledger: Ledger, groups: Mapping[str, Group], nodes: placement.Nodes) -> Outcome:
-    """As if the groups were asked for one after another. The verdicts name those that are refused."""
+    """Carry out a request for each group in turn. The verdicts of the reply name the groups that were refused."""
     refused = {}
     for request in _split_batch(batch):
         outcome = carry_out(request, ledger, groups.get(request.group), nodes)
@@ -85,16 +92,17 @@ def apply_configuration(
 ) -> Outcome:
     """Activate a configuration, or refuse it. The sender has compared it with the one of `base_digest`."""
     if request.digest == ledger.config_digest:
-        return Outcome(ledger, True, f"configuration {ledger.config_version} is in force already")
+        return Outcome(ledger, True, f"configuration {ledger.config_version} is already active")
     if base_digest not in (ledger.config_digest, request.digest):
-        # What it changes was worked out from another one; or it is the node's own, which was changed by hand.
+        # Continue only if the change was computed from the active configuration, or is the node's own file, edited by
+        # hand.
         return Outcome(
             ledger,
             False,
-            f"configuration {ledger.config_version} has come into force, and the node where "
-            "this one was applied has not got it",
-            "apply it again in a moment, with what has changed "
-            "meanwhile; a cluster.yaml that was changed by hand on that node is applied first",
+            f"configuration {ledger.config_version} has become active, and the node where this one was applied does "
+            "not have it yet",
+            "merge the changes made in the meantime, and apply again in a moment; if cluster.yaml was edited by hand "
+            "on that node, apply that file first",
         )
     changed = [name for name in request.changed_groups if name]
     extends = holdings.extensible(request.live_groups, ledger)
@@ -103,27 +111,28 @@ def apply_configuration(
     )
     if refused is not None:
         return refused
-    why = electorate.refusal(ledger, request.voters, present.answering) if request.voters else None
-    if why is not None:
+    reason = electorate.refusal(ledger, request.voters, present.answering) if request.voters else None
+    if reason is not None:
         return Outcome(
             ledger,
             False,
-            f"with these vote holders the cluster would stop: {why}",
-            "sundog quorum status; bring back those that are silent, or add others first",
+            f"with these voters the cluster would have no quorum: {reason}",
+            "see 'sundog quorum status'; bring the silent voters back, or add others first",
         )
     if request.changes_members and voters.ARBITER in {*ledger.voters, *ledger.next_voters, *request.voters}:
         return Outcome(
             ledger,
             False,
-            "nodes cannot come or go while ping targets vote: they break the tie of two that stay the same",
-            "apply 'arbiter: none' alone first; sundog quorum status tells when it is done",
+            "nodes cannot be added or removed while ping targets vote: this tie-breaker works only for a fixed pair "
+            "of nodes",
+            "first apply only 'arbiter: none'; 'sundog quorum status' shows when that is done",
         )
     if is_forgetful(request, ledger, present):
         return Outcome(
             ledger,
             False,
-            "none of its vote holders votes now, and a new node could begin a second cluster with them",
-            "change who votes when every node has been in the cluster: sundog node list",
+            "none of its voters has a vote now, so a new node could start a second cluster with them",
+            "change the voters after every node has joined once; see 'sundog node list'",
         )
     version = ledger.config_version + 1
     ledger = holdings.extended(extends, ledger)
@@ -139,59 +148,68 @@ def apply_configuration(
 
 
 def is_forgetful(request: ApplyConfiguration, ledger: Ledger, present: electorate.Present) -> bool:
-    """Would a node that comes anew find no holder that knows the ledger? All must promise before a cluster begins.
+    """Return whether a new node would find no voter that knows the ledger.
 
-    One that was added before, and has yet to start for the first time, comes anew as well.
+    A new cluster begins only if all voters promise and none has a ledger, so one current voter prevents it. A node that
+    was added earlier but has never started counts as new too.
     """
     nodes = request.nodes or (present.nodes if request.voters else ())
     return any(name not in ledger.members for name in nodes) and not any(
-        ledger.voters.get(name) == life for name, life in present.answering.items() if name in request.voters
+        ledger.voters.get(name) == store_id for name, store_id in present.answering.items() if name in request.voters
     )
 
 
 def gone(nodes: tuple[str, ...], ledger: Ledger) -> tuple[str, ...]:
-    """The nodes in the ledger that are not among those of a new configuration; empty: it has the same as before."""
+    """Return the ledger's members that are not in `nodes`. An empty `nodes` means that the nodes do not change."""
     return tuple(name for name in ledger.members if nodes and name not in nodes)
 
 
 def without(nodes: tuple[str, ...], ledger: Ledger) -> Ledger:
-    """Nobody admits them again but a leader whose configuration is in force, and has them (plan.py)."""
+    """Return the ledger without these members.
+
+    They can be admitted again only by a leader that has the active configuration, and only if that names them
+    (core/lead/plan.py).
+    """
     members = {name: member for name, member in ledger.members.items() if name not in nodes}
     return replace(ledger, members=members) if nodes else ledger
 
 
 def ties(node: str, ledger: Ledger) -> str:
-    """What keeps a node in the cluster that is to leave it, as a sentence; "": nothing does."""
-    has = [name for name, entry in ledger.groups.items() if entry.owner == node and entry.state != OFFLINE]
-    if has:
-        return f"{node} has group {', '.join(has)}: {ledger.groups[has[0]].why}"
+    """Return what keeps a node from being removed, as a sentence, or "" if nothing does."""
+    owned = [name for name, entry in ledger.groups.items() if entry.owner == node and entry.state != OFFLINE]
+    if owned:
+        return f"{node} has group {', '.join(owned)}: {ledger.groups[owned[0]].why}"
     return f"{node} votes" if node in ledger.voters or node in ledger.next_voters else ""
 
 
 def _still_there(nodes: Iterable[str], ledger: Ledger) -> Optional[Outcome]:
-    """The refusal of a configuration without these nodes. Who is in no configuration has no lease, vote or device."""
-    why = next(filter(None, (ties(node, ledger) for node in nodes)), "")
+    """Return the refusal of a configuration without these nodes, or None.
+
+    A removed node has no lease, vote or fence device.
+    """
+    reason = next(filter(None, (ties(node, ledger) for node in nodes)), "")
     return (
         Outcome(
             ledger,
             False,
-            f"it cannot leave the cluster yet: {why}",
-            "sundog node remove NAME takes groups and vote from it first",
+            f"a node cannot leave the cluster yet: {reason}",
+            "run 'sundog node remove NAME', which first moves its groups and removes its vote",
         )
-        if why
+        if reason
         else None
     )
 
 
 def still_active(groups: Iterable[str], ledger: Ledger) -> Optional[Outcome]:
-    """The refusal of a configuration that changes the resources of these groups; None: all of them are offline."""
+    """Return the refusal of a configuration that changes the resources of these groups, or None if all are offline."""
     active = [name for name in groups if ledger.groups.get(name, GroupEntry()).state != OFFLINE]
     return (
         Outcome(
             ledger,
             False,
-            f"group {', '.join(active)}: its resources change while it is not offline",
-            f"sundog group offline {active[0]} first, and online after; 'sundog apply --yes' does both",
+            f"group {', '.join(active)}: its resources cannot change while it is not offline",
+            f"run 'sundog group offline {active[0]}' first and bring it online afterwards; 'sundog apply --yes' "
+            "does both",
         )
         if active
         else None
@@ -201,17 +219,17 @@ def still_active(groups: Iterable[str], ledger: Ledger) -> Optional[Outcome]:
 def _offline(
     request: OfflineGroup, ledger: Ledger, group: Optional[Group], entry: GroupEntry, nodes: placement.Nodes
 ) -> Outcome:
-    gentle = not request.force
+    graceful = not request.force
     requested = Cause(codes.OFFLINE_REQUESTED)
-    new = replace(moves.stop(entry, requested, None, gentle), wanted=OFFLINE, target=None)
-    if not gentle:
+    new = replace(moves.stop(entry, requested, None, graceful), wanted=OFFLINE, target=None)
+    if not graceful:
         new = replace(new, gentle=False)
     if entry.state == OFFLINE and entry.wanted != OFFLINE:
         new = new.because(requested)
     if request.restarter and ledger.format >= formats.SECOND:
         new = restarts.begun(entry, request.restarter) if entry.wanted == ONLINE or entry.restarter else entry
     elif entry.restarter:
-        causes = [requested if one.code == codes.RESTART_REQUESTED else one for one in new.causes]
+        causes = [requested if cause.code == codes.RESTART_REQUESTED else cause for cause in new.causes]
         new = replace(new, restarter="").because(*causes)
     where = "is offline" if entry.state == OFFLINE else f"is stopping on {entry.owner}"
     return Outcome(_with(ledger, request.group, entry, new), True, f"group {request.group} {where}")
@@ -223,7 +241,7 @@ def _restart(request: RestartGroup, ledger: Ledger, group: Group, entry: GroupEn
         return Outcome(
             ledger,
             False,
-            "not every host has shown yet that its version of Sundog knows of restarts",
+            "not every node is known to run a version of Sundog that can restart a group",
             f"sundog group offline {name}, then online",
         )
     if entry.state != ONLINE:
@@ -257,13 +275,14 @@ def _restart(request: RestartGroup, ledger: Ledger, group: Group, entry: GroupEn
 
 def _online(request: OnlineGroup, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
     if request.restarter and ledger.format >= formats.SECOND and not entry.restarter:
-        return Outcome(ledger, True, f"group {request.group} is {entry.state}: {entry.why}")  # a later request counts
+        # a later request has replaced the restart
+        return Outcome(ledger, True, f"group {request.group} is {entry.state}: {entry.why}")
     if request.node and entry.state in (STARTING, ONLINE) and request.node != entry.owner:
         return _move(MoveGroup(request.group, request.node), ledger, group, entry, nodes)
     if request.node and request.node != entry.owner or entry.state == OFFLINE and request.node:
-        why = placement.objection(group, request.node, nodes, ledger)
-        if why is not None:
-            return _refused(request, ledger, why)
+        reason = placement.objection(group, request.node, nodes, ledger)
+        if reason is not None:
+            return _refused(request, ledger, reason)
     new = replace(
         entry,
         wanted=ONLINE,
@@ -280,13 +299,12 @@ def _online(request: OnlineGroup, ledger: Ledger, group: Group, entry: GroupEntr
         )
     if entry.state in (STARTING, ONLINE):
         new = replace(new, target=None)
-    where = (
-        f"is {entry.state} on {entry.owner}"
-        if entry.state in (STARTING, ONLINE)
-        else f"starts on {request.node}"
-        if request.node
-        else "starts"
-    )
+    if entry.state in (STARTING, ONLINE):
+        where = f"is {entry.state} on {entry.owner}"
+    elif request.node:
+        where = f"starts on {request.node}"
+    else:
+        where = "starts"
     if entry.cause.code == codes.WAITS_FOR_FENCE:
         where = f"starts when {entry.owner} is fenced"
     if objections.is_lost(entry, ledger):
@@ -297,16 +315,16 @@ def _online(request: OnlineGroup, ledger: Ledger, group: Group, entry: GroupEntr
 def _move(
     request: Union[MoveGroup, HandOverGroup], ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes
 ) -> Outcome:
-    gentle = not request.force
+    graceful = not request.force
     if (
         group.rules.together
-        and gentle
+        and graceful
         and entry.state == STOPPING
         and entry.target
         and request.node in ("", entry.target)
     ):
         return Outcome(ledger, True, f"group {request.group} is on its way to {entry.target}")
-    if entry.state not in (STARTING, ONLINE) and (gentle or not entry.gentle):
+    if entry.state not in (STARTING, ONLINE) and (graceful or not entry.gentle):
         return Outcome(
             ledger,
             False,
@@ -318,13 +336,15 @@ def _move(
         return Outcome(ledger, True, f"group {request.group} is on {entry.owner} already")
     others = [request.node] if request.node else placement.others(group, nodes, ledger)
     reasons = [(node, placement.objection(group, node, nodes, ledger)) for node in others]
-    target = next((node for node, why in reasons if why is None), None)
+    target = next((node for node, reason in reasons if reason is None), None)
     if target is None:
-        return _refused(request, ledger, "; ".join(f"{node}: {why}" for node, why in reasons) or "it has no other node")
+        return _refused(
+            request, ledger, "; ".join(f"{node}: {reason}" for node, reason in reasons) or "it has no other node"
+        )
     is_shutdown = isinstance(request, HandOverGroup)
     cause = Cause(codes.SHUTDOWN, entry.owner or "") if is_shutdown else Cause(codes.MOVE_REQUESTED, target)
-    new = replace(moves.stop(entry, cause, target, gentle), wanted=ONLINE)
-    if not gentle:
+    new = replace(moves.stop(entry, cause, target, graceful), wanted=ONLINE)
+    if not graceful:
         new = replace(new, gentle=False)
     text = f"group {request.group} moves from {entry.owner} to {target}"
     partners = [name for name in group.rules.together if ledger.groups.get(name, GroupEntry()).state != OFFLINE]
@@ -333,9 +353,10 @@ def _move(
 
 
 def _leave(request: HandOverGroup, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
-    """Its owner's coordinator ends: it goes to another node, or stops where none takes it, and is wanted as before.
+    """Move a group off a node that shuts down, or stop it if no node can run it. Its wanted state stays unchanged.
 
-    What stopped without the ledger's knowledge would be taken to run there still, and the node be fenced for it.
+    If the group stopped without a ledger change, it would still count as running there, and the node would be fenced
+    for it.
     """
     moved = _move(request, ledger, group, entry, nodes)
     if not moved.ok and entry.state == STOPPING and entry.cause.code in codes.SHUTDOWNS:
@@ -351,18 +372,21 @@ def _clear(request: ClearFailures, ledger: Ledger, group: Group, entry: GroupEnt
     new = recovery.cleared(entry, request.node)
     if entry.state == STOP_FAILED:
         new = replace(new, state=STOPPING, gentle=False).because(Cause(codes.STOP_RETRIED))
-    return Outcome(_with(ledger, request.group, entry, new), True, f"failures of group {request.group} are forgotten")
+    return Outcome(_with(ledger, request.group, entry, new), True, f"failures of group {request.group} are cleared")
 
 
 def _accept(
     request: AcceptIdentity, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes
 ) -> Outcome:
-    """Its pools are not those that they were, on purpose: what its owner has counts, or what its next one finds."""
-    what = ", ".join(one for one in entry.known if one in entry.holds) or "its pools"
+    """Forget the recorded identities of the group's resources, which were replaced on purpose.
+
+    The identities on the current owner are recorded instead, or those found at the next start.
+    """
+    resources = ", ".join(resource for resource in entry.known if resource in entry.holds) or "its pools"
     text = (
-        f"group {request.group} is known by what it has on {entry.owner}"
+        f"group {request.group} now accepts the resource identities found on {entry.owner}"
         if entry.state == ONLINE
-        else f"group {request.group} takes what its next start finds as {what}"
+        else f"group {request.group} will accept a new identity for {resources} at its next start"
     )
     return Outcome(_with(ledger, request.group, entry, replace(entry, known={})), True, text)
 
@@ -385,12 +409,12 @@ def _refuse_unknown(
     )
 
 
-def _refused(request: Union[OnlineGroup, MoveGroup, HandOverGroup], ledger: Ledger, why: str) -> Outcome:
+def _refused(request: Union[OnlineGroup, MoveGroup, HandOverGroup], ledger: Ledger, reason: str) -> Outcome:
     return Outcome(
         ledger,
         False,
-        f"group {request.group} cannot go there: {why}",
-        f"sundog explain {request.group}; what is mended there counts half a minute later",
+        f"group {request.group} cannot go there: {reason}",
+        f"see 'sundog explain {request.group}'; standby nodes are checked again every 30 s",
         code=_maintenance_or(codes.CANNOT_PLACE, request.group, request.node, ledger),
     )
 

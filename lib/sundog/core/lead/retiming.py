@@ -1,6 +1,9 @@
-"""How the leader stretches time-outs, or brings in another `timing.timeout`, while leases are alive. Pure.
+"""Applies a timeout multiplier or a new `timing.timeout` while leases are valid (rule 5).
 
-One value changes with each ledger. The wait grows before the leases do, and shrinks after the long ones are over.
+During a change the ledger holds three values: the length of a lease, the wait before a failover, and the timeout that
+paces heartbeats and elections. No valid lease may be longer than the wait. So only one value changes with each ledger.
+The wait grows before the leases do, and shrinks only after the long leases have expired. docs/safety.md has the
+argument.
 """
 
 from dataclasses import replace
@@ -17,6 +20,7 @@ from sundog.core.ledger.timeouts import Timeouts, factor, subject
 
 
 def carry_out(request: Union[StretchTimeouts, ResetTimeouts], cluster: Cluster, ledger: Ledger) -> Outcome:
+    """Set or end the timeout multiplier of a group or of the cluster, or refuse."""
     if request.group and request.group not in cluster.groups:
         return Outcome(ledger, False, f"there is no group {request.group}", "sundog status lists the groups")
     if isinstance(request, ResetTimeouts):
@@ -27,8 +31,8 @@ def carry_out(request: Union[StretchTimeouts, ResetTimeouts], cluster: Cluster, 
         return Outcome(
             ledger,
             False,
-            f"{ledger.alone} carries on alone, and the other host would not know of longer leases",
-            "bring the other host back first, or stretch the time-outs of one group",
+            f"{ledger.alone} is running alone, and the other node would not learn of the longer leases",
+            "bring the other node back first, or extend the timeouts of a single group",
         )
     new = request.stretch
     if new is None:
@@ -36,39 +40,46 @@ def carry_out(request: Union[StretchTimeouts, ResetTimeouts], cluster: Cluster, 
     return Outcome(
         replace(ledger, stretches={**ledger.stretches, request.group: new}),
         True,
-        f"{subject(request.group)} is stretched {new.factor:g} times",
+        f"{subject(request.group)} is multiplied by {new.factor:g}",
     )
 
 
 def _end(request: ResetTimeouts, ledger: Ledger) -> Outcome:
-    """`expired_at`: the end that has passed; a stretch that was ordered since does not end with it."""
+    """End a multiplier. If the request has `expired_at`, a multiplier that was set later with another end stays."""
     old = ledger.stretches.get(request.group)
-    what = f"group {request.group}" if request.group else "the cluster"
+    scope = f"group {request.group}" if request.group else "the cluster"
     if old is None or request.expired_at not in (None, old.until):
-        return Outcome(ledger, True, f"no stretch is set for {what}")
-    left = {name: one for name, one in ledger.stretches.items() if name != request.group}
-    return Outcome(replace(ledger, stretches=left), True, f"the stretch for {what} is over")
+        return Outcome(ledger, True, f"no timeout multiplier is set for {scope}")
+    remaining = {name: multiplier for name, multiplier in ledger.stretches.items() if name != request.group}
+    return Outcome(replace(ledger, stretches=remaining), True, f"the timeout multiplier for {scope} has ended")
 
 
 def follow(view: View, draft: Draft, chosen: Ledger, agreed: bool, away: bool) -> None:
-    """Take the next step. `agreed`: every member has the chosen configuration; `away`: some node is no member."""
+    """Take the next step of a change of timeouts.
+
+    `agreed` means that every member has the chosen configuration, and `away` that some node is not a member.
+    """
     ledger = draft.ledger
     own_s = view.configured_s
     current = view.cluster.digest == ledger.config_digest
     if current and ledger.stretches:
         ledger = replace(
             ledger,
-            stretches={name: one for name, one in ledger.stretches.items() if not name or name in view.cluster.groups},
+            stretches={
+                name: multiplier
+                for name, multiplier in ledger.stretches.items()
+                if not name or name in view.cluster.groups
+            },
         )
     timeouts: Optional[Timeouts] = ledger.timeouts
     applied = bool(chosen.config_version) and ledger.config_digest != chosen.config_digest
     if timeouts is None:
-        # Any new configuration may have another timeout, and the nodes take it one by one.
+        # Any new configuration may have a different timeout, and the nodes activate it one by one.
         if ledger.format >= formats.SECOND and (applied or "" in ledger.stretches):
             timeouts = Timeouts(own_s, own_s, own_s)
     elif is_known_to_both(chosen, ledger):
         agreed = agreed and current and not ledger.detached
-        # A node keeps its slower beat until it has the configuration, and needs long leases until then.
+        # A node keeps its slower heartbeat until it has the configuration, and needs long leases until then.
         wanted_s = own_s if agreed or (current and own_s > timeouts.timeout_s) else timeouts.timeout_s
         timeouts = step(timeouts, wanted_s, factor(ledger.stretches), view.now - view.retimed_at)
         if agreed and not away and timeouts == ledger.timeouts == Timeouts(own_s, own_s, own_s):
@@ -77,19 +88,25 @@ def follow(view: View, draft: Draft, chosen: Ledger, agreed: bool, away: bool) -
 
 
 def is_known_to_both(chosen: Ledger, coming: Ledger) -> bool:
-    """Rule 9: of two nodes with a ping arbiter neither may be more than one step behind."""
+    """Return whether neither ledger was made alone (rule 9).
+
+    With a ping arbiter, a node may be at most one step behind.
+    """
     return not (chosen.alone or coming.alone)
 
 
 def step(old: Timeouts, timeout_s: float, times: float, age_s: float) -> Timeouts:
-    """One change towards `timeout_s`, stretched. `age_s`: for so long this leader has known `old` to be chosen."""
+    """Change one value towards `timeout_s`, with leases multiplied by `times`.
+
+    `age_s` is how long this leader has known that `old` is chosen.
+    """
     lease_s = max(old.timeout_s, timeout_s) * times
     if old.wait_s < lease_s:
         return replace(old, wait_s=lease_s)
     if old.lease_s < lease_s:
         return replace(old, lease_s=lease_s)
     if age_s < old.timeout_s:
-        return old  # every member learns of the last step first, and renews its lease by it
+        return old  # every member must first learn of the last step, and renew its lease under it
     if old.timeout_s != timeout_s:
         return replace(old, timeout_s=timeout_s)
     if old.lease_s > lease_s:

@@ -1,10 +1,10 @@
-"""For how long the leader has seen a condition in every one of its plans. Seconds of its clock."""
+"""Measures how long a condition has held in every plan of the leader, in seconds on its clock."""
 
 from typing import Hashable
 
 
 class Stopwatch:
-    """A new leader counts anew, which can only make a wait longer."""
+    """The start times of conditions. A new leader starts from zero, which can only make a wait longer."""
 
     def __init__(self) -> None:
         self._since: dict[Hashable, float] = {}

@@ -2,10 +2,10 @@
 
 Every node reports its strays in its heartbeats. The leader copies the reports into the groups' entries, so that they
 outlast a change of leader and a restart of the reporting coordinator. Placement reads only the ledger
-(group/objections.py).
+(core/group/objections.py).
 
 A stray has no lease, so the silence of its node does not prove that it has stopped. A dead node must not block a group
-for ever either. The record therefore ends when the node withdraws it, when that boot is known to be over, or after a
+for ever either. The record therefore ends when the node withdraws it, when that boot is known to have ended, or after a
 silence of several timeouts.
 """
 
@@ -30,17 +30,17 @@ def follow(view: View, draft: Draft, chosen: Ledger) -> None:
     if draft.ledger.format < formats.THIRD:
         return
     reports = {node: current_reports(view, draft.ledger, node) for node in draft.ledger.members}
-    found: dict[str, list[Stray]] = {}
+    by_group: dict[str, list[Stray]] = {}
     for node, of_node in reports.items():
-        for one in of_node or ():
-            if one.group in view.cluster.groups:
-                found.setdefault(one.group, []).append(Stray(node, one.adoptable, one.text))
+        for report in of_node or ():
+            if report.group in view.cluster.groups:
+                by_group.setdefault(report.group, []).append(Stray(node, report.adoptable, report.text))
     for name, entry in chosen.groups.items():
         for stray in entry.strays:
-            found.setdefault(name, [])
+            by_group.setdefault(name, [])
             if reports.get(stray.node) is None and is_kept(view, draft, chosen, name, stray):
-                found[name].append(stray)
-    for count, (name, strays) in enumerate(sorted(found.items())):
+                by_group[name].append(stray)
+    for count, (name, strays) in enumerate(sorted(by_group.items())):
         kept = sorted(strays, key=lambda stray: stray.node)[:_NODES_PER_GROUP]
         recorded = tuple(stray if count < _TEXTS else replace(stray, text="") for stray in kept)
         draft.put(name, replace(draft.entry(name), strays=recorded))
@@ -58,13 +58,13 @@ def current_reports(view: View, ledger: Ledger, node: str) -> Optional[tuple[Str
 
 
 def has_expired(view: View, ledger: Ledger, node: str) -> bool:
-    """Has the node been silent for too long? A new leader counts from its election."""
+    """Return whether the node has been silent for too long. A new leader counts from its election."""
     heard_at = max(view.peers.spoke_at(node, ledger.members[node].boot_id), view.elected_at)
     return view.now >= heard_at + EXPIRES_AFTER * ledger.wait_s(view.cluster.timing)
 
 
 def is_kept(view: View, draft: Draft, chosen: Ledger, group: str, stray: Stray) -> bool:
-    """Does a record stand although its node has no current report?"""
+    """Return whether a record stays although its node has no current report. Log the record's expiry."""
     member = draft.ledger.members.get(stray.node)
     before = chosen.members.get(stray.node)
     if (

@@ -1,7 +1,7 @@
-"""Maintenance, as the leader sees to it: what is suspended stays as it is, and a drained node is emptied. Pure.
+"""The leader's side of maintenance: it leaves suspended groups as they are, and moves groups off drained nodes.
 
-A suspension takes nothing from what keeps two owners apart: owners are deposed, and fenced, as ever. It only keeps the
-leader from stopping or placing a group, so whatever it is, and however long, no group runs twice.
+A suspension does not weaken the protection against two owners, because owners are evicted and fenced as usual. It only
+keeps the leader from stopping or placing a group. So no suspension, however long, can make a group run twice.
 """
 
 from dataclasses import replace
@@ -19,8 +19,8 @@ from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
 from sundog.core.ledger.upkeep import CLUSTER, done, drained, held, key, subject, suspended
 
 TOO_EARLY = (
-    "not every host has shown yet that its version of Sundog knows of maintenance",
-    "upgrade those that 'sundog log' names with FORMAT-WAITS; after a start it takes a few seconds",
+    "not every node is known to run a version of Sundog that supports maintenance",
+    "upgrade the nodes that 'sundog log' names under FORMAT-WAITS; just after a start, wait a few seconds",
 )
 _VACATE_PAUSE_S = 30.0
 
@@ -28,6 +28,7 @@ _VACATE_PAUSE_S = 30.0
 def carry_out(
     request: Union[BeginMaintenance, EndMaintenance], cluster: Cluster, ledger: Ledger, nodes: placement.Nodes
 ) -> Outcome:
+    """Begin or end a suspension or a drain, or refuse."""
     name = key(request.group, request.node)
     is_part = request.group in cluster.parts
     unknown = (request.node and request.node not in cluster.nodes) or (
@@ -44,8 +45,8 @@ def carry_out(
         return Outcome(
             ledger,
             False,
-            f"{', '.join(busy)}: on its way, and would stay down",
-            "try again when it is online; or 'sundog group offline' it first",
+            f"{', '.join(busy)}: starting or moving, and would stay down",
+            "try again when it is online, or run 'sundog group offline' first",
         )
     new = request.record
     if new is None:
@@ -58,12 +59,15 @@ def carry_out(
 
 
 def try_again(request: BeginMaintenance, view: View, ledger: Ledger) -> None:
-    """A drain does not wait out the pause of a group that was in use at an earlier attempt."""
+    """End the backoff of the node's groups, so that a drain retries groups that were in use at an earlier attempt."""
     view.holdups.forget(name for name, entry in ledger.groups.items() if entry.owner == request.node)
 
 
 def try_soon(view: View, draft: Draft) -> None:
-    """An operator waits for the nodes that leave, and asks again and again: not each time may interrupt a group."""
+    """Shorten the backoff of groups on nodes that are being removed.
+
+    An operator is waiting, but the request is repeated often, and not every repeat may interrupt a group.
+    """
     view.holdups.shorten(
         view.now + _VACATE_PAUSE_S,
         (name for name, entry in draft.ledger.groups.items() if entry.owner in draft.vacated),
@@ -71,30 +75,30 @@ def try_soon(view: View, draft: Draft) -> None:
 
 
 def _resume(request: EndMaintenance, name: str, ledger: Ledger) -> Outcome:
-    """`expired_at`: the end that has passed; another one that was set since does not end with it."""
+    """End maintenance. If the request has `expired_at`, a record that was set later with another end stays."""
     old = ledger.upkeep.get(name)
-    left = {one: entry for one, entry in ledger.upkeep.items() if one != name}
-    # The operator must not leave in the belief that all is protected again.
+    remaining = {subject_key: entry for subject_key, entry in ledger.upkeep.items() if subject_key != name}
+    # Name the maintenance that remains, so that the operator does not assume full protection.
     around = (CLUSTER, key(request.group.partition(".")[0]))
-    others = [subject(one) for one in sorted(left) if name == CLUSTER or one in around]
+    others = [subject(subject_key) for subject_key in sorted(remaining) if name == CLUSTER or subject_key in around]
     still = shortened(f"; still in maintenance: {', '.join(others)}") if others else ""
     if old is None or request.expired_at not in (None, old.until):
         return Outcome(ledger, True, f"{subject(name)} is not in maintenance{still}")
-    return Outcome(replace(ledger, upkeep=left), True, f"{subject(name)} is in service again{still}")
+    return Outcome(replace(ledger, upkeep=remaining), True, f"{subject(name)} is in service again{still}")
 
 
 def followed(cluster: Cluster, ledger: Ledger) -> Ledger:
-    """Without what the configuration in force has no more."""
+    """Return the ledger without the maintenance records of objects that the active configuration no longer has."""
     names = {CLUSTER, *map(key, cluster.groups), *(key(node=node) for node in cluster.nodes)}
     names.update(name for name in ledger.upkeep if name.partition(" ")[2] in cluster.parts)
     if ledger.config_digest != cluster.digest or ledger.upkeep.keys() <= names:
         return ledger
-    return replace(ledger, upkeep={name: one for name, one in ledger.upkeep.items() if name in names})
+    return replace(ledger, upkeep={name: record for name, record in ledger.upkeep.items() if name in names})
 
 
 def _on_their_way(group: str, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes) -> list[str]:
-    """Groups that a suspension would keep offline in the middle of a move or start."""
-    found = []
+    """Return the groups that a suspension would keep offline in the middle of a move or start."""
+    names = []
     for name in [group] if group else sorted(cluster.groups):
         entry = ledger.groups.get(name, GroupEntry())
         starts = (
@@ -103,34 +107,39 @@ def _on_their_way(group: str, cluster: Cluster, ledger: Ledger, nodes: placement
             and (nodes.awaited or placement.place(cluster.groups[name], nodes, ledger).node is not None)
         )
         if entry.restarter or (entry.wanted == ONLINE and (entry.state in (STARTING, STOPPING) or starts)):
-            found.append(name)
-    return found
+            names.append(name)
+    return names
 
 
 def keeps(ledger: Ledger, groups: Mapping[str, object]) -> dict[str, str]:
-    """Group -> why no node takes it, for placement."""
+    """Return the suspended groups that placement must not start, each with the reason."""
     if not ledger.upkeep:
         return {}
-    found = {name: held(ledger.upkeep, name) for name in groups}
+    records = {name: held(ledger.upkeep, name) for name in groups}
     return {
-        name: whys.objection(Cause(codes.SUSPENDED, detail=str(one))) for name, one in found.items() if one is not None
+        name: whys.objection(Cause(codes.SUSPENDED, detail=str(record)))
+        for name, record in records.items()
+        if record is not None
     }
 
 
 def away(ledger: Ledger, nodes: Mapping[str, object]) -> dict[str, str]:
-    """Node -> why it takes no group, for placement."""
-    found = {name: drained(ledger.upkeep, name) for name in nodes} if ledger.upkeep else {}
-    return {name: f"it is drained: {one}" for name, one in found.items() if one is not None}
+    """Return the drained nodes, each with the reason why placement must skip it.
+
+    Commands of earlier versions search refusals for "it is drained", so that phrase must not change.
+    """
+    records = {name: drained(ledger.upkeep, name) for name in nodes} if ledger.upkeep else {}
+    return {name: f"it is drained: {record}" for name, record in records.items() if record is not None}
 
 
 def empty(view: View, draft: Draft, nodes: placement.Nodes) -> None:
-    """The next group goes from each drained node when the one before is online elsewhere, the largest last.
+    """Move the next group off each drained node once the previous one is online elsewhere. The largest group goes last.
 
-    What no other node takes goes on there: stopped it would serve nobody.
+    A group that no other node can run stays online on the drained node, which is better than stopping it.
     """
     for node in view.cluster.nodes if draft.ledger.upkeep else ():
-        one = drained(draft.ledger.upkeep, node)
-        if one is None:
+        record = drained(draft.ledger.upkeep, node)
+        if record is None:
             continue
         if any(_is_being_drained(entry, node) for entry in draft.ledger.groups.values()):
             continue
@@ -139,24 +148,24 @@ def empty(view: View, draft: Draft, nodes: placement.Nodes) -> None:
             nodes,
             draft.ledger,
             node,
-            Cause(codes.DRAINED, node, detail=str(one)),
+            Cause(codes.DRAINED, node, detail=str(record)),
             lambda name: view.holdups.waits(view.now, name),
         )
 
 
 def _is_being_drained(entry: GroupEntry, node: str) -> bool:
-    """Is the group on its way from the drained node to the target that it was given?"""
+    """Return whether the group is moving from the drained node to its assigned target."""
     return (
         entry.state != ONLINE
         and entry.wanted == ONLINE
-        and [(one.code, one.node) for one in entry.causes] == [(codes.DRAINED, node)]
+        and [(cause.code, cause.node) for cause in entry.causes] == [(codes.DRAINED, node)]
     )
 
 
 def next_leaves(
     cluster: Cluster, nodes: placement.Nodes, ledger: Ledger, node: str, cause: Cause, in_use: Callable[[str], bool]
 ) -> Ledger:
-    """The ledger in which one more group leaves the drained node; the same one if none can."""
+    """Return the ledger in which one more group leaves the drained node, or the same ledger if none can."""
     here = [
         cluster.groups[name]
         for name, entry in ledger.groups.items()

@@ -1,7 +1,8 @@
-"""All groups at once: `sundog cluster stop` and `sundog cluster start`. Pure.
+"""Stops and starts all groups at once, for `sundog cluster stop` and `sundog cluster start`.
 
-While a cluster is stopped its groups are wanted STOPPED, in the ledger, so that it outlasts every boot. For hosts of
-any version that is not ONLINE: nothing is placed. `start` brings back just these, and none that was offline before.
+While the cluster is stopped, the ledger gives its groups the wanted state STOPPED, so the stop survives every reboot.
+Nodes of all versions place only groups that are wanted ONLINE. `sundog cluster start` starts exactly the STOPPED
+groups, and none that was offline before.
 """
 
 from dataclasses import replace
@@ -27,7 +28,7 @@ def is_stopped(ledger: Ledger) -> bool:
 
 
 def wanted(ledger: Ledger) -> WantedState:
-    """What is wanted of a group that the cluster has not had yet."""
+    """Return the wanted state of a group that is new to the cluster."""
     return STOPPED if is_stopped(ledger) else ONLINE
 
 
@@ -36,7 +37,7 @@ def at_rest(entry: GroupEntry) -> bool:
 
 
 def followed(cluster: Cluster, ledger: Ledger) -> Ledger:
-    """A group that comes into the configuration of a stopped cluster waits with the others."""
+    """Mark groups that are added to a stopped cluster as stopped, so that they start with the others."""
     if is_stopped(ledger):
         for name in cluster.groups.keys() - ledger.groups.keys():
             ledger = ledger.with_group(name, _stopped(GroupEntry()))
@@ -50,7 +51,7 @@ def _stopped(entry: GroupEntry, gentle: bool = False) -> GroupEntry:
 
 
 def _stop(cluster: Cluster, ledger: Ledger, gentle: bool) -> Outcome:
-    """`gentle`: but for groups that somebody uses, which go on."""
+    """Stop all groups. In a graceful stop, groups that are in use stay online."""
     stopping: list[str] = []
     for name in sorted({*cluster.groups, *ledger.groups}):
         entry = ledger.groups.get(name, GroupEntry())

@@ -1,44 +1,53 @@
-"""Rule 12: was this host paused together with its clock, or its wall clock set? What two clocks can tell. Pure.
+"""Detects that the host was paused together with its clock, or that its wall clock was set (rule 12).
 
-A hypervisor that stops a machine stops the clock that leases are read from; the wall clock is put right soon after (on
-Solaris and illumos from the time-of-day chip, within a second). So a wall clock that has moved against the other means
-a pause, a clock that was set, or both, and which it was only the cluster can tell: by a new grant.
+A hypervisor that pauses a machine also stops the monotonic clock on which leases are measured. The wall clock is
+corrected soon after the resume: Solaris and illumos do so from the time-of-day chip, within a second. A jump of the
+wall clock against the monotonic clock therefore means a pause, a clock that was set, or both. The node cannot tell
+which, and starts nothing until the cluster grants it a new lease.
 """
 
 from typing import Optional
 
 
 def moved(offset: float, lowest: float, highest: float, guard_s: float) -> float:
-    """Rule 12: how far the wall clock is from where it was, if by more than the guard; 0.0: not worth a word."""
+    """Return how far the wall clock's offset has moved from its recent range, or 0.0 if that is within the guard (rule
+    12).
+    """
     by_s = offset - lowest if offset - lowest > guard_s else offset - highest
     return by_s if abs(by_s) > guard_s else 0.0
 
 
 def said(node: str, by_s: float) -> str:
-    way = "forward" if by_s > 0 else "back"
+    """Return the journal text for a jump of `by_s` seconds."""
+    direction = "forward" if by_s > 0 else "back"
     return (
-        f"the wall clock went {way} by {abs(by_s):.3f} s at once: it was set, or {node} was paused; nothing "
-        "starts here until the cluster has granted a new lease"
+        f"the wall clock jumped {direction} by {abs(by_s):.3f} s: it was set, or {node} was paused; no group starts "
+        "here until the cluster has granted a new lease"
     )
 
 
 class Clocks:
-    """Compares at every step. Shorter pauses than `guard_s` in a window of `window_s` are what the guard of a lease is
-    for; adjtime(2) slews by 1/16 at most, which stays below that.
+    """Compares the two clocks at every step.
+
+    The guard of a lease covers pauses of less than `guard_s` within a window of `window_s`. adjtime(2) slews the clock
+    by at most 1/16, which stays below that limit.
     """
 
     def __init__(self, guard_s: float, window_s: float) -> None:
         self._guard_s = guard_s
         self._window_s = window_s
-        #: Since when, by the steady clock, and the least and the most that the wall clock was ahead of it since then.
+        #: The start of the window on the monotonic clock, and the lowest and highest offset of the wall clock since
+        #: then.
         self._since: Optional[tuple[float, float, float]] = None
-        self._last: Optional[tuple[float, float, float]] = None  # the same, of the last look alone
+        self._last: Optional[tuple[float, float, float]] = None  # the same for the last sample alone
 
     def retime(self, guard_s: float, window_s: float) -> None:
         self._guard_s, self._window_s, self._since = guard_s, window_s, self._last
 
     def jumped(self, steady: float, wall: float) -> float:
-        """Seconds by which the wall clock has moved against the steady one since the last look, or 0.0."""
+        """Return the seconds by which the wall clock has jumped against the monotonic clock since the last call, or
+        0.0.
+        """
         offset = wall - steady
         self._last = (steady, offset, offset)
         began_at, lowest, highest = self._since or self._last

@@ -1,4 +1,12 @@
-"""What a node knows of the leader, and the lease that it holds by the leader's grants. Seconds of this node's clock."""
+"""Tracks the leader that a node follows, and the lease that the node holds.
+
+A lease is the leader's reply (a Grant) to one heartbeat. It counts from the time at which that heartbeat was sent, and
+ends one guard interval early (rule 3). It therefore ends on this node before the leader, which counts from the
+heartbeat's arrival, can give the groups to another node. A Grant also names the newest ledger version, and the node
+starts nothing until it has that version (rule 7).
+
+Times are seconds on this node's clock.
+"""
 
 from typing import Optional
 
@@ -9,39 +17,44 @@ from sundog.core.ledger.frames import NO_BALLOT, Ballot, Grant
 from sundog.core.ledger.ledger import Ledger
 
 _REMEMBERED = 64
-#: L: so long groups wait for a node to get the configuration in force.
+#: Number of timeouts for which groups wait for a node to receive the active configuration.
 _LAGS = 5
 
 
 class Following:
+    """The known leader, this node's lease, and the heartbeats that may still earn one."""
+
     def __init__(self, version: int, timing: Timing) -> None:
-        self.leader: Optional[str] = None  # another node, the last that we heard leads
-        self.ballot: Ballot = NO_BALLOT  # of the highest leader we have heard of
-        self.seen_at = float("-inf")  # when that leader last said so
+        self.leader: Optional[str] = None  # the last other node that claimed to be the leader
+        self.ballot: Ballot = NO_BALLOT  # the highest ballot of any leader that we have heard of
+        self.seen_at = float("-inf")  # when that leader was last heard
         self.lease_until: Optional[float] = None
-        self.leased_from = float("-inf")  # when the heartbeat left that this lease answers
+        self.leased_from = float("-inf")  # send time of the heartbeat that earned the lease
         self._timing = self._first = self.leased_by = timing
-        self.doubtful = False  # the clock has jumped, and nobody has granted anything since
-        self._newest = version  # the highest version we have heard of
+        self.doubtful = False  # the clock has jumped, and no lease was granted since
+        self._newest = version  # the highest ledger version that we have heard of
         self._fetching = (0, "")
-        self.lags_since = float("inf")  # when the ledger first named another configuration than ours
-        self._current = False  # whether the cluster has told us of its newest version
-        self._refusal = ""  # why the cluster does not admit this node, as last told
-        self._refused_at = float("-inf")  # when that last led to a stop
-        self._beats: dict[int, float] = {}  # heartbeats that may still be answered: seq -> sent
+        self.lags_since = float("inf")  # when the ledger first named a configuration other than ours
+        self._current = False  # whether the cluster has told us its newest version
+        self._refusal = ""  # the last reason given for not admitting this node
+        self._refused_at = float("-inf")  # when a refusal last caused a stop
+        self._beats: dict[int, float] = {}  # not answered yet: sequence number -> send time
 
     def retime(self, now: float, timing: Timing) -> None:
-        """A leader that was in time by the old pace gets the whole of the new one."""
+        """Switch to new timing. A leader that was on time under the old timing gets a full period of the new one."""
         if self.leader_now(now) is not None:
             self.seen_at = now
         self._timing = timing
 
     def leader_now(self, now: float) -> Optional[str]:
-        """The leader, as long as its authority can last without another word from it."""
+        """Return the leader, or None if it has been silent for longer than its authority can last."""
         return self.leader if now < self.seen_at + self._timing.promise_s else None
 
     def follow(self, now: float, leader: str, ballot: Ballot) -> bool:
-        """Some node says that it leads; says whether that is new to us. A leader of an older ballot is none."""
+        """Follow a node that claims to be the leader, unless its ballot is outdated.
+
+        Return whether leader or ballot is new.
+        """
         if ballot < self.ballot:
             return False
         new = (leader, ballot) != (self.leader, self.ballot)
@@ -51,13 +64,19 @@ class Following:
         return new
 
     def lead(self, ballot: Ballot, version: int) -> None:
-        """We lead ourselves, with a ledger of this version: whatever was said to be newer was never chosen."""
+        """Record that this node leads with this ledger version.
+
+        Any higher version that we heard of was never chosen.
+        """
         self.leader = None
         self.ballot = ballot
         self._newest = version
 
     def forget_leader(self, version: int) -> None:
-        """The ledger's generation is over: its leader and its grants count no more. `version`: the one to go by."""
+        """Forget the leader and its grants, because the ledger's generation has ended.
+
+        `version` is the version to use now.
+        """
         self.leader = None
         self._newest = version
         self._current = False
@@ -67,7 +86,7 @@ class Following:
         self._newest = max(self._newest, version)
 
     def fetch(self, now: float, ledger: Ledger, digest: str, source: str) -> list[FetchConfig]:
-        """The order to get the configuration that the ledger names, when it is not ours; once for each version."""
+        """Return the effect that fetches the ledger's configuration if it differs from ours, once for each version."""
         named = (ledger.config_version, ledger.config_digest)
         if named[1] in ("", digest):
             self.lags_since = float("inf")
@@ -87,7 +106,7 @@ class Following:
             del self._beats[next(iter(self._beats))]
 
     def granted(self, grant: Grant) -> bool:
-        """Take a grant for a heartbeat that this run of the daemon sent; says whether it was one."""
+        """Accept a grant if it answers a heartbeat that this run of the coordinator sent. Return whether it does."""
         if self._beats.pop(grant.seq, None) != grant.sent_at:
             return False
         self._refusal = ""
@@ -96,7 +115,10 @@ class Following:
         return True
 
     def hold(self, sent_at: float, lease_s: float = 0.0) -> None:
-        """A lease for what was sent then. The newest counts even if it is shorter: a pause may prolong an older one."""
+        """Take a lease that counts from `sent_at`.
+
+        The newest lease applies even if it ends earlier, because a pause may have prolonged an older one.
+        """
         if sent_at > self.leased_from:
             if lease_s != self.leased_by.timeout_s:
                 self.leased_by = Timing(lease_s) if lease_s else self._first
@@ -107,7 +129,10 @@ class Following:
         self.doubtful = False
 
     def refused(self, now: float, reason: str) -> tuple[bool, bool]:
-        """The cluster does not admit this node: is that new, and is it time to stop what runs here, perhaps again?"""
+        """Record that the cluster does not admit this node.
+
+        Return whether the reason is new, and whether it is time to stop the local groups, or to retry that stop.
+        """
         new = reason != self._refusal
         due = new or now >= self._refused_at + self._timing.timeout_s
         self._refusal, self._refused_at = reason, now if due else self._refused_at
@@ -117,11 +142,17 @@ class Following:
         return self.lease_until is not None and now < self.lease_until
 
     def doubt(self) -> None:
-        """Rule 12: how old our heartbeats are is not known any more, so what answers them proves no right to start."""
+        """Forget the pending heartbeats.
+
+        Their age is now unknown, so a grant for one proves no right to start (rule 12).
+        """
         self._beats.clear()
         self._current = False
         self.doubtful = self.lease_until is not None
 
     def right_until(self, version: int) -> Optional[float]:
-        """The lease, unless a newer ledger than `version` is known: ours may assign what has been taken from us."""
+        """Return the end of the lease, or None if a ledger newer than `version` may exist.
+
+        An outdated ledger may still assign groups to this node that have since been taken from it.
+        """
         return self.lease_until if self._current and version >= self._newest else None

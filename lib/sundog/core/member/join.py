@@ -1,4 +1,13 @@
-"""May this boot of a node become a member? (rule 11)."""
+"""Decides whether a boot of a node may join the cluster (rule 11).
+
+A node joins only if it is clean, which means that no group is active on it without being assigned to it. Its name and
+hostid must be unique, and its version must be able to read the ledger.
+
+A new boot also frees the groups of the member's old boot, so it must prove that the old boot has ended. It does so if
+it has the same hostid and a higher count of starts, and the old boot has fallen silent. Any other boot may be a second
+host with the same name, a host restored from a backup, or a delayed frame of an earlier boot. It has to wait, or is
+refused.
+"""
 
 from typing import Iterable, Optional, Union
 
@@ -13,29 +22,31 @@ from sundog.core.member.membership import Beat, Membership
 WAIT = "wait"
 Verdict = Union[Refused, str, None]
 
-#: Beats for which the boot that is a member must be silent before a later boot of the same host is believed.
+#: Heartbeat intervals for which the member's boot must be silent before a later boot of the same host is believed.
 SILENT_BEATS = 3
 
 
 def is_member(node: str, boot_id: str, ledger: Ledger) -> bool:
+    """Return whether exactly this boot of the node is a joined member."""
     member = ledger.members.get(node)
     return member is not None and member.joined and member.boot_id == boot_id
 
 
 def unclean(node: str, beat: Beat, ledger: Ledger) -> list[str]:
-    """Rule 11: the groups that are active there without right, in order; empty when it is clean."""
-    wrong = [
+    """Return the sorted names of the groups that are active on the node without being assigned to it (rule 11)."""
+    names = [
         name
-        for name, one in beat.groups.items()
-        if one.state != "stopped" and not _owns(node, beat, ledger.groups.get(name, NEW), one.epoch)
+        for name, report in beat.groups.items()
+        if report.state != "stopped" and not _owns(node, beat, ledger.groups.get(name, NEW), report.epoch)
     ]
-    return sorted(wrong)
+    return sorted(names)
 
 
 def stops(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timing) -> list[str]:
-    """What a boot that the ledger does not have says is active there: it is being stopped, and that is no takeover.
+    """Return the unassigned groups that a boot unknown to the ledger reports as active.
 
-    As `unclean`; empty when nothing is, or the node has not said anything for L.
+    The node is stopping them, so they must not fail over yet. The result is empty if the node has been silent for a
+    timeout.
     """
     peer = peers.peers.get(node)
     member = ledger.members.get(node)
@@ -50,7 +61,10 @@ def stops(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timi
 
 
 def has_yet_to_say(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timing) -> bool:
-    """Is a boot heard that the ledger does not have, and has yet to tell this leader what is active there? For L."""
+    """Return whether a boot unknown to the ledger is heard, but has not reported its active groups to this leader yet.
+
+    The leader waits for that report for at most one timeout.
+    """
     peer = peers.peers.get(node)
     member = ledger.members.get(node)
     return (
@@ -68,24 +82,29 @@ def _owns(node: str, beat: Beat, entry: GroupEntry, epoch: int) -> bool:
     return entry.is_with(node, beat.boot_id) and entry.epoch == epoch
 
 
-def may_restart(node: str, boot_id: str, reports: Iterable[GroupReport], ledger: Ledger, coming: Ledger) -> bool:
-    """Does a change on its way take a group that this run of the daemon does not know to have stopped?
+def may_restart(node: str, boot_id: str, reports: Iterable[GroupReport], ledger: Ledger, proposed: Ledger) -> bool:
+    """Return whether the proposed ledger takes away a group that this run of the coordinator does not report as
+    stopped.
 
-    Its predecessor has said so and is gone: with a lease by the ledger as it is, this run would start the group again.
+    An earlier run has then reported the stop and exited. With a lease under the chosen ledger, the new run would start
+    the group again.
     """
-    if coming is ledger:
-        return False  # nothing is on its way, as nearly always
-    stopped = {(one.group, one.epoch) for one in reports if one.state == "stopped"}
+    if proposed is ledger:
+        return False  # no change is in flight, which is the usual case
+    stopped = {(report.group, report.epoch) for report in reports if report.state == "stopped"}
     for name, entry in ledger.held(node, boot_id).items():
         if (name, entry.epoch) not in stopped:
-            after = coming.groups.get(name, entry)
+            after = proposed.groups.get(name, entry)
             if after.state == OFFLINE or after.epoch != entry.epoch:
                 return True
     return False
 
 
 def is_doubtful(now: float, node: str, boot_id: str, ledger: Ledger, peers: Membership, timing: Timing) -> bool:
-    """Is another boot of this name in the cluster, and alive? Then this one has no voice in the vote."""
+    """Return whether another boot with this node name is a member and alive.
+
+    If so, this boot takes no part in the vote.
+    """
     member = ledger.members.get(node)
     if member is None or not member.joined or member.boot_id == boot_id:
         return False
@@ -93,7 +112,7 @@ def is_doubtful(now: float, node: str, boot_id: str, ledger: Ledger, peers: Memb
 
 
 def have(ledger: Ledger, peers: Membership) -> set[str]:
-    """The nodes in the cluster that have said that the ledger's configuration is in force there."""
+    """Return the members that report the ledger's configuration as active."""
     return {
         node
         for node, member in ledger.members.items()
@@ -102,15 +121,16 @@ def have(ledger: Ledger, peers: Membership) -> set[str]:
 
 
 def all_have(digest: str, ledger: Ledger, peers: Membership, me: str) -> bool:
-    """Is the configuration of this digest, which is in force at `me`, the ledger's and every member's too?"""
+    """Return whether the configuration `digest`, which is active on `me`, is also the ledger's and every member's."""
     joined = {node for node, member in ledger.members.items() if member.joined}
     return digest == ledger.config_digest and joined - {me} <= have(ledger, peers)
 
 
 def is_restored(node: str, boot_id: str, incarnation: int, ledger: Ledger) -> bool:
-    """Has another boot of this node, as the cluster admitted it, counted as far? Then this one's records are older.
+    """Return whether this boot's files are older than those of the boot that the cluster admitted.
 
-    What it kept as a vote holder may be older too: it has no voice in the vote until the leader has looked at it.
+    That shows in a count of starts that is no higher than the member's. The node's vote file may be outdated too, so
+    the node takes no part in the vote until the leader has dealt with it.
     """
     member = ledger.members.get(node)
     return (
@@ -119,7 +139,9 @@ def is_restored(node: str, boot_id: str, incarnation: int, ledger: Ledger) -> bo
 
 
 def namesake(node: str, beat: Beat, ledger: Ledger, peers: Membership, timing: Timing) -> Optional[Refused]:
-    """A refusal when the host that is in the cluster under this name goes on speaking beside the one that asks."""
+    """Return a refusal if the member with this name keeps sending frames alongside the boot that wants to join, else
+    None.
+    """
     member = ledger.members.get(node)
     if (
         member is None
@@ -135,7 +157,7 @@ def namesake(node: str, beat: Beat, ledger: Ledger, peers: Membership, timing: T
 
 
 def verdict(now: float, node: str, beat: Beat, ledger: Ledger, peers: Membership, timing: Timing) -> Verdict:
-    """A refusal, WAIT (ask again a beat later), or None: it may join."""
+    """Return a refusal, WAIT (decide again at the next heartbeat), or None if the boot may join."""
     twin = next(
         (
             name
@@ -146,28 +168,28 @@ def verdict(now: float, node: str, beat: Beat, ledger: Ledger, peers: Membership
     )
     if twin is not None:
         if now > peers.spoke_at(twin, ledger.members[twin].boot_id) + SILENT_BEATS * timing.beat_s:
-            return WAIT  # it may be this very host under the name that it had before
+            return WAIT  # the twin may be this same host under its previous name
         return Refused(
             f"host {node} has the same hostid ({beat.hostid}) as {twin}: ZFS could not tell them apart",
             "give one of the two another hostid",
             True,
             beat.boot_id,
         )
-    other = namesake(node, beat, ledger, peers, timing)
-    if other is not None:
-        return other
+    refusal = namesake(node, beat, ledger, peers, timing)
+    if refusal is not None:
+        return refusal
     if formats.shown(beat.unfit) < ledger.format:
         return Refused(
             f"{node} runs an earlier version of Sundog, which cannot read this cluster's ledger",
-            "install the version of the other nodes there",
+            "install the same version as on the other nodes",
             False,
             beat.boot_id,
         )
-    wrong = unclean(node, beat, ledger)
-    if wrong:
+    unassigned = unclean(node, beat, ledger)
+    if unassigned:
         return Refused(
-            f"{', '.join(wrong)} active on {node} without right: it comes back clean or not at all",
-            "they are being stopped; it joins when that is done",
+            f"{', '.join(unassigned)} active on {node} without being assigned to it",
+            "they are being stopped; the node joins after that",
             False,
             beat.boot_id,
         )
@@ -176,7 +198,7 @@ def verdict(now: float, node: str, beat: Beat, ledger: Ledger, peers: Membership
             WAIT
             if _may_be_echo(node, beat, peers, timing)
             else Refused(
-                f"another boot of {node} has taken the place of this one",
+                f"another boot of {node} has replaced this one",
                 "reboot it: it joins with its next boot",
                 False,
                 beat.boot_id,
@@ -186,25 +208,29 @@ def verdict(now: float, node: str, beat: Beat, ledger: Ledger, peers: Membership
 
 
 def _may_be_echo(node: str, beat: Beat, peers: Membership, timing: Timing) -> bool:
-    """May it be of a boot that has ended since, and come late? One that goes on speaking for L is no echo."""
+    """Return whether the heartbeat may be a late frame of a boot that has ended.
+
+    A boot that is heard for a full timeout is alive.
+    """
     return peers.spoke_at(node, beat.boot_id) < peers.since(node, beat.boot_id) + timing.timeout_s
 
 
 def _waits(now: float, node: str, beat: Beat, ledger: Ledger, peers: Membership, timing: Timing) -> bool:
-    """May the boot that the ledger has go on, or may this one have been over for long?"""
+    """Return whether the ledger's boot may still be running, or this boot may have ended long ago."""
     member = ledger.members.get(node)
     if member is None or member.boot_id == beat.boot_id:
         return False
     restored = is_restored(node, beat.boot_id, beat.incarnation, ledger)
     if not member.joined:
         return restored and _may_be_echo(node, beat, peers, timing)
-    # Only of the same host is a later boot proof that the earlier is over; another one waits for its takeover.
-    # One that counts no further than the member is an earlier run, told of late, or a host put back: proof of nothing.
+    # A later boot proves that the earlier one has ended only if both are of the same host. A different host waits until
+    # the member is evicted. A boot whose count of starts is no higher than the member's proves nothing: it is a delayed
+    # frame of an earlier run, or a restored host.
     return member.hostid != beat.hostid or is_doubtful(now, node, beat.boot_id, ledger, peers, timing) or restored
 
 
 def left_for(me: str, refused: Refused) -> list[Effect]:
-    """What a node does that is refused for good."""
+    """Return the effects for a node that has been refused permanently."""
     return [
         Journal("REFUSED", "error", f"the cluster refuses {me}: {refused.reason}", "", me),
         Leave(refused.reason, refused.remedy),

@@ -1,4 +1,7 @@
-"""Who is heard, on which link, since when, and what each node last said of itself. Seconds of this node's clock."""
+"""Records when each node was heard, on which link and from which boot, and the content of its last heartbeat.
+
+Times are seconds on this node's clock.
+"""
 
 from dataclasses import dataclass, field
 from typing import Iterable, Mapping, NamedTuple, Optional
@@ -8,13 +11,14 @@ from sundog.core.ledger.frames import GroupReport, Heartbeat, StrayReport
 from sundog.core.ledger.ledger import Ledger
 
 NEVER = float("-inf")
-_RETURNS = 16  # of a node that are remembered
-#: Of L: who was cut off with the leader's last word must know it when it would be its turn to stand, P after that.
+_RETURNS = 16  # remembered for each node
+#: Fraction of the timeout for which a frame counts as recent. It is shorter than a promise, so a node that was cut off
+#: right after the leader's last frame knows that it is isolated before its turn as a candidate.
 _HEARS_FOR = 0.3
 
 
 class Beat(NamedTuple):
-    """What a node's newest heartbeat said."""
+    """The content of a node's newest heartbeat."""
 
     boot_id: str
     incarnation: int
@@ -25,7 +29,7 @@ class Beat(NamedTuple):
     unfit: Mapping[str, str]
     config: str
     vote: str
-    silent: Mapping[str, float]  # changes with time alone: no news for the plan
+    silent: Mapping[str, float]  # changes with time alone, so it never triggers a new plan
     rechecks: Mapping[str, Recheck] = {}
     strays: Optional[tuple[StrayReport, ...]] = None
 
@@ -45,19 +49,24 @@ class Beat(NamedTuple):
 
 @dataclass
 class Peer:
-    links: dict[str, float] = field(default_factory=dict)  # link -> when a frame last came over it
-    boots: dict[str, float] = field(default_factory=dict)  # boot id -> when it was last heard on any link
-    since: dict[str, float] = field(default_factory=dict)  # boot id -> heard since, without a silence of L
-    returns: list[float] = field(default_factory=list)  # when it came, or came back after a silence of L
-    pulse_at: float = NEVER  # when its counter on a disk was last seen to move
+    """Everything that this node has heard from one node."""
+
+    links: dict[str, float] = field(default_factory=dict)  # link -> when it last delivered a frame
+    boots: dict[str, float] = field(default_factory=dict)  # boot ID -> when it was last heard on any link
+    # boot ID -> since when it has been heard without a gap of one timeout
+    since: dict[str, float] = field(default_factory=dict)
+    returns: list[float] = field(default_factory=list)  # times at which it appeared, or returned after such a gap
+    pulse_at: float = NEVER  # when its counter on a quorum disk last advanced
     beat: Optional[Beat] = None
-    follows_at: float = NEVER  # when that last had the newest ledger, or a newer one
-    leased_at: float = NEVER  # when a heartbeat last got a lease, taken in or not
+    follows_at: float = NEVER  # when its heartbeat last showed the newest ledger, or progress towards it
+    leased_at: float = NEVER  # when it was last granted a lease, whether or not the grant arrived
 
 
 class Membership:
-    """`peers`: the nodes of the configuration, and those that the ledger has beside them. One is in the cluster before
-    every leader has a configuration that names it.
+    """The records of all known nodes.
+
+    `peers` has the nodes of the configuration and any further members of the ledger. A node can be a member before
+    every possible leader has a configuration that names it.
     """
 
     def __init__(self, names: Iterable[str], timeout_s: float) -> None:
@@ -66,10 +75,10 @@ class Membership:
         self._members: tuple[str, ...] = ()
         self._timeout_s = timeout_s
         self._version = 0  # of the newest ledger
-        self._boots: dict[str, list[str]] = {}  # node -> its boots that the ledger has had, the latest last
+        self._boots: dict[str, list[str]] = {}  # node -> the boots that the ledger has named, oldest first
 
     def follow(self, names: Iterable[str]) -> None:
-        """The nodes of another configuration: those that stay keep what is known of them."""
+        """Switch to the nodes of a new configuration. Nodes that remain keep their records."""
         self._configured = tuple(names)
         self._keep()
 
@@ -77,21 +86,24 @@ class Membership:
         self._timeout_s = timeout_s
 
     def heard(self, now: float, link: str, node: str, boot_id: str) -> None:
-        """A sign of life of one boot of a node."""
+        """Record that a frame has arrived from this boot of the node."""
         peer = self.peers[node]
         peer.links[link] = now
         if boot_id not in peer.boots or now - peer.boots[boot_id] > self._timeout_s:
             peer.returns = [*peer.returns[1 - _RETURNS :], now]
         if boot_id not in peer.boots:
             peer.since[boot_id] = now
-            for old in [one for one, at in peer.boots.items() if at < now - 10 * self._timeout_s]:
+            for old in [known_boot for known_boot, at in peer.boots.items() if at < now - 10 * self._timeout_s]:
                 del peer.boots[old], peer.since[old]
         elif now - peer.boots[boot_id] > self._timeout_s:
             peer.since[boot_id] = now
         peer.boots[boot_id] = now
 
     def beat(self, node: str, boot_id: str, incarnation: int, body: Heartbeat) -> bool:
-        """Take in a heartbeat; says whether it tells anything new. One that was overtaken tells nothing."""
+        """Record a heartbeat, and return whether its content is new.
+
+        A heartbeat that was overtaken by a later one is ignored.
+        """
         peer = self.peers[node]
         old = peer.beat
         if old is not None and old.boot_id == boot_id and (old.incarnation, old.seq) >= (incarnation, body.seq):
@@ -102,7 +114,7 @@ class Membership:
             body.seq,
             body.version,
             body.hostid,
-            {one.group: one for one in body.groups} if body.groups else {},
+            {report.group: report for report in body.groups} if body.groups else {},
             body.unfit or {},
             body.config,
             body.vote,
@@ -116,24 +128,27 @@ class Membership:
         return old is None or not new.says_the_same(old)
 
     def runs_configuration(self, node: str, boot_id: str, digest: str) -> bool:
-        """Has this boot of the node said that the configuration is in force there?"""
+        """Return whether this boot of the node has reported the configuration `digest` as active."""
         peer = self.peers.get(node)
         return peer is not None and peer.beat is not None and (peer.beat.boot_id, peer.beat.config) == (boot_id, digest)
 
     def forget_beats(self, now: float, but: str) -> None:
-        """What others said of themselves may be of any age: they are to say it again, within L."""
+        """Discard the other nodes' heartbeats, which may be arbitrarily old.
+
+        Each node has one timeout to send a new one.
+        """
         for name, peer in self.peers.items():
             if name != but:
                 peer.beat = None
                 peer.follows_at = now
 
     def forget_ledgers(self, now: float, me: str) -> None:
-        """Another generation of the ledger begins: what was said and admitted in the last one counts no more."""
+        """Discard the heartbeats and the admitted boots, because a new generation of the ledger begins."""
         self._boots.clear()
         self.forget_beats(now, me)
 
     def learned(self, ledger: Ledger) -> None:
-        """This is what is chosen now, or was when this daemon started."""
+        """Record a chosen ledger: a new one, or the stored one when the coordinator starts."""
         self._version = ledger.version
         for node, member in ledger.members.items():
             known = self._boots.setdefault(node, [])
@@ -147,13 +162,17 @@ class Membership:
         self.peers = {name: self.peers.get(name) or Peer() for name in (*self._configured, *self._members)}
 
     def is_replaced(self, node: str, boot_id: str) -> bool:
-        """Has another boot of the node taken its place in the ledger? Then what comes of it comes late."""
+        """Return whether another boot of the node has replaced this one in the ledger.
+
+        If so, its frames are late ones.
+        """
         return boot_id in self._boots.get(node, [])[:-1]
 
     def deaf_at(self, node: str, boot_id: str) -> float:
-        """From when on this boot, which is heard, is held not to hear: its ledger is old, and has not grown for L.
+        """Return the time from which this boot is assumed not to receive frames, although it sends them.
 
-        It gets no lease then. Infinity: it follows.
+        The evidence is an outdated ledger that has not advanced for one timeout. From then on the boot gets no lease.
+        Return infinity if its ledger is current.
         """
         peer = self.peers.get(node)
         beat = None if peer is None else peer.beat
@@ -162,37 +181,37 @@ class Membership:
         return max(peer.follows_at + self._timeout_s, peer.leased_at)
 
     def pulse(self, now: float, link: str, node: str) -> None:
-        """A sign of life that does not say of which boot: a counter on a disk."""
+        """Record a disk heartbeat, which shows that the node is alive but not which boot."""
         peer = self.peers[node]
         peer.links[link] = peer.pulse_at = now
 
     def heard_at(self, node: str, boot_id: str) -> float:
-        """When this boot of the node was, or may have been, last heard on any link."""
+        """Return when this boot of the node was last heard on any link. A disk heartbeat counts for every boot."""
         peer = self.peers.get(node)
         return max(peer.boots.get(boot_id, NEVER), peer.pulse_at) if peer is not None else NEVER
 
     def spoke_at(self, node: str, boot_id: str) -> float:
-        """When a frame that this boot of the node has signed last came."""
+        """Return when the last signed frame from this boot of the node arrived."""
         peer = self.peers.get(node)
         return peer.boots.get(boot_id, NEVER) if peer is not None else NEVER
 
     def since(self, node: str, boot_id: str) -> float:
-        """Since when this boot has been heard without a silence of L; infinity: it is not."""
+        """Return since when this boot has been heard without a gap of one timeout, or infinity if it is unknown."""
         peer = self.peers.get(node)
         return peer.since.get(boot_id, float("inf")) if peer is not None else float("inf")
 
     def returns(self, node: str, after: float) -> int:
-        """How often the node has come, or come back after a silence of L, since then."""
+        """Return how often the node has appeared, or returned after a gap of one timeout, since `after`."""
         peer = self.peers.get(node)
         return 0 if peer is None else sum(at > after for at in peer.returns)
 
     def last_heard(self, node: str) -> float:
-        """When anything last came from any boot of the node, on any link."""
+        """Return when anything last arrived from any boot of the node, on any link."""
         peer = self.peers.get(node)
         return max(peer.links.values(), default=NEVER) if peer is not None else NEVER
 
     def hears_any(self, now: float, me: str) -> bool:
-        """Has a frame of any other node come of late? A pulse on a disk is none."""
+        """Return whether a frame from any other node has arrived recently. Disk heartbeats do not count."""
         return any(
             now < at + _HEARS_FOR * self._timeout_s
             for node, peer in self.peers.items()

@@ -1,4 +1,7 @@
-"""An operator's requests made on this node, until the leader has answered. Seconds of this node's clock."""
+"""Keeps the operator requests made on this node until the leader has replied.
+
+Times are seconds on this node's clock.
+"""
 
 from dataclasses import dataclass
 from typing import Union
@@ -10,19 +13,21 @@ from sundog.core.ledger.findings import of_text
 from sundog.core.ledger.frames import Ask, Told
 from sundog.core.ledger.requests import LeaderRequest, OfflineGroup, OnlineGroup, RequestEnvelope
 
-#: After this the operator is told that nobody answered; a leader may still have carried it out.
+#: After this time the operator is told that no leader replied. A leader may still have carried out the request.
 GIVE_UP_AFTER_S = 15.0
 
 
 @dataclass(frozen=True)
 class Waiting:
     request: LeaderRequest
-    ask: Ask  # its wire form, which is sent again until it is answered
+    ask: Ask  # the wire form, which is resent until a reply arrives
     since: float
-    from_smf: bool  # svcadm, not the control socket: nobody waits for the answer
+    from_smf: bool  # caused by svcadm, so no client waits for the reply
 
 
 class Asking:
+    """The requests that wait for the leader's reply, by request ID."""
+
     def __init__(self, name: str, run: str) -> None:
         self._prefix = f"{name}:{run}.svcadm"
         self._count = 0
@@ -43,31 +48,38 @@ class Asking:
         return ask
 
     def open(self) -> list[Ask]:
-        return [one.ask for one in self._waiting.values()]
+        """Return the wire form of every request that has no reply yet."""
+        return [waiting.ask for waiting in self._waiting.values()]
 
-    def told(self, told: Told) -> list[Effect]:
-        one = self._waiting.pop(told.ask, None)
-        if one is None:
+    def told(self, reply: Told) -> list[Effect]:
+        """Close a request. Return the effects that pass the reply to the client, or log the refusal of an svcadm
+        request.
+        """
+        waiting = self._waiting.pop(reply.ask, None)
+        if waiting is None:
             return []
-        if not one.from_smf:
-            found = told.findings or (of_text(request_codec.name_of(one.request), told.text) if told.ok else None)
-            return [AnswerRequest(told.ask, told.ok, told.text, told.remedy, found, told.code)]
-        if told.ok:
+        if not waiting.from_smf:
+            findings = reply.findings or (
+                of_text(request_codec.name_of(waiting.request), reply.text) if reply.ok else None
+            )
+            return [AnswerRequest(reply.ask, reply.ok, reply.text, reply.remedy, findings, reply.code)]
+        if reply.ok:
             return []
-        group = request_codec.subject_of(one.request).get("group", "")
-        return [Journal("REQUEST-REFUSED", "warning", f"svcadm on group {group}: {told.text}; {told.remedy}", group)]
+        group = request_codec.subject_of(waiting.request).get("group", "")
+        return [Journal("REQUEST-REFUSED", "warning", f"svcadm on group {group}: {reply.text}; {reply.remedy}", group)]
 
     def given_up(self, now: float) -> list[Effect]:
-        late = [one for one in self._waiting.values() if now > one.since + GIVE_UP_AFTER_S]
+        """Fail the requests that have waited too long, and return the resulting effects."""
+        late = [waiting for waiting in self._waiting.values() if now > waiting.since + GIVE_UP_AFTER_S]
         return [
             effect
-            for one in late
+            for waiting in late
             for effect in self.told(
                 Told(
-                    one.ask.ask,
+                    waiting.ask.ask,
                     False,
                     f"no leader has answered within {GIVE_UP_AFTER_S:g} s",
-                    "sundog status tells whether a majority of votes is there",
+                    "run 'sundog status' to see whether the cluster has quorum",
                     code=codes.NO_LEADER,
                 )
             )

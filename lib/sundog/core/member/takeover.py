@@ -1,18 +1,24 @@
-"""May a silent node's groups be given to others? (rule 5). Instants are the leader's clock, seconds."""
+"""Decides when a silent node's leases have expired, so that its groups may fail over (rule 5).
+
+Times are seconds on the leader's clock.
+"""
 
 from typing import Optional
 
 
 def due(heard_at: float, others_leases_from: float, timeout_s: float) -> float:
-    """The first instant at which no lease of the node can be alive.
+    """Return the first time at which no lease of the node can be valid.
 
-    A lease that this leader granted ends L - guard after it last heard the node; those of earlier leaders end
-    L - guard after `others_leases_from`, the last acknowledgement that any of them can have had.
+    A lease from this leader ends one timeout, less the guard, after the leader last heard the node. A lease from an
+    earlier leader ends the same time after `others_leases_from`, the last acknowledgement that any earlier leader can
+    have received.
     """
     return max(heard_at, others_leases_from) + timeout_s
 
 
 def objection(now: float, heard_at: float, others_leases_from: float, timeout_s: float) -> Optional[str]:
-    """Rule 5: why a node's groups may not be reassigned yet; None when it has been silent long enough on all links."""
+    """Return why a node's groups may not fail over yet, or None if it has been silent on all links for long enough
+    (rule 5).
+    """
     at = due(heard_at, others_leases_from, timeout_s)
     return f"it may hold a lease for {at - now:.3f} s more" if now < at else None

@@ -1,4 +1,8 @@
-"""A node's part in the vote while the other of two is away, by the ping arbiter's word (rule 9)."""
+"""Casts the ping arbiter's vote while the other node of a two-node cluster is silent (rule 9).
+
+The arbiter is not a process and stores nothing, so this node records the arbiter's promises and acknowledgements in its
+own Paxos writer. core/vote/arbiter.py has the conditions under which it may do so.
+"""
 
 from typing import Callable, Mapping
 
@@ -12,7 +16,7 @@ from sundog.core.vote.roll import Roll
 
 
 class Alone:
-    """`blocks` gives what this node keeps as a holder."""
+    """This node's voting state while it continues alone. `blocks` returns the blocks that it stores as a voter."""
 
     def __init__(
         self,
@@ -29,13 +33,16 @@ class Alone:
         self._peers = peers
         self._memories = memories
         self._blocks = blocks
-        self.led = False  # in this run of the daemon
-        self.gave_way = False  # to the other of two that carried on alone
-        self._current = False  # once it is so it stays so
+        self.led = False  # whether this node has led in this run of the coordinator
+        self.gave_way = False  # whether this node has lost a split brain
+        self._current = False  # never reset once it is true
 
     @property
     def forked(self) -> bool:
-        """Has this node changed the ledger without the other, which does not have that yet? Then it follows nobody."""
+        """Whether this node has ledger changes that it made alone and the other node lacks.
+
+        If so, it follows no leader.
+        """
         if self.arbiter.other == "":
             return False
         block = paxos.newest(self._blocks().values())
@@ -43,7 +50,7 @@ class Alone:
 
     @property
     def vote(self) -> str:
-        """What a heartbeat says of our vote."""
+        """The state of our vote, as heartbeats report it."""
         if self.forked and self.gave_way:
             return arbiter.GAVE_WAY
         if self.forked and self._roll.votes:
@@ -52,7 +59,11 @@ class Alone:
 
     @property
     def is_current(self) -> bool:
-        """Had the last leader that we know of our L, and who has our vote? Else it is silent for us, and may lead."""
+        """Whether the last known leader, and the last candidate that we promised, used our timeout.
+
+        If not, the other node may seem silent only because nodes with different timeouts ignore each other, and it may
+        be leading.
+        """
         if not self._current:
             ours = self._writer.timeout_s
             blocks = self._blocks().values()
@@ -61,21 +72,21 @@ class Alone:
             self._current = (last is None or arbiter.is_shared(last.timeout_s, ours)) and (
                 promised is None or arbiter.is_shared(promised.begun_timeout_s, ours)
             )
-            # Nodes hear each other whatever their L while the ledger has the time-outs.
+            # While the ledger holds the timeouts, nodes hear each other whatever their configured timeout.
             self._current |= last is not None and authority.has_timeouts(last)
         return self._current
 
     def _voteless(self) -> bool:
-        """Is the other node there, without a vote at present?"""
+        """Return whether the other node is present but currently has no vote."""
         other = self.arbiter.other
         beat = self._peers.peers[other].beat if other in self._peers.peers else None
         if beat is not None and beat.vote != "":
             return beat.vote in (arbiter.NONE, arbiter.GAVE_WAY)
-        lives = self._memories.lives
-        return other in lives and not voters.votes(self._roll.electorate(), other, lives[other])
+        store_ids = self._memories.lives
+        return other in store_ids and not voters.votes(self._roll.electorate(), other, store_ids[other])
 
     def arbitrate(self, now: float, leading: bool) -> None:
-        """The arbiter's answer to what we write now, if it gives us its vote."""
+        """Record the arbiter's promise or acknowledgement for the current write, if this node is entitled to it."""
         writer = self._writer
         if not self._roll.votes or not voters.votes(self._roll.electorate(), voters.ARBITER, voters.PING):
             return
@@ -93,30 +104,33 @@ class Alone:
             writer.accepted(voters.ARBITER, voters.PING, Sent(at, own.mbal, own.bal, own.version))
 
     def marked(self, ledger: Ledger) -> Ledger:
-        """The ledger that a new ballot carries on, marked if the election needed the arbiter's promise."""
+        """Return the ledger that a new ballot inherits, marked as made alone if the election needed the arbiter's
+        promise.
+        """
         writer = self._writer
         if voters.ARBITER in writer.promises and not voters.agree(
-            writer.sets, {name: one.life for name, one in writer.promises.items() if name != voters.ARBITER}
+            writer.sets, {name: promise.life for name, promise in writer.promises.items() if name != voters.ARBITER}
         ):
             self.arbiter.absent = True
             return arbiter.marked(ledger, self.name)
         return ledger
 
-    def accepted(self, holder: str, sent: Sent, life: str) -> None:
-        """A holder has accepted a write: the other node is back when it has our newest ledger."""
+    def accepted(self, voter: str, sent: Sent, store_id: str) -> None:
+        """Note that a voter has accepted a write. The other node counts as back once it has our newest ledger."""
         if (
-            holder == self.arbiter.other
+            voter == self.arbiter.other
             and sent.bal == sent.mbal
             and sent.version == self._writer.own.version
-            and voters.votes(self._roll.electorate(), holder, life)
+            and voters.votes(self._roll.electorate(), voter, store_id)
         ):
             self.arbiter.absent = False
 
-    def give_way(self, why: str) -> None:
-        self._roll.distrust = why
+    def give_way(self, reason: str) -> None:
+        """Stop voting, because this node has lost a split brain."""
+        self._roll.distrust = reason
         self.gave_way = True
 
     def go_on(self) -> None:
-        """After `give_way`: there is no other ledger that could."""
+        """Vote again after yielding, because no other ledger is left to take the place of ours."""
         self._roll.distrust = ""
         self.gave_way = False

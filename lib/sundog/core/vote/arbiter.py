@@ -1,8 +1,15 @@
-"""The ping arbiter of two nodes (rule 9): a vote without memory, given by the node itself for what it can reach.
+"""The ping arbiter, a tie-breaker for two nodes without a quorum device (rule 9).
 
-Seconds of this node's clock. It rests on an assumption: of two nodes that do not hear each other for SILENT_BEATS, no
-more than one reaches the targets, and targets that change sides miss a round. Where that fails both carry on, and
-fork.py resolves it afterwards.
+The arbiter is a third vote without storage. A node casts that vote for itself while it reaches the ping targets and the
+other node is silent. Since the arbiter cannot pass a ledger on, every ledger chosen with its vote is marked as made
+alone.
+
+This is weaker than a real majority, and rests on an assumption. Of two nodes that have not heard each other for
+SILENT_BEATS heartbeat intervals, at most one reaches the targets; and targets that change sides miss at least one round
+of pings. If the assumption fails, both nodes continue, and core/lead/fork.py resolves the split brain when they meet
+again.
+
+Times are seconds on this node's clock.
 """
 
 from dataclasses import replace
@@ -13,17 +20,17 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import NEVER, Membership
 from sundog.core.vote.voters import ARBITER
 
-#: Beats for which the other node must be silent on every link before the targets are asked in its place.
+#: Heartbeat intervals for which the other node must be silent on every link before the ping targets vote in its place.
 SILENT_BEATS = 3
-#: Beats between two rounds that reached the targets: after more they were out of reach for a while.
+#: A longer gap between two successful rounds, in heartbeat intervals, means that the targets were unreachable.
 _GAP_BEATS = 1.5
 
-#: ARP may ask for an address no more than once a second (RFC 1122, 2.3.2.1): when a network comes back the other node
-#: may be found so much later than a target.
+#: ARP may query an address only once a second (RFC 1122, 2.3.2.1). When a network returns, the other node may therefore
+#: be found this much later than a ping target.
 _FOUND_LATER_S = 1.0
 
-#: What a heartbeat says of the sender's vote: it has none; it has changed the ledger without the other; and has led so
-#: in this run of its daemon; or has given way to the other since.
+#: Vote states in a heartbeat. NONE: the sender has no vote. ALONE: it has changed the ledger without the other node.
+#: LED_ALONE: it has also led in this run of its coordinator. GAVE_WAY: it has since yielded to the other node.
 NONE = "none"
 ALONE = "alone"
 LED_ALONE = "led-alone"
@@ -32,52 +39,60 @@ FORKED = (ALONE, LED_ALONE, GAVE_WAY)
 
 
 def entitled(reached_at: float, silent_from: float) -> bool:
-    """Rule 9: was the round of pings begun when the other node had been silent for long enough?"""
+    """Return whether the round of pings began after the other node had been silent for long enough (rule 9)."""
     return reached_at >= silent_from
 
 
 def is_shared(last_timeout_s: float, timeout_s: float) -> bool:
-    """Rule 9: had the last leader our L? Else the other node may have the old one still: it is silent then, and runs.
+    """Return whether the last leader used our timeout (rule 9).
 
-    So the first leader with another L has the votes of both nodes.
+    If not, the other node may still use the old timeout, and would then seem silent while it runs. The first leader
+    with a new timeout therefore needs the votes of both nodes.
     """
     return last_timeout_s == timeout_s
 
 
 def is_fresh(now: float, reached_at: float, promise_s: float) -> bool:
-    """Does a round of pings count still? As long as any other answer to a leader."""
+    """Return whether a round of pings still counts. It lasts as long as the promise of any other voter."""
     return now < reached_at + promise_s
 
 
 def counts_from(now: float, reached_at: float) -> float:
-    """Rule 9: since when the targets' answer counts for a write that leaves now: it is as old as the pings."""
+    """Return the time from which the arbiter's vote counts for a write sent now.
+
+    The vote is as old as the pings (rule 9).
+    """
     return min(now, reached_at)
 
 
 def may_choose(ledger: Optional[Ledger], me: str, committed: int) -> bool:
-    """Rule 9: what the arbiter helps to choose says that it was made alone, unless it was chosen before.
+    """Return whether the arbiter may help to choose this ledger (rule 9).
 
-    So what the other node does not know of, and the arbiter forgets, can be told from what both know. It does not help
-    to choose voters without itself: the other node would come back and still count on it.
+    The ledger must be marked as made alone, unless it was chosen before. The mark separates changes that only this node
+    knows from those that both nodes know. The arbiter never helps to choose a voter set without itself, because the
+    other node would still count on it when it returns.
     """
-    leaves = ledger is not None and bool(ledger.next_voters) and ARBITER not in ledger.next_voters
-    return ledger is not None and (ledger.alone == me and not leaves or 0 < ledger.version <= committed)
+    removes_arbiter = ledger is not None and bool(ledger.next_voters) and ARBITER not in ledger.next_voters
+    return ledger is not None and (ledger.alone == me and not removes_arbiter or 0 < ledger.version <= committed)
 
 
 def marked(ledger: Ledger, me: str) -> Ledger:
-    """The ledger as one that is carried on without the other node writes it."""
+    """Return the ledger marked as made alone by `me`. Adding the mark makes a new version."""
     return ledger if ledger.alone == me else replace(ledger, alone=me, version=ledger.version + 1)
 
 
 class Arbiter:
-    """`absent`: the other node has been silent, and has acknowledged nothing since."""
+    """Tracks the ping results and the other node's silence.
+
+    `absent` is true if the other node has been silent and has acknowledged nothing since.
+    """
 
     def __init__(self, cluster: Cluster, me: str, peers: Membership) -> None:
         self._me = me
         self._peers = peers
         self.absent = False
-        self.reached_at = NEVER  # the newest round of pings that reached the targets
-        self._found_by = NEVER  # who is there is found by then, since the targets are
+        self.reached_at = NEVER  # start of the newest round of pings that reached the targets
+        self._found_by = NEVER  # a live peer is reachable by this time, because the targets are
         self._started_at: Optional[float] = None
         self.configure(cluster)
 
@@ -87,13 +102,15 @@ class Arbiter:
         self.other = others[0] if len(others) == 1 else ""
 
     def start(self, now: float) -> None:
-        """A step begins."""
+        """Record the time of the first step. Later calls do nothing."""
         if self._started_at is None:
             self._started_at = now
 
     def reached(self, now: float, began_at: float) -> None:
-        """A round of pings has reached the targets. Some that were begun without a network may be answered at once when
-        it comes: they have waited for ARP.
+        """Record a round of pings that reached the targets.
+
+        Rounds that began while the network was down have waited for ARP, and may all be answered at once when it
+        returns.
         """
         gap_s = _GAP_BEATS * self._timing.beat_s
         if began_at > self.reached_at + gap_s:
@@ -102,28 +119,34 @@ class Arbiter:
         self.reached_at = max(self.reached_at, began_at)
 
     def silent_from(self) -> float:
-        """The instant from which the other node counts as silent, if it says nothing more until then.
+        """Return the time from which the other node counts as silent, unless it is heard before then.
 
-        Targets that have just come within reach come with the network: it has the same time to be heard from then.
+        If the targets have only just become reachable, so has the network, and the other node gets the full time from
+        that moment.
         """
         since = NEVER if self._started_at is None else self._started_at
         return max(since, self._peers.last_heard(self.other), self._found_by) + SILENT_BEATS * self._timing.beat_s
 
     def promises(self, now: float, leads: bool, voteless: bool) -> Optional[float]:
-        """May a ballot begin by the targets' word? Until when the other node may have led, at the latest; None: no.
+        """Decide whether the arbiter promises a new ballot.
 
-        `voteless`: the other node is there and has no vote at present.
+        Return the latest time until which the other node may have led, or None if there is no promise. `voteless` means
+        that the other node is present but currently has no vote.
         """
         if not self.other or not is_fresh(now, self.reached_at, self._timing.promise_s):
             return None
         if entitled(self.reached_at, self.silent_from()):
-            # Before they came within our reach the other may have had them, and leases by them.
+            # Before the targets came within our reach, the other node may have reached them and held leases by their
+            # vote.
             return self.silent_from()
         self.absent = self.absent and leads
         return now if voteless or self.absent else None
 
     def acknowledges(self, now: float, voteless: bool) -> bool:
-        """Does the vote count for a write that leaves now? It is as old as the round of pings that it stands on."""
+        """Return whether the arbiter acknowledges a write sent now.
+
+        The acknowledgement is as old as the last round of pings.
+        """
         if not self.other or not is_fresh(now, self.reached_at, self._timing.promise_s):
             return False
         self.absent = self.absent or voteless or entitled(self.reached_at, self.silent_from())

@@ -1,4 +1,15 @@
-"""Who may lead, and until when (rule 2). Instants and durations in seconds, each on the clock that it was read from."""
+"""The time limits that allow only one leader at a time (rule 2).
+
+A voter that acknowledges a leader promises to refuse all other candidates for `promise_s`. The leader's authority lasts
+`authority_s` from the send time of its newest write that a majority acknowledged. The authority is shorter than the
+promise by more than two clocks can drift, and any two majorities share a voter. The old leader has therefore stopped
+leading before a new one can be elected.
+
+A quorum device cannot refuse anything. A candidate keeps the promise on the device's behalf, by waiting until the
+leader's counter there has stood still for `promise_s`.
+
+Times and durations are seconds. A time is compared only on the clock that it was read from.
+"""
 
 from typing import Iterable
 
@@ -8,48 +19,57 @@ from sundog.core.vote import paxos
 
 
 def refuses_for(now: float, same_leader: bool, acknowledged_at: float, promise_s: float) -> float:
-    """Rule 2: how much longer a holder refuses this ballot, because it acknowledged another leader lately.
+    """Return how much longer a voter refuses this ballot because it recently acknowledged another leader (rule 2).
 
-    `same_leader`: the asking writer is the very run of a host that was acknowledged. `acknowledged_at` is the holder's
-    own start when it has acknowledged nobody since, or later by what the last leader's leases outlast ours.
+    `same_leader` means that the writer is the same node and boot that was acknowledged. `acknowledged_at` is the
+    voter's own start time if it has acknowledged no leader since. The caller adds the time by which the last leader's
+    leases outlast ours.
     """
     return max(0.0, acknowledged_at + (0.0 if same_leader else promise_s) - now)
 
 
 def disk_free_at(moved_at: float, promise_s: float) -> float:
-    """Rule 2 on a passive disk: until then a challenger must see the leader's counter stand still.
+    """Return the time until which a candidate must see the leader's counter stand still on a quorum device (rule 2).
 
-    `moved_at` is when the leader's block was last seen to change, by the challenger's own reads.
+    `moved_at` is when the candidate's own reads last showed a change in the leader's block.
     """
     return moved_at + promise_s
 
 
 def outlasts(blocks: Iterable[Block], timeout_s: float) -> float:
-    """Rule 2: how much longer than by our own L the leases of the last leader may last, by what a holder keeps.
+    """Return by how much the last leader's leases may outlast leases based on our timeout (rule 2).
 
-    A node that was forgotten when L changed, or has the new one alone, is heard by nobody with another L; what its
-    leadership left at the holders is all that tells of it.
+    Nodes with different timeouts do not hear each other. That happens if a node was missed when the timeout changed, or
+    is the only one with the new value. The blocks that such a leader left with the voters are then the only evidence of
+    its leases.
     """
     last = paxos.newest(blocks)
     return 0.0 if last is None or has_timeouts(last) else max(0.0, last.timeout_s - timeout_s)
 
 
 def has_timeouts(block: Block) -> bool:
-    """Does its ledger tell every later leader how long to wait for leases?"""
+    """Return whether the block's ledger holds the timeouts, which tell every later leader how long to wait
+    for leases.
+    """
     return block.ledger is not None and block.ledger.timeouts is not None
 
 
 def promised_by(blocks: Iterable[Block], configured: Timing) -> Timing:
-    """Rule 2: the pace by which the last leader counts on a holder, where `outlasts` does not cover it."""
+    """Return the timing on which the last leader relies for a voter's promise, where `outlasts` does not cover it (rule
+    2).
+    """
     last = paxos.newest(blocks)
     return Timing(last.timeout_s) if last is not None and has_timeouts(last) else configured
 
 
 def until(sent_at: float, authority_s: float) -> float:
-    """A leader leads until then, by the send time of its newest write that a majority acknowledged."""
+    """Return when a leader's authority ends.
+
+    `sent_at` is the send time of its newest write that a majority acknowledged.
+    """
     return sent_at + authority_s
 
 
 def next_ballot(node: str, *seen: Ballot) -> Ballot:
-    """A ballot above all that were seen."""
+    """Return a ballot of `node` that is higher than all of `seen`."""
     return (max((number for number, _ in seen), default=0) + 1, node)

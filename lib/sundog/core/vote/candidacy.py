@@ -1,28 +1,35 @@
-"""Who stands for leader when, and who is beaten to meanwhile: in turns, so that one candidate gets through."""
+"""Staggers the candidates of an election, so that one of them wins before the next begins.
+
+Candidates that begin ballots at the same time keep overtaking each other. Each node therefore has a fixed delay, given
+by its place in an order that all nodes share. A node also waits after it has promised its vote to another candidate,
+and backs off after a failed ballot. This module also chooses the nodes that receive heartbeats while there is no
+leader.
+"""
 
 from typing import Collection, Sequence
 
 from sundog.config.model import Timing
 
-# of L: from one candidate to the next, and of the last
+# Fractions of the timeout: the delay between two candidates, and the delay of the last one.
 _STAGGER = 0.025
 _LONGEST_STAGGER = 0.25
-_AT_ONCE = 3  # nodes that a heartbeat goes to while there is no leader
-_YIELD = 2  # beats, for a candidate that has our promise
-_LONGEST_WAIT = 4  # beats, after attempts that came to nothing
-WATCHERS = 2  # the first in the order; one of them may be the leader that dies
+_AT_ONCE = 3  # nodes that receive each heartbeat while there is no leader
+_YIELD = 2  # heartbeat intervals to wait for a candidate that has our promise
+_LONGEST_WAIT = 4  # longest wait after failed ballots, in heartbeat intervals
+WATCHERS = 2  # the first candidates watch the quorum devices; one of them may be the leader that fails
 
 
 def order(nodes: Collection[str], voting: Collection[str]) -> list[str]:
-    """Those with a vote first, by name."""
+    """Return the nodes in the order in which they become candidates: voters first, then by name."""
     return sorted(nodes, key=lambda node: (node not in voting, node))
 
 
 def stagger(name: str, nodes: Collection[str], voting: Collection[str], needed: bool) -> float:
-    """How long to wait for candidates before `name`, of L. Those with a vote go first, one after the other.
+    """Return how long `name` waits for earlier candidates, as a fraction of the timeout.
 
-    `needed`: no majority does without them, so one of them is up whenever anybody can lead. Then the rest waits until
-    they must be out of each other's reach. All nodes of a large cluster at once would be in each other's way.
+    Voters go first, one after another. `needed` means that every majority includes a voting node, so one of them is up
+    whenever a leader can be elected. The other nodes then wait a full timeout longer, by which time the voting nodes
+    must be unable to reach each other. In a large cluster, simultaneous candidates would only obstruct each other.
     """
     place = order(nodes, voting).index(name)
     if place >= len(voting) and needed:
@@ -31,33 +38,39 @@ def stagger(name: str, nodes: Collection[str], voting: Collection[str], needed: 
     return (place + 1) * min(_STAGGER, _LONGEST_STAGGER / count)
 
 
-def electors(who: Sequence[str], turn: int) -> list[str]:
-    """Those of `who` that are beaten to at this turn.
+def electors(candidates: Sequence[str], turn: int) -> list[str]:
+    """Return the few candidates that receive the heartbeat of this turn.
 
-    More would drown a large cluster in heartbeats as soon as it loses its leader. Who leads tells everybody.
+    Sending to all of them would flood a large cluster as soon as it loses its leader. A new leader announces itself to
+    every node in any case.
     """
-    first = turn * _AT_ONCE % len(who) if len(who) > _AT_ONCE else 0
-    return [*who, *who][first : first + min(_AT_ONCE, len(who))]
+    first = turn * _AT_ONCE % len(candidates) if len(candidates) > _AT_ONCE else 0
+    return [*candidates, *candidates][first : first + min(_AT_ONCE, len(candidates))]
 
 
 class Turn:
-    """When this node may stand again, as far as that depends on other candidates. Seconds of its own clock."""
+    """The earliest time at which this node may become a candidate again, as far as other candidates decide it.
+
+    Times are seconds on this node's clock.
+    """
 
     def __init__(self, timing: Timing) -> None:
         self.retime(timing)
         self.comes_at = float("-inf")
-        self.attempts = 0  # that came to nothing, since a leader was last seen
+        self.attempts = 0  # failed ballots since a leader was last seen
         self._gave_up_at = float("-inf")
-        self._alone = False  # nobody was heard when it was time
+        self._alone = False  # whether no node was heard at the last turn
 
     def retime(self, timing: Timing) -> None:
         self._beat_s = timing.beat_s
         self._timeout_s = timing.timeout_s
 
     def has_come(self, now: float, stagger_s: float, hears: bool) -> bool:
-        """It would be time. Who hears nobody only raises ballots, and keeps others from electing one.
+        """Return whether this node may begin a ballot now.
 
-        It looks again a beat later. Those who wait for the others to be out of reach wait anew once they hear somebody.
+        An isolated node would only raise the ballot number and keep the others from electing a leader, so it checks
+        again one heartbeat interval later. A node with the long delay of a non-voter starts that delay again when it
+        hears another node.
         """
         was_alone = self._alone
         self._alone = not hears
@@ -68,11 +81,14 @@ class Turn:
         return now >= self.comes_at + stagger_s
 
     def yields(self, now: float) -> None:
-        """Another candidate has our promise: stand in nobody's way until it must have what it needs."""
+        """Wait long enough for the candidate that has our promise to collect its majority."""
         self.comes_at = max(self.comes_at, now + _YIELD * self._beat_s)
 
     def gives_up(self, now: float, for_s: float, leader_seen_at: float) -> None:
-        """A ballot of ours came to nothing. `for_s`: for how long at least another would, too."""
+        """Delay the next ballot after a failed one.
+
+        `for_s` is the least time for which another ballot would fail too.
+        """
         self.attempts = 1 if leader_seen_at > self._gave_up_at else self.attempts + 1
         self._gave_up_at = now
         beats = 1 + (self.attempts - 1) % _LONGEST_WAIT

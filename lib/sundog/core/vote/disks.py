@@ -1,4 +1,10 @@
-"""What the passive disk holders show of the writers. A disk is answered for here, by the one who reads it."""
+"""Tracks the blocks read from quorum devices, and keeps the voter's promise on their behalf (rule 2).
+
+A quorum device only stores one block per writer, and cannot refuse a write. The node that reads the device therefore
+decides what the device would answer. A leader increments a counter in its block with every probe. A candidate may begin
+a ballot on the device only after it has seen that counter stand still for the length of a promise. "Disk" in this
+module means any quorum device.
+"""
 
 from dataclasses import dataclass, field
 from typing import Container, Iterable, Optional
@@ -11,18 +17,22 @@ from sundog.core.vote import authority, voters
 
 @dataclass
 class Disk:
-    signs: dict[str, Block] = field(default_factory=dict)  # writer -> what was read last
-    led_at: dict[str, float] = field(default_factory=dict)  # writer -> when it was last seen to move as a leader
+    """The state of one quorum device, as this node last read it."""
+
+    signs: dict[str, Block] = field(default_factory=dict)  # writer -> its block in the last read
+    led_at: dict[str, float] = field(default_factory=dict)  # writer -> when its block last advanced as a leader's
     read_at: Optional[float] = None
-    life: str = ""  # of its label, when it was read last
-    outlasts_s: float = 0.0  # authority.outlasts, of what is read there
-    promise_s: float = 0.0  # by authority.promised_by, of the same
+    life: str = ""  # from the device's label, at the last read
+    outlasts_s: float = 0.0  # `authority.outlasts` of the blocks that were read
+    promise_s: float = 0.0  # from `authority.promised_by` of the same blocks
 
 
 class Disks:
+    """The views of all quorum devices, and the requests to them that are still pending."""
+
     def __init__(self, names: Iterable[str], me: str, timing: Timing) -> None:
         self.by_name = {name: Disk() for name in names}
-        self._orders: dict[str, tuple[float, int, Optional[tuple[Ballot, Ballot, int]]]] = {}  # not answered yet
+        self._orders: dict[str, tuple[float, int, Optional[tuple[Ballot, Ballot, int]]]] = {}  # awaiting a reply
         self._me = me
         self.retime(timing)
 
@@ -37,13 +47,13 @@ class Disks:
         disk.promise_s = authority.promised_by(disk.signs.values(), Timing(self._timeout_s)).promise_s
 
     def note_order(self, now: float, order: WriteDisk, patience_s: float) -> bool:
-        """Note an order that is about to be given; False: the last one asks the same, and may be answered yet."""
+        """Record a request that is about to be sent. Return False if an identical request may still be answered."""
         block = order.block
-        what = None if block is None else (block.mbal, block.bal, block.version)
+        content = None if block is None else (block.mbal, block.bal, block.version)
         asked_at, request, before = self._orders.get(order.holder, (float("-inf"), 0, None))
-        if what == before and now < asked_at + patience_s:
+        if content == before and now < asked_at + patience_s:
             return False
-        self._orders[order.holder] = now, order.request, what
+        self._orders[order.holder] = now, order.request, content
         return True
 
     def answered(self, name: str, request: int) -> None:
@@ -51,15 +61,15 @@ class Disks:
             del self._orders[name]
 
     def follow(self, names: Iterable[str]) -> None:
-        """The disks of another configuration: those that stay keep what is known of them."""
+        """Switch to the devices of a new configuration. Devices that remain keep their state."""
         self.by_name = {name: self.by_name.get(name) or Disk() for name in names}
 
-    def read(self, now: float, name: str, life: str, blocks: tuple[Block, ...]) -> list[str]:
-        """Take in what was read; returns the writers whose counters moved."""
+    def read(self, now: float, name: str, store_id: str, blocks: tuple[Block, ...]) -> list[str]:
+        """Record the blocks read from a device. Return the writers whose counters have advanced."""
         disk = self.by_name[name]
-        if disk.life != life:
-            # Another partition, or one that was labelled anew: what the one before showed says nothing of it.
-            disk = self.by_name[name] = Disk(life=life)
+        if disk.life != store_id:
+            # This is another partition, or it was re-initialised, so earlier reads say nothing about it.
+            disk = self.by_name[name] = Disk(life=store_id)
         moved = []
         written = False
         for block in blocks:
@@ -68,7 +78,7 @@ class Disks:
             if before is None or _moved(before, block):
                 if before is not None and before.counter != block.counter:
                     moved.append(writer)
-                # Whoever looks away for a while may miss that a writer led: what it wrote last says so.
+                # A reader that pauses can miss that a writer led in between. The block's `led` counter still shows it.
                 if before is None or block.led != before.led:
                     disk.led_at[writer] = now
             written = written or before is None or before.bal != block.bal or before.version != block.version
@@ -79,54 +89,66 @@ class Disks:
         return moved
 
     def highest(self, name: str) -> Ballot:
-        """The highest ballot that another writer has begun on this disk."""
+        """Return the highest ballot that another writer has begun on this device."""
         return max(
             (block.mbal for block in self.by_name[name].signs.values() if block.writer != self._me), default=NO_BALLOT
         )
 
     def led_at(self, now: float, name: str) -> float:
-        """When another leader can last have been acknowledged by this disk: it was seen to move, or seen first."""
+        """Return the latest time at which this device can have acknowledged another leader.
+
+        That is when a leader's block was last seen to advance, or was first read.
+        """
         disk = self.by_name[name]
         others = [at for writer, at in disk.led_at.items() if writer != self._me]
         return max(others, default=now if disk.read_at is None else disk.read_at) + disk.outlasts_s
 
     def refuses_for(self, now: float, name: str) -> float:
-        """Seconds for which a challenger must not begin a ballot here; a disk not read yet is unknown."""
+        """Return the seconds for which a candidate must not begin a ballot here.
+
+        An unread device counts as a full promise.
+        """
         return self._promise_s if self.by_name[name].read_at is None else max(0.0, self.free_at(name) - now)
 
     def free_at(self, name: str) -> float:
-        """When a challenger may next begin a ballot here."""
+        """Return when a candidate may next begin a ballot on this device."""
         if self.by_name[name].read_at is None:
             return float("inf")
         return authority.disk_free_at(self._leader_moved_at(name), self.by_name[name].promise_s)
 
     def let_in_at(self, sets: Iterable[voters.Lives], nodes: Container[str], same_timeout: bool) -> float:
-        """When enough disks let a candidate in, if all nodes do but who leads; with another L than the last, alone."""
+        """Return when enough devices are free for a candidate to win.
+
+        The calculation assumes the votes of all nodes except the leader. If the candidate's timeout differs from the
+        last leader's, it assumes no vote of another node.
+        """
         at = float("-inf")
         leaders = {block.writer for block in map(self._leading, self.by_name) if block is not None}
-        for one in sets:
-            free = sorted(self.free_at(name) for name in one if name in self.by_name)
-            needed = voters.majority(one) - sum(name in nodes and name not in leaders for name in one)
+        for voter_set in sets:
+            free = sorted(self.free_at(name) for name in voter_set if name in self.by_name)
+            needed = voters.majority(voter_set) - sum(name in nodes and name not in leaders for name in voter_set)
             if not same_timeout:
-                free = [one_at for one_at in free if one_at < float("inf")]
-                needed = min(voters.majority(one) - 1, len(free))
+                free = [free_at for free_at in free if free_at < float("inf")]
+                needed = min(voters.majority(voter_set) - 1, len(free))
             if 0 < needed <= len(free):
                 at = max(at, free[needed - 1])
         return at
 
     def _leader_moved_at(self, name: str) -> float:
-        """When the one who may be acknowledged here was last seen to move."""
+        """Return when the leader that this device may have acknowledged was last seen to advance."""
         disk = self.by_name[name]
         if disk.outlasts_s:
-            # Whoever comes after us finds our L here and no other: leases by a longer one are over before we begin.
+            # Our successor will find only our timeout here, so leases based on a longer one must end before we begin.
             return max(disk.led_at.values()) + disk.outlasts_s
         top = self._leading(name)
         return float("-inf") if top is None else disk.led_at[top.writer]
 
     def _leading(self, name: str) -> Optional[Block]:
-        """The leading writer of the highest ballot: it may be acknowledged here, or was when it died.
+        """Return the block of the leader with the highest ballot, which this device acknowledges or did until that
+        leader died.
 
-        An earlier run of ours that wrote a ledger under a higher one had waited for it.
+        Return None if an earlier run of this node wrote a ledger under a higher ballot, because that run has already
+        waited for this leader.
         """
         signs = self.by_name[name].signs
         leading = (block for block in signs.values() if block.leads and block.writer != self._me)

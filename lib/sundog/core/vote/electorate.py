@@ -1,7 +1,11 @@
-"""The leader moves the ledger's voters to what the configuration names, one change at a time. Pure.
+"""Changes the ledger's voters to those that the configuration names, one change at a time (rule 1).
 
-A change is two changes of the ledger: both sets together, and when both have chosen that, the new one alone. Lives are
-taken from the holders' own answers: one that has come back with another life goes out and in again by the same change.
+A change uses joint consensus and takes two ledger versions. The first names both the old and the new voter set, and
+needs a majority of each. Once it is chosen, the second names the new set alone. A change begins only while majorities
+of both sets respond and every member has the active configuration.
+
+Store IDs come from the voters' own replies. A voter that returns with a new store ID is removed and added again in the
+same change.
 """
 
 from dataclasses import dataclass, field, replace
@@ -15,21 +19,22 @@ from sundog.core.vote.voters import ARBITER, NOBODY, Lives
 
 @dataclass(frozen=True)
 class Present:
-    """What the leader knows of the holders.
+    """The leader's knowledge of the voters.
 
-    `answering`: those that acknowledged it lately, with their lives; `suspects`: lives that turned out to have
-    forgotten what they had acknowledged. `agreed`: whether every node in the cluster has the configuration in force.
+    `answering` has the voters that acknowledged the leader recently, with their store IDs. `suspects` has the store IDs
+    that turned out to have lost writes that they had acknowledged. `agreed` says whether every member has the active
+    configuration.
     """
 
     answering: Lives = field(default_factory=dict)
     suspects: Lives = field(default_factory=dict)
     agreed: bool = True
-    ages: Mapping[str, float] = field(default_factory=dict)  # holder -> seconds since it acknowledged us
-    waits: str = ""  # why a change that is due waits
-    leaving: frozenset[str] = frozenset()  # nodes that are about to end (parting.py)
-    parting: frozenset[str] = frozenset()  # those of them whose votes are passed on, if they are needed
-    passive: frozenset[str] = frozenset()  # holders that are no nodes
-    nodes: frozenset[str] = frozenset()  # of the leader's configuration
+    ages: Mapping[str, float] = field(default_factory=dict)  # voter -> seconds since its last acknowledgement
+    waits: str = ""  # the reason why a due change has to wait
+    leaving: frozenset[str] = frozenset()  # nodes that are shutting down (core/lead/parting.py)
+    parting: frozenset[str] = frozenset()  # those of them whose votes are handed over if necessary
+    passive: frozenset[str] = frozenset()  # the quorum devices
+    nodes: frozenset[str] = frozenset()  # the nodes in the leader's configuration
 
     @property
     def findings(self) -> Findings:
@@ -44,59 +49,73 @@ NOTHING_KNOWN = Present()
 
 @dataclass(frozen=True)
 class Step:
-    """The ledger with the next step, the same one when there is none; `waits`: why a change that is due waits."""
+    """The ledger after the next step, unchanged if there is none.
+
+    `waits` is the reason why a due change has to wait.
+    """
 
     ledger: Ledger
     waits: str = ""
 
 
 def step(ledger: Ledger, wanted: tuple[str, ...], present: Present) -> Step:
-    """The next step towards the holders that the configuration names."""
+    """Return the next step towards the voters `wanted`."""
     ledger = distrusting(ledger, present.suspects)
     if not ledger.voters:
-        # Of the configuration's size: then a majority of it is one of the configuration's, whatever lives come later.
+        # The first set has the configuration's size, so its majority is also a majority of the configuration, whichever
+        # store IDs are filled in later.
         return Step(replace(ledger, voters={name: present.answering.get(name, NOBODY) for name in wanted}))
     if ledger.next_voters:
         return Step(replace(ledger, voters=ledger.next_voters, next_voters={}))
-    rest = left_over(ledger.voters, present)
-    if rest:
-        return Step(replace(ledger, next_voters=rest))
+    remaining = left_over(ledger.voters, present)
+    if remaining:
+        return Step(replace(ledger, next_voters=remaining))
     goal = target(ledger, wanted, without(present.answering, {*present.leaving, *ledger.written_off}))
     awaited = [name for name in wanted if name not in goal and name not in ledger.distrusted]
     if awaited:
-        # Nobody goes before those who take the place have come.
-        goal = {**{name: life for name, life in ledger.voters.items() if ledger.distrusted.get(name) != life}, **goal}
+        # No voter is removed before its replacements have responded.
+        goal = {
+            **{name: store_id for name, store_id in ledger.voters.items() if ledger.distrusted.get(name) != store_id},
+            **goal,
+        }
         goal = by_itself(goal, present.passive)
     if ledger.forced is not None and ARBITER not in ledger.voters and len(goal) < len(wanted):
-        goal = without(goal, (ARBITER,))  # beside one node it would be a second vote that is needed
+        goal = without(goal, (ARBITER,))  # next to a single node, the arbiter would be a second required vote
     waits = f"not heard yet: {', '.join(awaited)}" if awaited else ""
     if goal == ledger.voters:
         return Step(ledger, waits)
     if not present.agreed:
         return Step(ledger, f"not every node has configuration {ledger.config_version} yet")
-    why = objection(ledger.voters, goal, present.answering) or _arbiters(ledger.voters, goal, present.answering)
-    return Step(ledger, why) if why is not None else Step(replace(ledger, next_voters=goal))
+    reason = objection(ledger.voters, goal, present.answering) or _arbiters(ledger.voters, goal, present.answering)
+    return Step(ledger, reason) if reason is not None else Step(replace(ledger, next_voters=goal))
 
 
 def distrusting(ledger: Ledger, suspects: Lives) -> Ledger:
-    """The ledger that says of these lives that they never vote again."""
-    new = {name: life for name, life in suspects.items() if life != NOBODY and ledger.distrusted.get(name) != life}
+    """Return the ledger with these store IDs barred from voting for good."""
+    new = {
+        name: store_id
+        for name, store_id in suspects.items()
+        if store_id != NOBODY and ledger.distrusted.get(name) != store_id
+    }
     return replace(ledger, distrusted={**ledger.distrusted, **new}) if new else ledger
 
 
 def target(ledger: Ledger, wanted: tuple[str, ...], answering: Lives) -> Lives:
-    """The set to come to: a holder that is new waits outside until it answers, one that is silent stays as it is."""
+    """Return the voter set to change to. A new voter is left out until it responds; a silent one keeps its store ID."""
     goal = {}
     for name in wanted:
-        for life in (answering.get(name), ledger.voters.get(name)):
-            if life is not None and ledger.distrusted.get(name) != life:
-                goal[name] = life
+        for store_id in (answering.get(name), ledger.voters.get(name)):
+            if store_id is not None and ledger.distrusted.get(name) != store_id:
+                goal[name] = store_id
                 break
     return goal
 
 
 def left_over(voting: Lives, present: Present) -> Lives:
-    """The voters that answer and stay, where those that are about to end would leave them without a majority."""
+    """Return the responding voters that stay, if the nodes that shut down would leave them without quorum.
+
+    The result is empty if no handover is needed or possible.
+    """
     staying = without(present.answering, present.parting)
     if (
         not present.parting.intersection(voting)
@@ -104,46 +123,56 @@ def left_over(voting: Lives, present: Present) -> Lives:
         or not voters.agree((voting,), present.answering)
     ):
         return {}
-    return by_itself({name: life for name, life in voting.items() if staying.get(name) == life}, present.passive)
+    return by_itself(
+        {name: store_id for name, store_id in voting.items() if staying.get(name) == store_id}, present.passive
+    )
 
 
 def by_itself(goal: Lives, passive: Container[str]) -> Lives:
-    """A node that is left alone does without a passive holder: of two votes both would be needed."""
-    nodes = {name: life for name, life in goal.items() if name not in passive}
+    """Remove the quorum device from a set of one node and one device, because a majority of two would need
+    both votes.
+    """
+    nodes = {name: store_id for name, store_id in goal.items() if name not in passive}
     return nodes if len(nodes) == 1 and len(goal) == 2 else goal
 
 
-def without(lives: Lives, nodes: Container[str]) -> Lives:
-    return {name: life for name, life in lives.items() if name not in nodes}
+def without(voter_set: Lives, nodes: Container[str]) -> Lives:
+    return {name: store_id for name, store_id in voter_set.items() if name not in nodes}
 
 
 def objection(old: Lives, goal: Lives, answering: Lives) -> Optional[str]:
-    """Why the voters may not change from `old` to `goal` now; None: majorities of both answer."""
-    return _too_few(old, "in force", answering) or _too_few(goal, "to come", answering)
+    """Return why the voters may not change from `old` to `goal` now, or None if majorities of both sets respond."""
+    return _too_few(old, "current", answering) or _too_few(goal, "new", answering)
 
 
 def _arbiters(old: Lives, goal: Lives, answering: Lives) -> Optional[str]:
-    """Why the arbiter may not come or go now: a node that misses it counts on it later, or does without, by itself."""
-    silent = [name for name, life in old.items() if name != ARBITER and answering.get(name) != life]
+    """Return why the ping arbiter may not be added or removed now, or None.
+
+    A node that missed the change would later decide alone from the wrong voter set.
+    """
+    silent = [name for name, store_id in old.items() if name != ARBITER and answering.get(name) != store_id]
     return (
-        f"the arbiter comes and goes only while all vote holders answer; silent: {', '.join(sorted(silent))}"
+        f"the ping arbiter can be added or removed only while all voters respond; silent: {', '.join(sorted(silent))}"
         if silent and (ARBITER in old) != (ARBITER in goal)
         else None
     )
 
 
-def _too_few(voting: Lives, what: str, answering: Lives) -> Optional[str]:
+def _too_few(voting: Lives, label: str, answering: Lives) -> Optional[str]:
     if voters.agree((voting,), answering):
         return None
-    silent = [name for name, life in voting.items() if answering.get(name) != life or life == NOBODY]
+    silent = [name for name, store_id in voting.items() if answering.get(name) != store_id or store_id == NOBODY]
     return (
-        f"of the {len(voting)} votes {what} {len(voting) - len(silent)} answer, "
-        f"{voters.majority(voting)} are needed; silent: {', '.join(sorted(silent))}"
+        f"{len(voting) - len(silent)} of the {len(voting)} {label} votes present, {voters.majority(voting)} needed; "
+        f"silent: {', '.join(sorted(silent))}"
     )
 
 
 def refusal(ledger: Ledger, wanted: tuple[str, ...], answering: Lives) -> Optional[str]:
-    """Why a configuration that names these holders is not accepted: too few of them answer even if all new ones do."""
+    """Return why a configuration with these voters is refused, or None.
+
+    It is refused if it would have no quorum even if all of its new voters responded.
+    """
     goal: Mapping[str, str] = {name: ledger.voters.get(name) or "new" for name in wanted}
-    believed = {**answering, **{name: "new" for name, life in goal.items() if life == "new"}}
-    return _too_few(goal, "to come", believed) if goal.keys() != ledger.voters.keys() else None
+    assumed = {**answering, **{name: "new" for name, store_id in goal.items() if store_id == "new"}}
+    return _too_few(goal, "new", assumed) if goal.keys() != ledger.voters.keys() else None

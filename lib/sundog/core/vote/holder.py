@@ -1,6 +1,11 @@
-"""This node's daemon as a vote holder: write one block, then tell of the others (Gafni & Lamport, 2003, Disk Paxos).
+"""This node's role as a voter, the "disk" of Disk Paxos (Gafni & Lamport, 2003).
 
-Blocks are durable before the answer leaves (the caller stores `blocks` when they change); counters are not kept.
+The voter stores one block for each writer. It rejects a write if it has seen a higher ballot (rule 1), or if it is
+still bound by its promise to another leader (rule 2). Its reply to phase 1 carries the newest ledger that it stores,
+and the time since it last acknowledged a leader.
+
+Blocks are on disk before the reply is sent, because the caller stores `blocks` whenever they change. Counters are not
+stored.
 """
 
 from typing import Mapping, Optional
@@ -10,50 +15,65 @@ from sundog.core.ledger.frames import NO_BALLOT, Ballot, Block, Blocks
 from sundog.core.vote import authority, paxos
 from sundog.core.vote.voters import signature
 
-Run = tuple[str, str]  # node, boot id
+Run = tuple[str, str]  # node, boot ID
 
 
 class Holder:
+    """Stores the writers' blocks and keeps the promise to the last acknowledged leader."""
+
     def __init__(self, now: float, blocks: Mapping[str, Block], timing: Timing, life: str = "") -> None:
         self.blocks: Mapping[str, Block] = blocks
         self.life = life
         self._timing = authority.promised_by(blocks.values(), timing)
-        self._leader: Optional[Run] = None  # whom it acknowledged last, since its own start
-        self._at = now  # when; before any acknowledgement its own start
-        # Acknowledgements never go back to a lower ballot: who has the highest was the last leader before this start.
+        self._leader: Optional[Run] = None  # the leader acknowledged last, since this voter started
+        self._at = now  # time of that acknowledgement; before the first, the voter's start
+        # Acknowledged ballots never decrease, so the highest one belongs to the last leader before this start.
         self._before = max((block.bal for block in blocks.values()), default=NO_BALLOT)
 
     def refuses_for(self, now: float, writer: Run, block: Block) -> float:
-        """Seconds for which another leader's acknowledgement binds this holder."""
+        """Return the seconds for which this voter is still bound to another leader."""
         same = writer == self._leader or (self._leader is None and self._goes_on(block.mbal))
         timeout_s = block.timeout_s if block.mbal == block.bal else block.begun_timeout_s
         return authority.refuses_for(now, same, self._led_at(timeout_s), self._timing.promise_s)
 
     def _led_at(self, timeout_s: float) -> float:
-        """From when a writer with this L counts the last leader's leases: later, if that had a longer one."""
+        """Return the time from which a writer with this timeout counts the last leader's leases.
+
+        The time is later if that leader had a longer timeout.
+        """
         return self._at + authority.outlasts(self.blocks.values(), timeout_s)
 
     def free_at(self, writer: Run, timeout_s: float = float("inf")) -> float:
-        """When this holder is next free to begin a ballot of `writer`, whose L that is."""
+        """Return when this voter can next accept a new ballot from `writer`, whose timeout is `timeout_s`."""
         if writer == self._leader:
             return float("-inf")
-        goes_on = self._leader is None and self._goes_on((0, signature(writer[0], self.life)))
-        return self._led_at(timeout_s) + (0.0 if goes_on else self._timing.promise_s)
+        is_previous_leader = self._leader is None and self._goes_on((0, signature(writer[0], self.life)))
+        return self._led_at(timeout_s) + (0.0 if is_previous_leader else self._timing.promise_s)
 
     def highest(self) -> Ballot:
         return max((block.mbal for block in self.blocks.values()), default=NO_BALLOT)
 
     def _goes_on(self, ballot: Ballot) -> bool:
-        """Is this the leader from before this holder's restart, by its life, under that ballot or a new one?"""
+        """Return whether the ballot belongs to the leader from before this voter's restart.
+
+        The leader is recognised by its name and store ID, so it may have begun a new ballot since.
+        """
         return self._before != NO_BALLOT and ballot[1] == self._before[1]
 
     def write(self, now: float, writer: Run, request: int, block: Block) -> Optional[Blocks]:
-        """Accept or refuse; None: the write was overtaken by a later one of the same writer."""
+        """Accept or refuse a block, and return the reply.
+
+        Return None if a later write of the same writer has overtaken it.
+        """
         known = self.blocks.get(block.writer)
-        above = self.highest()
-        if above > block.mbal:
-            tops = tuple(one.with_ledger(None) for one in self.blocks.values() if one.mbal == above)
-            return Blocks(request, False, tops, refused_for_s=self.refuses_for(now, writer, block), life=self.life)
+        highest = self.highest()
+        if highest > block.mbal:
+            highest_blocks = tuple(
+                stored.with_ledger(None) for stored in self.blocks.values() if stored.mbal == highest
+            )
+            return Blocks(
+                request, False, highest_blocks, refused_for_s=self.refuses_for(now, writer, block), life=self.life
+            )
         for_s = self.refuses_for(now, writer, block)
         if for_s > 0:
             return Blocks(request, False, (), refused_for_s=for_s, life=self.life)

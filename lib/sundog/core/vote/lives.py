@@ -1,41 +1,46 @@
-"""What a candidate and leader learns of the vote holders' memories: which life answers, and which has forgotten."""
+"""Tracks the store IDs that voters report to a candidate or leader, and the stores that have lost data."""
 
 from sundog.core.ledger.effects import Journal
 from sundog.core.vote import voters
 
 
 class Memories:
-    def __init__(self) -> None:
-        self.lives: dict[str, str] = {}  # holder -> the life that answered last
-        self.suspects: dict[str, str] = {}  # lives that have forgotten what they acknowledged
-        self._told: set[tuple[str, str]] = set()  # holders of another life, and that life
+    """The last store ID of each voter, and the store IDs that must not be trusted."""
 
-    def answered(self, holder: str, life: str, electorate: tuple[voters.Lives, ...]) -> list[Journal]:
-        """Say once of a holder that it has lost what it kept, when a candidate meets it: no leader may be there to."""
-        self.lives[holder] = life
-        sets = [one for one in electorate if holder in one]
+    def __init__(self) -> None:
+        self.lives: dict[str, str] = {}  # voter -> the store ID in its last reply
+        self.suspects: dict[str, str] = {}  # voter -> a store ID that has lost acknowledged writes
+        self._told: set[tuple[str, str]] = set()  # (voter, unexpected store ID) pairs that are already in the journal
+
+    def answered(self, voter: str, store_id: str, electorate: tuple[voters.Lives, ...]) -> list[Journal]:
+        """Record a voter's store ID. Return a journal entry the first time that it differs from the ledger's.
+
+        Candidates log this too, because the lost vote may be the reason why there is no leader.
+        """
+        self.lives[voter] = store_id
+        sets = [voter_set for voter_set in electorate if voter in voter_set]
         if (
             not sets
-            or voters.votes(sets, holder, life)
-            or (holder, life) in self._told
-            or any(one[holder] == voters.NOBODY for one in sets)
+            or voters.votes(sets, voter, store_id)
+            or (voter, store_id) in self._told
+            or any(voter_set[voter] == voters.NOBODY for voter_set in sets)
         ):
             return []
-        self._told.add((holder, life))
+        self._told.add((voter, store_id))
         return [
             Journal(
                 "VOTE-FORGOTTEN",
                 "warning",
-                f"{holder} has another life ({life}) than the ledger names: it "
-                "has no vote until a leader, chosen by the others, takes it in again",
+                f"{voter} has a different store ID ({store_id}) from the one in the ledger: it has no vote until a "
+                "leader elected by the other voters adds it again",
                 "",
-                holder,
+                voter,
             )
         ]
 
-    def suspect(self, holder: str, life: str) -> None:
-        """This life asks for what it had acknowledged: what it keeps is older than it said."""
-        self.suspects[holder] = life
+    def suspect(self, voter: str, store_id: str) -> None:
+        """Record that this store has asked for a ledger that it had already acknowledged, and so has lost data."""
+        self.suspects[voter] = store_id
 
-    def is_suspect(self, holder: str, life: str) -> bool:
-        return self.suspects.get(holder) == life != ""
+    def is_suspect(self, voter: str, store_id: str) -> bool:
+        return self.suspects.get(voter) == store_id != ""

@@ -1,7 +1,16 @@
-"""Disk Paxos, the writer's side: one ballot at a time, one new ledger at a time (Gafni & Lamport, 2003).
+"""The writer's side of Disk Paxos (Gafni & Lamport, 2003), which replicates the ledger (rule 1).
 
-Phase 1 begins a ballot at a majority of holders and learns the newest ledger that may have been chosen; phase 2 writes
-it again under the new ballot. Then every change, and every probe, is one more phase 2.
+Every voter stores one block per writer. A block holds the highest ballot that the writer has begun (`mbal`), its newest
+ledger, and the ballot under which it wrote that ledger (`bal`). A writer runs one ballot at a time, and has at most one
+ledger in flight.
+
+In phase 1, a candidate writes a new ballot to the voters and reads the other writers' blocks. The ballot fails if a
+voter has a higher one. Otherwise the replies of a majority contain the newest ledger that may have been chosen, because
+any two majorities share a voter.
+
+In phase 2, the candidate writes that ledger again under its own ballot. A ledger is chosen when a majority of each of
+its voter sets has accepted it under one ballot. From then on the writer is the leader. Every further change, and every
+probe that renews its authority, is one more phase 2.
 """
 
 from dataclasses import dataclass, replace
@@ -18,15 +27,16 @@ _REMEMBERED = 64
 
 
 def newest(blocks: Iterable[Block]) -> Optional[Block]:
-    """Rule 1: of what a majority of holders keeps, the block whose ledger the next ballot must carry on."""
+    """Return the block whose ledger the next ballot must inherit, given the blocks of a majority of voters (rule 1)."""
     written = [block for block in blocks if block.bal != NO_BALLOT]
     return max(written, key=lambda block: (block.bal, block.version), default=None)
 
 
 def merged(kept: Optional[Block], block: Block) -> Block:
-    """What a holder keeps when `block` is written over `kept`: never an older ledger, nor a lower ballot.
+    """Return the block that a voter stores when `block` is written over `kept`.
 
-    A writer that has lost its own memory does not know what it wrote here; the holder does not forget it for it.
+    The ledger never becomes older and the ballot never lower. A writer that has lost its own store no longer knows what
+    it wrote here, so the voter must preserve it.
     """
     if kept is None:
         return block
@@ -36,14 +46,14 @@ def merged(kept: Optional[Block], block: Block) -> Block:
 
 
 def required(blocks: Iterable[Block], before: voters.Lives) -> tuple[voters.Lives, ...]:
-    """Of which sets a candidate needs a majority each: those of the newest ledger that it has found so far."""
-    found = newest(blocks)
-    return voters.in_force(found.ledger if found is not None else None, before)
+    """Return the voter sets in each of which a candidate needs a majority: those of the newest ledger found so far."""
+    block = newest(blocks)
+    return voters.in_force(block.ledger if block is not None else None, before)
 
 
 @dataclass(frozen=True)
 class Sent:
-    """A write on its way. `at`: before it left, by the writer's clock."""
+    """A write in flight. `at` is a time on the writer's clock, read before the write was sent."""
 
     at: float
     mbal: Ballot
@@ -53,7 +63,10 @@ class Sent:
 
 @dataclass(frozen=True)
 class Promise:
-    """A holder has begun our ballot. `led_at`: the latest instant at which it can have acknowledged another leader."""
+    """A voter's acceptance of our ballot in phase 1.
+
+    `led_at` is the latest time at which the voter can have acknowledged another leader.
+    """
 
     newest: Optional[Block]
     led_at: float
@@ -62,9 +75,10 @@ class Promise:
 
 @dataclass(frozen=True)
 class Acknowledged:
-    """What one life of a holder has acknowledged of our ballot. `at`: the newest send time.
+    """The newest write of our ballot that one store of a voter has acknowledged.
 
-    `known_from`: whatever we sent from this request on, we sent when that life had acknowledged something.
+    `at` is the write's send time. Requests from number `known_from` on were sent after this store's first
+    acknowledgement had arrived.
     """
 
     life: str
@@ -74,7 +88,7 @@ class Acknowledged:
 
 
 class Writer:
-    """`configured`: the set that votes while no ledger names one."""
+    """The state of this node's current ballot. `configured` is the voter set while no ledger names one."""
 
     def __init__(self, name: str, configured: voters.Lives, own: Block, request: int, timeout_s: float) -> None:
         self.name = name
@@ -83,20 +97,20 @@ class Writer:
         self.phase = IDLE
         self.ballot: Ballot = NO_BALLOT
         self.begun_at = 0.0
-        self.own = own  # as our own storage has it
+        self.own = own  # our block, as our own store has it
         self.counter = self.led = request  # an earlier run may have led until this one started
         self.committed = 0  # the highest version known to be chosen
-        self.confirmed: Ballot = NO_BALLOT  # a majority has acknowledged a ledger under it
+        self.confirmed: Ballot = NO_BALLOT  # the last ballot under which a majority accepted a ledger
         self.promises: dict[str, Promise] = {}
         self.acknowledged: dict[str, Acknowledged] = {}
-        self.has_ledger: dict[str, int] = {}  # holder -> the version it has under this ballot
+        self.has_ledger: dict[str, int] = {}  # voter -> the ledger version that it has under this ballot
         self._request = request
         self._sent: dict[int, Sent] = {}
 
     # ---- phases
 
     def begin(self, now: float, ballot: Ballot) -> None:
-        """Phase 1 of a new ballot."""
+        """Begin phase 1 of a new ballot."""
         self.phase = PREPARING
         self.ballot = ballot
         self.begun_at = now
@@ -107,40 +121,49 @@ class Writer:
 
     @property
     def sets(self) -> tuple[voters.Lives, ...]:
-        """The sets that must accept the ledger in hand; in phase 1, that of the promises so far must promise."""
+        """The voter sets whose majorities are needed.
+
+        In phase 2 they are those of the ledger being written. In phase 1 they are those of the newest ledger in the
+        promises so far.
+        """
         if self.phase == WRITING:
             return voters.in_force(self.own.ledger, self.configured)
-        found = [one.newest for one in self.promises.values() if one.newest is not None]
-        return required(found, self.configured)
+        blocks = [promise.newest for promise in self.promises.values() if promise.newest is not None]
+        return required(blocks, self.configured)
 
-    def promised(self, holder: str, promise: Promise) -> None:
-        self.promises[holder] = promise
+    def promised(self, voter: str, promise: Promise) -> None:
+        self.promises[voter] = promise
 
     def elected(self, own: Promise) -> bool:
-        """Have majorities begun the ballot once our own part promises, which knows of the ledger in `own`?"""
+        """Return whether phase 1 is complete once this node's own promise `own` is added."""
         promises = {**self.promises, self.name: own}
-        found = [one.newest for one in promises.values() if one.newest is not None]
-        if newest(found) is None and not promises.keys() >= self.configured.keys() - {voters.ARBITER}:
-            return False  # a new cluster: who remembers an older one might be the one that is missing
-        sets = required(found, self.configured)
-        return voters.agree(sets, {holder: one.life for holder, one in promises.items()})
+        blocks = [promise.newest for promise in promises.values() if promise.newest is not None]
+        if newest(blocks) is None and not promises.keys() >= self.configured.keys() - {voters.ARBITER}:
+            return False  # a new cluster needs all voters: a missing one may know an older ledger
+        sets = required(blocks, self.configured)
+        return voters.agree(sets, {voter: promise.life for voter, promise in promises.items()})
 
     def carried_on(self) -> Ledger:
-        """What phase 2 must write first."""
-        found = newest(one.newest for one in self.promises.values() if one.newest is not None)
-        return found.ledger if found is not None and found.ledger is not None else Ledger()
+        """Return the ledger that phase 2 must write first."""
+        block = newest(promise.newest for promise in self.promises.values() if promise.newest is not None)
+        return block.ledger if block is not None and block.ledger is not None else Ledger()
 
     def led_at(self) -> float:
-        """No other leader's last probe was sent later than this (docs/developer/timing.md, claim 22)."""
-        return max(one.led_at for one in self.promises.values())
+        """Return the latest time at which another leader can have sent an acknowledged probe (docs/developer/timing.md,
+        claim 22).
+        """
+        return max(promise.led_at for promise in self.promises.values())
 
     def is_succeeded(self) -> bool:
-        """Has another written a ledger under a higher ballot than the one that we led by? Majorities had left us."""
-        found = [one.newest for one in self.promises.values() if one.newest is not None]
-        return any(block.writer != self.name and block.bal > self.confirmed for block in found)
+        """Return whether another node has written a ledger under a higher ballot than the one under which we led.
+
+        If so, this node had lost its majority in between.
+        """
+        blocks = [promise.newest for promise in self.promises.values() if promise.newest is not None]
+        return any(block.writer != self.name and block.bal > self.confirmed for block in blocks)
 
     def propose(self, ledger: Ledger, timeout_s: float) -> None:
-        """Phase 2 with this ledger, which the next block carries; holders promise by `timeout_s`."""
+        """Begin phase 2 with this ledger, which the next block carries. Voters base their promise on `timeout_s`."""
         self.phase = WRITING
         self.own = Block(
             self.name,
@@ -157,13 +180,13 @@ class Writer:
 
     @property
     def busy(self) -> bool:
-        """A change is on its way to being chosen, or nobody knows yet who answers to a ballot begun anew."""
+        """Whether a change is still being chosen, or a new ballot has not been confirmed by a majority yet."""
         return self.phase != WRITING or self.own.version != self.committed or self.confirmed != self.ballot
 
-    # ---- writes and answers
+    # ---- writes and replies
 
     def block(self, leads: bool, beats: bool = True) -> Block:
-        """Our block as it goes to a holder now; without `beats` it is the one before, written again."""
+        """Return our block for the next write. Its counter, the disk heartbeat, advances only if `beats` is true."""
         if beats:
             self.counter += 1
         if leads:
@@ -184,7 +207,7 @@ class Writer:
         )
 
     def sending(self, now: float, block: Block) -> int:
-        """A request number for a round of writes."""
+        """Record a round of writes, and return its request number."""
         self._request += 1
         self._sent[self._request] = Sent(now, block.mbal, block.bal, block.version)
         if len(self._sent) > _REMEMBERED:
@@ -192,28 +215,28 @@ class Writer:
         return self._request
 
     def sent(self, request: int) -> Optional[Sent]:
-        """The write that this request was, if it belongs to the ballot in hand."""
+        """Return the write with this request number, or None if it does not belong to the current ballot."""
         sent = self._sent.get(request)
         return sent if sent is not None and self.phase != IDLE and sent.mbal == self.ballot else None
 
-    def accepted(self, holder: str, life: str, sent: Sent) -> None:
-        """A holder acknowledged a phase 2 write."""
-        known = self.acknowledged.get(holder)
-        if known is None or known.life != life:
-            known = Acknowledged(life, sent.at, sent.version, self._request + 1)
-        self.acknowledged[holder] = Acknowledged(
-            life, max(known.at, sent.at), max(known.version, sent.version), known.known_from
+    def accepted(self, voter: str, store_id: str, sent: Sent) -> None:
+        """Record that a voter has acknowledged a phase 2 write."""
+        known = self.acknowledged.get(voter)
+        if known is None or known.life != store_id:
+            known = Acknowledged(store_id, sent.at, sent.version, self._request + 1)
+        self.acknowledged[voter] = Acknowledged(
+            store_id, max(known.at, sent.at), max(known.version, sent.version), known.known_from
         )
-        self.has_ledger[holder] = self.acknowledged[holder].version
+        self.has_ledger[voter] = self.acknowledged[voter].version
 
     def answering(self, since: float) -> Mapping[str, str]:
-        """The holders that acknowledged something sent since then, with their lives."""
-        return {holder: one.life for holder, one in self.acknowledged.items() if one.at >= since}
+        """Return the store ID of each voter that has acknowledged a write sent at or after `since`."""
+        return {voter: ack.life for voter, ack in self.acknowledged.items() if ack.at >= since}
 
     def acknowledged_at(self) -> Optional[float]:
-        """The send time of the newest write that a majority of every set acknowledged."""
-        return voters.reached(self.sets, {holder: (one.life, one.at) for holder, one in self.acknowledged.items()})
+        """Return the send time of the newest write that a majority of every set has acknowledged."""
+        return voters.reached(self.sets, {voter: (ack.life, ack.at) for voter, ack in self.acknowledged.items()})
 
     def chosen_version(self) -> Optional[int]:
-        """The highest version that a majority of every set has under our ballot."""
-        return voters.reached(self.sets, {holder: (one.life, one.version) for holder, one in self.acknowledged.items()})
+        """Return the highest version that a majority of every set has accepted under our ballot."""
+        return voters.reached(self.sets, {voter: (ack.life, ack.version) for voter, ack in self.acknowledged.items()})

@@ -1,7 +1,8 @@
-"""Who votes: the sets of vote holders in force, by the ledger itself (docs/developer/timing.md, Who votes).
+"""Voter sets and majorities (rule 1; the section on voters in docs/developer/timing.md).
 
-A set maps a holder's name to the life that votes for it: the random id that a vote file or a partition's label got when
-it was made. A holder that has lost what it kept has another life, and is another holder. Pure.
+The ledger itself names its voters. A voter set maps each voter's name to its store ID, the random ID that its vote file
+or partition label received when it was created. A voter that has lost its store has a new store ID and counts as a
+different voter, because it no longer remembers what it promised.
 """
 
 from typing import Any, Container, Iterable, Mapping, Optional, TypeVar
@@ -9,22 +10,25 @@ from typing import Any, Container, Iterable, Mapping, Optional, TypeVar
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
 
-Lives = Mapping[str, str]  # holder -> life
+Lives = Mapping[str, str]  # voter -> store ID
 Value = TypeVar("Value")
 
-#: The life in the configuration's set, which counts until a ledger names lives.
+#: The store ID in the configuration's voter set, which applies until a ledger names store IDs.
 ANY = "*"
-#: The life of a holder that has not answered yet: it has a place in the majority's reckoning, and no vote.
+#: The store ID of a voter that has not responded yet. It counts towards the size of the set, but cannot vote.
 NOBODY = ""
-#: The vote of two nodes' ping targets, and its only life: it keeps nothing that could be lost (arbiter.py).
+#: The name of the ping arbiter's vote, and its only store ID: it stores nothing that could be lost
+#: (core/vote/arbiter.py).
 ARBITER = "arbiter"
 PING = "ping"
-#: A life that ends so took the place of one that was lost: it counts only where the ledger names it.
+#: The suffix of a store ID that replaced a lost store. Such a store votes only if the ledger names it.
 AFTER_LOSS = "+"
 
 
 def wanted(cluster: Cluster) -> tuple[str, ...]:
-    """The holders that the configuration names: nodes with a vote, then the passive ones, by name; then the arbiter."""
+    """Return the configuration's voters: the voting nodes by name, then the quorum devices by name, then
+    the arbiter.
+    """
     return (
         *sorted(node.name for node in cluster.nodes.values() if node.votes),
         *sorted(cluster.holders),
@@ -33,24 +37,25 @@ def wanted(cluster: Cluster) -> tuple[str, ...]:
 
 
 def configured(cluster: Cluster) -> Lives:
-    """The set of a new cluster, whose ledger names none yet."""
+    """Return the voter set of a new cluster, whose ledger names none yet."""
     return dict.fromkeys(wanted(cluster), ANY)
 
 
 def in_force(ledger: Optional[Ledger], before: Lives) -> tuple[Lives, ...]:
-    """The sets of which a majority each must accept `ledger`; `before`: the set while no ledger names one.
+    """Return the voter sets in each of which a majority must accept `ledger`. `before` applies while no ledger names a
+    set.
 
-    Two during a change: a change of voters is chosen by the old set and by the new one (Ongaro & Ousterhout, 2014, In
-    Search of an Understandable Consensus Algorithm, section 6: joint consensus).
+    There are two sets during a change of voters, which both the old and the new set must choose (Ongaro & Ousterhout,
+    2014, In Search of an Understandable Consensus Algorithm, section 6: joint consensus).
     """
     if ledger is None or not ledger.voters:
         return (before,)
     return (ledger.voters, ledger.next_voters) if ledger.next_voters else (ledger.voters,)
 
 
-def counts(named: str, life: str) -> bool:
-    """Is an answer of this life a vote, where the set names the life `named` for the holder?"""
-    return not life.endswith(AFTER_LOSS) if named == ANY else named == life != NOBODY
+def counts(named: str, store_id: str) -> bool:
+    """Return whether a reply from this store ID is a vote, if the voter set has the store ID `named` for the voter."""
+    return not store_id.endswith(AFTER_LOSS) if named == ANY else named == store_id != NOBODY
 
 
 def majority(voters: Lives) -> int:
@@ -58,17 +63,17 @@ def majority(voters: Lives) -> int:
 
 
 def reached(sets: Iterable[Lives], values: Mapping[str, tuple[str, Value]]) -> Optional[Value]:
-    """The highest value that a majority of every set has reached, or passed; None: one set has no majority.
+    """Return the highest value that a majority of every set has reached, or None if some set has no majority.
 
-    `values`: holder -> the life that answered, and its value.
+    `values` maps each voter to the store ID that replied and its value.
     """
     lowest: Any = None
     for voters in sets:
         counted: list[Any] = sorted(
             (
-                values[holder][1]
-                for holder, named in voters.items()
-                if holder in values and counts(named, values[holder][0])
+                values[voter][1]
+                for voter, named in voters.items()
+                if voter in values and counts(named, values[voter][0])
             ),
             reverse=True,
         )
@@ -80,27 +85,30 @@ def reached(sets: Iterable[Lives], values: Mapping[str, tuple[str, Value]]) -> O
     return result
 
 
-def agree(sets: Iterable[Lives], lives: Lives) -> bool:
-    """Do the holders that answered, each with its life, make a majority of every set?"""
-    return reached(sets, {holder: (life, 0) for holder, life in lives.items()}) is not None
+def agree(sets: Iterable[Lives], store_ids: Lives) -> bool:
+    """Return whether these voters, with their store IDs, are a majority of every set."""
+    return reached(sets, {voter: (store_id, 0) for voter, store_id in store_ids.items()}) is not None
 
 
 def possible(sets: Iterable[Lives], without: Iterable[str]) -> bool:
-    """Can every set still come to a majority without these holders?"""
+    """Return whether every set can still reach a majority without these voters."""
     out = set(without)
     return all(len(set(voters) - out) >= majority(voters) for voters in sets)
 
 
-def needs(sets: Iterable[Lives], holders: Container[str]) -> bool:
-    """Does every majority of one of the sets have one of these holders in it?"""
-    return any(sum(holder not in holders for holder in one) < majority(one) for one in sets)
+def needs(sets: Iterable[Lives], names: Container[str]) -> bool:
+    """Return whether, in some set, every majority includes at least one of these voters."""
+    return any(sum(voter not in names for voter in voter_set) < majority(voter_set) for voter_set in sets)
 
 
-def votes(sets: Iterable[Lives], holder: str, life: str) -> bool:
-    """Does this life of a holder have a vote in any of the sets?"""
-    return any(holder in voters and counts(voters[holder], life) for voters in sets)
+def votes(sets: Iterable[Lives], voter: str, store_id: str) -> bool:
+    """Return whether this store ID of the voter has a vote in any of the sets."""
+    return any(voter in voters and counts(voters[voter], store_id) for voters in sets)
 
 
-def signature(node: str, life: str) -> str:
-    """What a node puts its ballots under: one that has forgotten them must never begin one of them again."""
-    return f"{node}/{life}"
+def signature(node: str, store_id: str) -> str:
+    """Return the name under which a node begins ballots.
+
+    The name includes the store ID, so that a node that has lost its store never reuses a ballot.
+    """
+    return f"{node}/{store_id}"

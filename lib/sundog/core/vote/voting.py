@@ -1,6 +1,16 @@
-"""This node's part in the vote: it is a holder, may stand as a candidate, and leads while majorities acknowledge it.
+"""This node's part in elections and replication, as a voter, a candidate and the leader.
 
-Effects are appended to the list that the node gives; `chosen` and `elected` tell the node what came of a step.
+Every node is a voter for the others (core/vote/holder.py). When it has heard no leader for the length of a promise, and
+its turn has come (core/vote/candidacy.py), it becomes a candidate and runs phase 1 of Disk Paxos (core/vote/paxos.py).
+It gives its own promise last, when the others' promises would complete a majority. An isolated node therefore never
+raises the ballot in its own store, and can still vote for the leader when it returns.
+
+The candidate then writes the inherited ledger in phase 2, and leads as soon as a majority acknowledges it. The leader
+repeats that write once per heartbeat interval as a probe. Each acknowledged probe extends its authority
+(core/vote/authority.py), and it steps down when the authority runs out.
+
+Effects are appended to the list that the node supplies. `chosen` and `elected` report the results of a step to the
+node.
 """
 
 from typing import Optional
@@ -19,11 +29,13 @@ from sundog.core.vote.lives import Memories
 from sundog.core.vote.paxos import IDLE, PREPARING, WRITING, Promise, Sent, Writer
 from sundog.core.vote.roll import Roll
 
-_NUMBERS = 100_000_000  # requests and counters of one incarnation
+_NUMBERS = 100_000_000  # request numbers and counter values reserved for one run of the coordinator
 _PATIENCE_BEATS = 3
 
 
 class Voting:
+    """Drives the Paxos writer, the local voter and the quorum devices."""
+
     def __init__(
         self, cluster: Cluster, name: str, boot: Boot, stored: Stored, peers: Membership, out: list[Effect]
     ) -> None:
@@ -45,37 +57,38 @@ class Voting:
         self.roll = Roll(cluster, boot, stored, peers, self.writer, out)
         self.arbiter, self.disks, self.electorate = self.roll.arbiter, self.roll.disks, self.roll.electorate
         self.alone = Alone(self.roll, self.writer, peers, self.memories, lambda: self.blocks)
-        self.highest: Ballot = stored.highest  # begun by us
-        self._seen: Ballot = stored.highest  # begun by anybody
+        self.highest: Ballot = stored.highest  # the highest ballot that we have begun
+        self._seen: Ballot = stored.highest  # the highest ballot that any node has begun
         self.generation = generations.of_ballot(stored.highest)  # the latest that this node has heard of
         self.blocks = stored.blocks
         self._holder: Optional[Holder] = None
         self._refused: set[str] = set()
-        self._overtaken = False  # one of those has promised a higher ballot
+        self._overtaken = False  # a voter that refused us has promised a higher ballot
         self._turn = candidacy.Turn(cluster.timing)
-        self._renewed_at = float("-inf")  # when the last ballot was begun in the middle of a leadership
+        self._renewed_at = float("-inf")  # when we last began a new ballot while leading
         self.leader_seen_at = float("-inf")  # when the node last heard of another leader
         self.leads_until = float("-inf")
         self.authority_s = self._proposed_s = cluster.timing.authority_s
         self.acknowledged_at = float("-inf")  # send time of the newest probe that a majority acknowledged
-        self.led_at = float("-inf")  # of leaders before us, on our clock
+        self.led_at = float("-inf")  # last acknowledgement of any earlier leader, on our clock
         self.leads = self.elected = False
-        self.alive = False  # we hold a lease, or what needs one: show a pulse on the disks
+        self.alive = False  # true while we hold a lease, or run groups that need one
         self.chosen: Optional[Ledger] = None
 
     def leading(self, now: float) -> bool:
+        """Return whether this node is the leader and its authority has not run out."""
         return self.leads and now < self.leads_until
 
     def start(self, now: float) -> None:
-        """The first step of this machine: from now on it is a holder."""
+        """Begin to act as a voter at the first step. Later calls do nothing."""
         self.arbiter.start(now)
         if self._holder is None:
             self._holder = Holder(now, self.blocks, self._configured.timing, self.life)
-            self._turn.comes_at = now  # a node without a vote waits from its own start, too
+            self._turn.comes_at = now  # a node without a vote also waits from its own start
             self.roll.say_distrust()
 
     def configure(self, configured: Cluster, paced: Cluster) -> None:
-        """This node's configuration, and the same with the timing that is in force."""
+        """Switch to a configuration. `paced` is the same configuration with the timing that is currently active."""
         self._configured = configured
         self._timing = paced.timing
         self.writer.timeout_s = configured.timing.timeout_s
@@ -83,10 +96,10 @@ class Voting:
         self.disks.retime(configured.timing)
         self._turn.retime(paced.timing)
 
-    # ---- as a holder
+    # ---- as a voter
 
     def write(self, now: float, sender: str, boot_id: str, body: Write) -> None:
-        """Another node writes its block here."""
+        """Handle another node's write of its block to this voter."""
         if self._holder is None or self.roll.distrust or body.block.writer != sender or self.alone.forked:
             return
         self._seen = max(self._seen, body.block.mbal)
@@ -94,11 +107,11 @@ class Voting:
         self.blocks = self._holder.blocks
         if answer is not None:
             if answer.accepted and body.block.mbal != body.block.bal:
-                self._turn.yields(now)  # it asks for our vote, and has it
+                self._turn.yields(now)  # the sender is a candidate, and now has our promise
             self._out.append(Send(sender, answer))
 
     def _own(self, now: float, block: Block) -> Optional[Blocks]:
-        """Write our own block into our own part as a holder, the same way."""
+        """Write our own block to our own voter, under the same rules as for any other writer."""
         assert self._holder is not None
         answer = self._holder.write(now, self.run, 0, block)
         self.blocks = self._holder.blocks
@@ -108,11 +121,11 @@ class Voting:
 
     @property
     def quiet_until(self) -> float:
-        """Not before then can it be time to stand: another leader was heard of."""
+        """The earliest time for a candidacy, given when another leader was last heard."""
         return self.leader_seen_at + self._timing.promise_s
 
     def stand_at(self) -> float:
-        """The instant at which this node stands for leader, if nothing changes until then."""
+        """Return when this node will become a candidate, if nothing changes until then."""
         if self.roll.distrust or self._holder is None or self.roll.is_out or self.writer.phase != IDLE:
             return float("inf")
         if self.is_superseded:
@@ -124,7 +137,7 @@ class Voting:
         return max(free_at, self.quiet_until, self._turn.comes_at) + self.roll.stagger_s
 
     def _stand(self, now: float) -> None:
-        """Phase 1 at everybody else; our own part begins the ballot when the others have."""
+        """Begin phase 1 at all other voters. Our own voter promises last."""
         self.highest = authority.next_ballot(voters.signature(self.name, self.life), self._seen, self.highest)
         self._seen = self.highest
         self.writer.begin(now, self.highest)
@@ -135,7 +148,7 @@ class Voting:
         self._prepared(now)
 
     def _prepared(self, now: float) -> None:
-        """With all but our own promise there, give our own and go on to phase 2."""
+        """If only our own promise is missing for a majority, give it and continue with phase 2."""
         writer = self.writer
         if writer.phase != PREPARING or not writer.elected(Promise(paxos.newest(self.blocks.values()), now, self.life)):
             return
@@ -146,33 +159,43 @@ class Voting:
         newest = paxos.newest(answer.blocks)
         writer.promised(self.name, Promise(newest, now - (answer.leader_age_s or 0.0), self.life))
         if writer.carried_on().version < self.roll.ledger.version:
-            # A majority has forgotten what this node knows to be chosen: nothing is built on that.
+            # The majority has lost a ledger that this node knows to be chosen, so its state is unsafe to build on.
             self._abandon(now, 0.0)
             return
-        if not self.leads or writer.is_succeeded():  # by one who led during a pause that no clock shows
+        if not self.leads or writer.is_succeeded():  # another node led during a pause that no clock shows
             self.resign(now)
             self.led_at = writer.led_at()
         writer.begun_at = now
         self.propose(now, self.alone.marked(writer.carried_on()))
 
     def _abandon(self, now: float, for_s: float) -> None:
-        """Give this ballot up, and leadership if it is not assured by an earlier one; stand again later."""
+        """Give up this ballot and try again later.
+
+        Any remaining authority from earlier acknowledgements just runs out.
+        """
         self.writer.stop()
         self._turn.gives_up(now, for_s, self.leader_seen_at)
 
     # ---- writes
 
     def propose(self, now: float, ledger: Ledger) -> None:
-        """One change of the ledger: the next phase 2. Only while leading and not busy."""
+        """Propose a change of the ledger in a new phase 2.
+
+        Call this only while leading, and with no change in flight.
+        """
         timing = ledger.timing(self._configured)
-        # Holders promise by each block's pace: authority shrinks before they get it, and grows after.
+        # Voters base their promise on the timing in each block. So the authority shrinks before they receive the block,
+        # and grows only after a majority has it.
         self.leads_until = min(self.leads_until, now + timing.authority_s)
         self._proposed_s, self.authority_s = timing.authority_s, min(self.authority_s, timing.authority_s)
         self.writer.propose(ledger, timing.timeout_s)
         self._round(now)
 
     def _round(self, now: float) -> None:
-        """One write to every holder: our own first, so that nobody has what we could forget."""
+        """Send one write to every voter.
+
+        Our own store comes first, so that no voter has a block that we could forget.
+        """
         writer = self.writer
         if writer.phase == WRITING:
             answer = self._own(now, writer.own)
@@ -189,7 +212,7 @@ class Voting:
                 Send(node, Write(request, bare if writer.has_ledger.get(node) == block.version else block))
                 for node in self.roll.nodes()
             ]
-        else:  # also to who has no vote, but could stand just then: it waits
+        else:  # possible candidates without a vote get it too, so that they wait
             self._out += [
                 Send(node, Write(request, block)) for node in self.roll.rivals() if node not in writer.promises
             ]
@@ -197,19 +220,19 @@ class Voting:
             if writer.phase == WRITING or (disk not in writer.promises and not self.disks.refuses_for(now, disk)):
                 self._order(now, WriteDisk(disk, request, block))
             elif disk not in writer.promises:
-                self._order(now, WriteDisk(disk, 0, None))  # is it free? `disk_answered` asks it then
+                self._order(now, WriteDisk(disk, 0, None))  # only read; `disk_answered` writes if the device is free
         if writer.phase == WRITING:
             self.alone.arbitrate(now, self.leading(now))
             self._settle(now)
 
     def beat(self, now: float) -> None:
-        """Each L/10: probe, ask again, or keep an eye on the disks."""
+        """Do the work of one heartbeat interval: probe, repeat unanswered writes, or poll the quorum devices."""
         writer = self.writer
         trying = writer.phase == PREPARING or (writer.phase == WRITING and not self.leads)
         if trying and now > writer.begun_at + _PATIENCE_BEATS * self._timing.beat_s:
             self._abandon(now, 0.0)
         if self._overtaken and writer.phase == WRITING and not self.leads:
-            self._stand(now)  # who has promised a higher ballot takes only one above that
+            self._stand(now)  # a voter that has promised a higher ballot accepts only a still higher one
         elif writer.phase != IDLE:
             self._round(now)
         elif not self.roll.is_out:
@@ -217,26 +240,32 @@ class Voting:
                 self._look(now, name)
 
     def _look(self, now: float, name: str) -> None:
-        """An idle node's beat at a passive holder."""
-        way = self.roll.idle.get(name, watching.PULSE)
+        """Write the disk heartbeat to a quorum device, or read the device, while this node is neither leader nor
+        candidate.
+        """
+        mode = self.roll.idle.get(name, watching.PULSE)
         beat_s = self._timing.beat_s
-        if way == watching.PULSE:
+        if mode == watching.PULSE:
             block = self.writer.block(self.leads, self.alive)
             self._order(now, WriteDisk(name, self.writer.sending(now, block), block))
-        elif watching.reads(way, now, self.disks.by_name[name].read_at, self.leader_seen_at, beat_s):
+        elif watching.reads(mode, now, self.disks.by_name[name].read_at, self.leader_seen_at, beat_s):
             self._order(now, WriteDisk(name, 0, None))
 
     def _order(self, now: float, order: WriteDisk) -> None:
-        """Who does not lead repeats nothing that a slow disk has yet to answer: the next step would wait for that."""
+        """Send a request to a quorum device.
+
+        Only the leader repeats a request that a slow device has not answered yet. For any other node, the next step of
+        an election would queue behind the repeat.
+        """
         if self.leads or self.disks.note_order(now, order, _PATIENCE_BEATS * self._timing.beat_s):
             self._out.append(order)
 
     def check(self, now: float) -> None:
-        """Step down when the authority has run out; stand when it is time."""
+        """Step down if the authority has run out, and become a candidate if it is time."""
         if self.leads and now >= self.leads_until:
             self.resign(now)
         if self.leads and self.roll.is_out:
-            self.resign(now)  # those that stay do not follow it, and disks alone might
+            self.resign(now)  # the remaining nodes ignore it, but quorum devices alone could keep it in office
         if (
             now >= self.quiet_until
             and now >= self.stand_at()
@@ -245,51 +274,56 @@ class Voting:
             self._stand(now)
 
     def resign(self, now: float) -> None:
-        """No longer the leader: a majority has not acknowledged us in time, or another leads."""
+        """Stop leading, because a majority has not acknowledged us in time or another node leads."""
         self.leads = False
         self.leads_until = min(self.leads_until, now)
         if self.writer.phase == WRITING:
             self._abandon(now, 0.0)
 
     def step_aside(self, now: float) -> None:
-        """Lead no longer, and let the others stand first."""
+        """Stop leading, and let the other nodes become candidates first."""
         self.resign(now)
         self._turn.comes_at = now + self._timing.promise_s + 2 * self._timing.beat_s
 
     def stand_late(self) -> None:
-        """Let the others stand first when the leader that was seen last is gone."""
+        """Let the other nodes become candidates first when the current leader is gone."""
         self._turn.comes_at = max(self._turn.comes_at, self.quiet_until + 2 * self._timing.beat_s)
 
     def doubt(self, now: float) -> None:
-        """Rule 12: how old our probes are is not known any more; stand again at once with a ballot of our own."""
+        """Give up the ballot, because the age of our probes is now unknown, and become a candidate again at once (rule
+        12).
+        """
         if self.leads or self.writer.phase != IDLE:
             self._abandon(now, 0.0)
             self._turn.comes_at = now
         self.resign(now)
 
-    # ---- answers
+    # ---- replies
 
-    def answered(self, now: float, holder: str, body: Blocks) -> None:
-        """A node's daemon answers as a holder."""
+    def answered(self, now: float, voter: str, body: Blocks) -> None:
+        """Handle another node's reply to one of our writes."""
         sent = self.writer.sent(body.request)
         above = max((block.mbal for block in body.blocks), default=self._seen)
         self._seen = max(self._seen, above)
-        self._out += self.memories.answered(holder, body.life, self.electorate())
-        if sent is None or self.memories.is_suspect(holder, body.life):
+        self._out += self.memories.answered(voter, body.life, self.electorate())
+        if sent is None or self.memories.is_suspect(voter, body.life):
             return
         if body.need_ledger:
-            self._forgot(holder, body)
-            self.writer.has_ledger.pop(holder, None)
+            self._forgot(voter, body)
+            self.writer.has_ledger.pop(voter, None)
             block = self.writer.block(True)
-            self._out.append(Send(holder, Write(self.writer.sending(now, block), block)))
+            self._out.append(Send(voter, Write(self.writer.sending(now, block), block)))
         elif not body.accepted:
-            self._refuse(now, holder, above, body.refused_for_s)
+            self._refuse(now, voter, above, body.refused_for_s)
         else:
             led_at = now - (body.leader_age_s or 0.0)
-            self._accept(now, holder, sent, Promise(paxos.newest(body.blocks), led_at, body.life))
+            self._accept(now, voter, sent, Promise(paxos.newest(body.blocks), led_at, body.life))
 
     def disk_answered(self, now: float, event: DiskAnswered) -> list[str]:
-        """A disk was written and read; returns the nodes whose pulse was seen on it."""
+        """Handle the result of a write and read on a quorum device.
+
+        Return the nodes whose disk heartbeat has advanced.
+        """
         self.disks.answered(event.holder, event.request)
         if event.blocks is None or event.holder not in self.disks.by_name:
             return []
@@ -297,12 +331,12 @@ class Voting:
         refused_for_s = self.disks.refuses_for(now, event.holder)
         moved = self.disks.read(now, event.holder, event.life, event.blocks)
         self._out += self.memories.answered(event.holder, event.life, self.electorate())
-        # Our own slot too: an earlier life of ours may have begun a ballot that we have forgotten.
+        # Include our own slot: before losing its store, this node may have begun a ballot that it no longer knows.
         above = max((block.mbal for block in event.blocks), default=self.disks.highest(event.holder))
         self._seen = max(self._seen, above)
         sent = self.writer.sent(event.request)
         if sent is not None:
-            # The leader's counter must not have moved in this read either, which follows our own write.
+            # The leader's counter must also have stood still in this read, which follows our own write.
             refused_for_s = max(refused_for_s, self.disks.refuses_for(now, event.holder))
             if above > self.writer.ballot or (sent.bal != sent.mbal and refused_for_s > 0):
                 self._refuse(now, event.holder, above, refused_for_s)
@@ -313,43 +347,47 @@ class Voting:
             self._round(now)
         return [writer for writer in moved if writer != self.name]
 
-    def _refuse(self, now: float, holder: str, above: Ballot, for_s: float) -> None:
+    def _refuse(self, now: float, voter: str, above: Ballot, for_s: float) -> None:
         writer = self.writer
         if self.leading(now) and writer.phase == WRITING:
             if above > writer.ballot and now > self._renewed_at + _PATIENCE_BEATS * self._timing.beat_s:
-                # A candidate got as far as this holder and no further: only a higher ballot wins the holder back.
+                # A failed candidate has reached this voter, and only a higher ballot wins the voter back.
                 self._renewed_at = now
                 self._stand(now)
             return
-        self._refused.add(holder)
+        self._refused.add(voter)
         self._overtaken = self._overtaken or above > writer.ballot
         lost = not voters.possible(self.electorate(), self._refused)
-        # In phase 2 the rest may still choose it, and two candidates that give way to each other elect nobody.
+        # In phase 2 the other voters may still choose the ledger. If two candidates yielded to each other, neither
+        # would be elected.
         if lost and above > writer.ballot and for_s <= 0 and writer.phase == WRITING:
             self._stand(now)
         elif lost or (self._overtaken and writer.phase == PREPARING):
             self._abandon(now, for_s)
 
-    def _forgot(self, holder: str, body: Blocks) -> None:
-        """A holder asks for what it had acknowledged when we sent this: what it keeps is older than it said."""
-        known = self.writer.acknowledged.get(holder)
+    def _forgot(self, voter: str, body: Blocks) -> None:
+        """Mark a store as suspect if it asks for a ledger that it had acknowledged before we sent this request."""
+        known = self.writer.acknowledged.get(voter)
         if known is not None and known.life == body.life != "" and body.request >= known.known_from:
-            self.memories.suspect(holder, body.life)
-            del self.writer.acknowledged[holder]
+            self.memories.suspect(voter, body.life)
+            del self.writer.acknowledged[voter]
 
-    def _accept(self, now: float, holder: str, sent: Sent, promise: Promise) -> None:
+    def _accept(self, now: float, voter: str, sent: Sent, promise: Promise) -> None:
         writer = self.writer
-        self._refused.discard(holder)  # it was not free yet when it was asked before
-        self.alone.accepted(holder, sent, promise.life)
+        self._refused.discard(voter)  # an earlier refusal only meant that it was still bound to another leader
+        self.alone.accepted(voter, sent, promise.life)
         if writer.phase == PREPARING and sent.bal != sent.mbal:
-            writer.promised(holder, promise)
+            writer.promised(voter, promise)
             self._prepared(now)
         elif writer.phase == WRITING and sent.bal == sent.mbal:
-            writer.accepted(holder, promise.life, sent)
+            writer.accepted(voter, promise.life, sent)
             self._settle(now)
 
     def _settle(self, now: float) -> None:
-        """What acknowledgements make true: a ledger is chosen; authority lasts longer, also while disks store one."""
+        """Mark the ledger as chosen if majorities have it, and extend the authority.
+
+        The authority is extended even while slow voters are still storing a new ledger.
+        """
         writer = self.writer
         acknowledged_at = writer.acknowledged_at()
         if acknowledged_at is None:
@@ -370,20 +408,24 @@ class Voting:
 
     @property
     def is_superseded(self) -> bool:
-        """Has this node heard of a later generation than that of its ledger?"""
+        """Whether this node has heard of a later generation than that of its ledger."""
         return self.generation > self.roll.ledger.generation
 
     def leave_generation(self, now: float, later: int) -> None:
-        """Never lead or stand in the generation of our ledger again. `highest` is stored, so a restart keeps that."""
+        """Never lead or be a candidate in our ledger's generation again.
+
+        `highest` is stored, so this survives a restart.
+        """
         self.resign(now)
         self.writer.stop()
         self.generation = later
         self.highest = self._seen = generations.first_ballot(later)
 
     def enter_generation(self, now: float, ledger: Ledger, survives: bool) -> None:
-        """Begin anew as a holder and a writer. `survives`: this run of the daemon was there when quorum was forced.
+        """Reset the voter and the writer for a new generation.
 
-        No holder has accepted the first ledger of a generation, so each node that learns it keeps it as accepted.
+        `survives` means that this run of the coordinator was a survivor when quorum was forced. No voter has accepted
+        the first ledger of a generation, so each node that learns it stores it as accepted.
         """
         own = Block(self.name)
         if ledger.forced is not None and ledger.version == ledger.forced.version:
@@ -404,12 +446,12 @@ class Voting:
         self.memories.suspects.clear()
         self.arbiter.absent = False
         if survives or self.alone.gave_way:
-            self.alone.go_on()  # what this life had forgotten was of another generation
+            self.alone.go_on()  # any writes that this store has lost belonged to another generation
 
     # ---- with a ping arbiter
 
     def arbitrated(self, now: float, began_at: float) -> None:
-        """A round of pings has reached the targets."""
+        """Handle a round of pings that reached the targets."""
         self.arbiter.reached(now, began_at)
         self.alone.arbitrate(now, self.leading(now))
         if self.writer.phase == WRITING:
@@ -418,15 +460,21 @@ class Voting:
             self._prepared(now)
 
     def may_start(self, now: float) -> bool:
-        """Rule 9: may a leader start what its ledger gives it? The other may have it since, which is not known here."""
+        """Return whether this node may start the groups that its ledger assigns to it (rule 9).
+
+        With a ping arbiter, a new leader first waits for the other node's leases to end, because that node may have
+        taken a group without our knowledge.
+        """
         return (
             not self.leads
             or now >= self.led_at + self.roll.ledger.wait_s(self._timing)
             or not voters.votes(self.electorate(), voters.ARBITER, voters.PING)
         )
 
-    def give_way(self, now: float, why: str) -> None:
-        """Another ledger than ours goes on: neither lead nor vote until this life is forgotten."""
-        self.alone.give_way(why)
+    def give_way(self, now: float, reason: str) -> None:
+        """Stop leading and voting until this store is discarded, because the other node's ledger has won a
+        split brain.
+        """
+        self.alone.give_way(reason)
         self.resign(now)
         self.writer.stop()

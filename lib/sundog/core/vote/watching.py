@@ -1,13 +1,14 @@
-"""What a node that neither leads nor stands does at a passive holder, each beat.
+"""Decides how a node that is neither leader nor candidate uses a quorum device in each heartbeat interval.
 
-On a disk it writes its block, whose counter is its pulse there. A holder that is reached over the network carries no
-pulse: the links that fail with it say the same. A witness is only read, so that a leader's counter is known to the
-beat. So is an ensemble by those who stand first for leader (turns.WATCHERS), who need not begin to watch it when the
-leader has died. The others of a large fleet read it first of all, and while no leader is heard.
+On a quorum disk the node writes its block, whose counter is its disk heartbeat (PULSE). A device that is reached over
+the network carries no heartbeat, because it would add nothing to the network links that fail with it. A witness is only
+read, so that the leader's counter is known to within one interval (WATCH). The first candidates (`candidacy.WATCHERS`)
+read a ZooKeeper ensemble in the same way, so that they need not begin to watch it when the leader has died. The other
+nodes of a large cluster read it once at the start, and then only while they hear no leader (WAIT).
 
-A late look is a safe one. A candidate writes before it reads, and a leader whose counter differs from what was seen
-last, however long ago, moved at the time of the read: it may not be challenged for A more, and what it granted is
-waited for from then on (docs/developer/timing.md, claims 10 and 22).
+Reading late is safe. A candidate writes before it reads. If the leader's counter differs from the last value seen,
+however long ago, it counts as having advanced at the time of the read. The leader then cannot be challenged for another
+promise, and the wait for its leases starts from that time (docs/developer/timing.md, claims 10 and 22).
 """
 
 from typing import Optional
@@ -20,5 +21,5 @@ WAIT = "wait"
 
 
 def reads(idle: str, now: float, read_at: Optional[float], leader_seen_at: float, beat_s: float) -> bool:
-    """Is an idle node to look at a holder now? `idle`: the holder's way (config/model.py)."""
+    """Return whether an idle node should read the device now. `idle` is the device's polling mode (config/model.py)."""
     return idle != WAIT or read_at is None or now > leader_seen_at + _HEARD_FOR_BEATS * beat_s

@@ -45,8 +45,8 @@ async def groups_are_operated(cluster, ann):
         await typed(ann, "group", "online", "web", "--node", "n1")
         await done(ann, heading)
         assert cluster.owner() == "n2"
-    assert "forgotten" in (await done(ann, "Clear a group"))[0]
-    assert "is known by" in (await done(ann, "Accept a pool that was replaced"))[0]
+    assert "are cleared" in (await done(ann, "Clear a group"))[0]
+    assert "accepts the resource identities" in (await done(ann, "Accept a pool that was replaced"))[0]
     explained, logged = await done(ann, "See why a group does not run")
     assert "n3" in explained and "GROUP-ONLINE" in logged
 

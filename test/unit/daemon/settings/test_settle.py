@@ -465,7 +465,7 @@ def test_monitors_wait_until_every_node_can_read_them(tmp_path: Path) -> None:
         one = Scene(tmp_path)
         with pytest.raises(SundogError, match="monitors, and not every node is known to run a version that has them"):
             await one.apply(watched)
-        with pytest.raises(SundogError, match="there are alerts, and not every node.*after a start it takes a few"):
+        with pytest.raises(SundogError, match="there are alerts, and not every node.*just after a start, wait a few"):
             await one.apply(NEW + "alerts: {ops: {type: syslog}}\n")
         one.settlement.ledger = lambda: Ledger(format=2)
         assert (await one.apply(watched))["ok"]
