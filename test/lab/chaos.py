@@ -1,12 +1,17 @@
-"""Chaos: a cluster under random faults, watched from outside; any group active twice or write lost is a violation.
+"""Chaos test: run a cluster under random faults, and check from outside that it stays safe.
 
-usage: python test/lab/chaos.py [--minutes 30] [--seed N] [--storm SECONDS] [--out FOLDER]. As root. Storms of faults
-(power cuts, freezes, cuts of one network or both, of one way or both, disks that hang or are slow, daemons killed)
-alternate with calms: everything is healed, and every group must be online on exactly one node within a bound. Clients
-write numbered records to the two groups with pools all the while; what was acknowledged must be there in the end.
-A host whose group has a pool is frozen for less than the timeout only: that it may write when it wakes up later, before
-it is reset, is the risk that `sundog check` names for pools without a fence device.
-Exit status: 0 nothing was violated; 1 something was. FOLDER has the nodes' journals and a merged timeline.
+usage: python test/lab/chaos.py [--minutes 30] [--seed N] [--storm SECONDS] [--out FOLDER]
+
+Run it as root. Storms of faults alternate with calm periods. The faults are power cuts, freezes, one-way or two-way
+cuts of one or both networks, hanging or slow disks, and killed daemons. In a calm period all faults are undone, and
+every group must come online on exactly one node within a time limit. Throughout the run, clients write numbered records
+to the two groups with pools. A group that is active on two nodes is a violation, and so is an acknowledged write that
+is missing at the end.
+
+A host that has a group's pool is frozen only for less than the timeout. After a longer freeze it could write between
+its resume and its reset, a risk that `sundog check` reports for pools without a fence device.
+
+The exit status is 0 without violations and 1 otherwise. FOLDER receives the nodes' journals and a merged timeline.
 """
 
 import argparse
@@ -47,20 +52,23 @@ from sunlab.demo import shop  # noqa: E402
 from sunlab.lab import Lab, LabError  # noqa: E402
 from sunlab.measure import answers  # noqa: E402
 
-CALM_WITHIN_S = 120.0  # from the healing until every group is online, on a busy machine too
-_PAUSE_S = (0.2, 4.0)  # between two faults
+CALM_WITHIN_S = 120.0  # Time limit from the end of a storm until every group is online. It allows for a busy machine.
+_PAUSE_S = (0.2, 4.0)  # range of the pause between two faults
 _NETWORKS = ("public", "private")
-_CUTS = (("private", False), (None, False), (None, True))  # which network, or both; one way only?
+_CUTS = (("private", False), (None, False), (None, True))  # (network, or None for both; whether the cut is one-way)
 _DISK_FAULTS = ("hang", "slow 100")
 
 
 @dataclass
 class Report:
+    """The results of one run."""
+
     seed: int
     minutes: float = 0.0
     faults: dict[str, int] = field(default_factory=dict)
     storms: int = 0
-    calm_s: list[float] = field(default_factory=list)  # of each calm: from healed to all groups online
+    # Seconds from the end of each storm until all groups were online.
+    calm_s: list[float] = field(default_factory=list)
     looks: int = 0
     activations: int = 0
     doubles: list[dict[str, Any]] = field(default_factory=list)
@@ -74,7 +82,7 @@ class Report:
         slowest = max((one["lasted_s"] for one in self.thawed), default=0.0)
         return [
             f"seed {self.seed}, {self.minutes:.1f} minutes, {self.storms} storms: {faults}",
-            f"double activations {len(self.doubles)} in {self.looks} looks; {self.activations} activations; "
+            f"double activations {len(self.doubles)} in {self.looks} samples; {self.activations} activations; "
             f"{len(self.thawed)} thawed beside the new owner until their reset, at most {slowest:.3f} s",
             f"acknowledged writes {self.acknowledged}, lost {sum(map(len, self.lost.values()))}",
             f"healed to all groups online: at most {max(self.calm_s, default=0.0):.1f} s",
@@ -83,7 +91,7 @@ class Report:
 
 
 class Storm:
-    """One fault after the other, each undone at a random time; `say` gets every one."""
+    """Injects one fault after another, and undoes each at a random time. Each fault is logged through `say`."""
 
     def __init__(self, lab: Lab, dice: random.Random, say: Callable[[str], None], count: dict[str, int]) -> None:
         self.lab = lab
@@ -94,7 +102,10 @@ class Storm:
         self.busy: set[str] = set()  # nodes that are off or frozen
 
     def blow(self, seconds: float) -> None:
-        """The first storm of a run begins with one fault of every kind, however long that takes."""
+        """Inject faults for `seconds`, then undo all of them.
+
+        The first storm of a run begins with one fault of every kind, however long that takes.
+        """
         end = time.monotonic() + seconds
         owed = [] if self.count else self.every_kind()
         kinds = (self.kill, self.freeze, self.any_cut, self.any_cut, self.disk, self.daemon)
@@ -123,10 +134,10 @@ class Storm:
         return kinds
 
     def undo(self, now: float) -> None:
-        for one in [one for one in self.due if one[0] <= now]:
-            self.due.remove(one)
-            self.say(f"over: {one[1]}")
-            one[2]()
+        for fault in [fault for fault in self.due if fault[0] <= now]:
+            self.due.remove(fault)
+            self.say(f"over: {fault[1]}")
+            fault[2]()
 
     def later(self, what: str, low: float, high: float, undo: Callable[[], None]) -> None:
         self.say(what)
@@ -147,7 +158,7 @@ class Storm:
     def boot(self, node: str) -> None:
         self.busy.discard(node)
         if node not in self.lab.init_pids():
-            with contextlib.suppress(RuntimeError):  # the calm tries again
+            with contextlib.suppress(RuntimeError):  # the next calm period retries the boot
                 self.lab.boot(node)
 
     def freeze(self) -> None:
@@ -156,7 +167,7 @@ class Storm:
             try:
                 pools = Path(f"/proc/{self.lab.pid(node)}/mounts").read_text()
                 self.lab.freeze(node)
-            except (OSError, LabError):  # it has just reset itself
+            except (OSError, LabError):  # the host has just reset itself
                 return
             self.busy.add(node)
             longest = 0.6 * TIMEOUT_S if any(f" {group.mount} " in pools for group in WRITTEN) else 3 * TIMEOUT_S
@@ -172,7 +183,7 @@ class Storm:
 
     def cut(self, network: Optional[str], one_way: bool) -> None:
         node = self.dice.choice(NODES)
-        peer = self.dice.choice((None, *(one for one in NODES if one != node)))
+        peer = self.dice.choice((None, *(other for other in NODES if other != node)))
         self.lab.cut(node, network, peer, one_way)
         way = "one way" if one_way else "both ways"
         self.later(f"cut {node} from {peer or 'all'} on {network or 'both networks'} {way}", 0.3, 8.0, self.lab.heal)
@@ -197,6 +208,7 @@ class Storm:
 
 class Chaos:
     def __init__(self, lab: Lab, folder: Path, seed: int, storm_s: float) -> None:
+        """One run: the storms, the calm periods between them, and the final checks."""
         self.lab = lab
         self.folder = folder
         self.storm_s = storm_s
@@ -248,10 +260,10 @@ class Chaos:
         self.judge()
         return self.report
 
-    # ---- the calm after a storm
+    # ---- the calm period after a storm
 
     def calm(self) -> None:
-        """Heal everything; an operator clears what failed; every group must come online on exactly one node."""
+        """Undo all faults, clear failures as an operator would, and wait until every group is online."""
         self.lab.heal()
         for node in NODES:
             for disk in FAULTY:
@@ -280,7 +292,8 @@ class Chaos:
             if node not in self.lab.init_pids():
                 try:
                     self.lab.boot(node)
-                except (LabError, RuntimeError) as problem:  # a busy machine has not cleared up its last life yet
+                # a busy machine is still cleaning up after the previous boot
+                except (LabError, RuntimeError) as problem:
                     self.say(f"{node} does not boot yet: {problem}")
 
     def states(self) -> dict[str, Any]:
@@ -294,7 +307,7 @@ class Chaos:
         return Site(self.lab, NODES).status(node)
 
     def all_online(self) -> bool:
-        """By every node's ledger, and with every node in the cluster."""
+        """Return whether every node has a lease, and shows all nodes up and all groups online."""
         for node in NODES:
             status = self.seen(node)
             if not status.get("lease_s") or any(one["state"] != "up" for one in status["nodes"].values()):
@@ -317,41 +330,42 @@ class Chaos:
         except (LabError, subprocess.TimeoutExpired):
             return False
 
-    # ---- the judgement
+    # ---- the final checks
 
     def judge(self) -> None:
+        """Add to the report what the observer saw, and check the pools for lost writes and data errors."""
         report = self.report
         facts = [json.loads(line) for line in self.watched.read_text().splitlines()]
-        report.looks = next((one["looks"] for one in facts if one["what"] == "end"), 0)
-        report.doubles = [one for one in facts if one["what"] == "double"]
-        report.thawed = [one for one in facts if one["what"] == "thawed"]
-        report.violations += [f"{one['group']} active on {' and '.join(one['nodes'])}" for one in report.doubles]
+        report.looks = next((fact["looks"] for fact in facts if fact["what"] == "end"), 0)
+        report.doubles = [fact for fact in facts if fact["what"] == "double"]
+        report.thawed = [fact for fact in facts if fact["what"] == "thawed"]
+        report.violations += [f"{fact['group']} active on {' and '.join(fact['nodes'])}" for fact in report.doubles]
         report.activations = sum(entry["code"] == "GROUP-ONLINE" for node in NODES for entry in journal(self.lab, node))
         if not report.looks:
-            report.violations.append("the watcher has not seen the run to its end")
-        unseen = WATCHED - {sign for one in facts if one["what"] == "holds" for sign in one["signs"]}
+            report.violations.append("the observer ended before the run did")
+        unseen = WATCHED - {sign for fact in facts if fact["what"] == "holds" for sign in fact["signs"]}
         if unseen:
-            report.violations.append(f"the watcher has never seen {', '.join(sorted(unseen))}")
+            report.violations.append(f"the observer never saw {', '.join(sorted(unseen))}")
         if not self.all_online():
-            return  # said already: what cannot be read is not counted as lost
-        heard = answers.read(self.polls)
+            return  # Already reported as a violation. Writes that cannot be read do not count as lost.
+        responses = answers.read(self.polls)
         for group in WRITTEN:
             owner = owners(self.lab, "n1")[group.name]
-            safe = answers.acknowledged(heard, group.name)
-            lost = sorted(safe - set(shop.stored(self.lab, owner, group.name)))
-            report.acknowledged += len(safe)
+            acknowledged = answers.acknowledged(responses, group.name)
+            lost = sorted(acknowledged - set(shop.stored(self.lab, owner, group.name)))
+            report.acknowledged += len(acknowledged)
             if lost:
                 report.lost[group.name] = lost
                 report.violations.append(f"{group.name}: {len(lost)} acknowledged writes lost, the first {lost[0]}")
             pool = group.mount.lstrip("/")
-            said = self.lab.exec(owner, ["zpool", "status", pool]).stdout
-            if "errors: No known data errors" not in said:
-                report.violations.append(f"pool {pool} has data errors: {said[-300:]}")
+            output = self.lab.exec(owner, ["zpool", "status", pool]).stdout
+            if "errors: No known data errors" not in output:
+                report.violations.append(f"pool {pool} has data errors: {output[-300:]}")
         if not report.acknowledged:
             report.violations.append("no write was acknowledged: the run proves nothing")
 
     def keep_evidence(self) -> None:
-        """Journals of all nodes, and everything in one order of time."""
+        """Save the journal of each node, and a merged timeline of all events."""
         lines = [(at, who, text) for at, who, text in self.events]
         for node in NODES:
             entries = journal(self.lab, node)
@@ -376,14 +390,14 @@ class Chaos:
 
 
 def run(folder: Path, minutes: float, seed: int, storm_s: float) -> Report:
-    """One run in a lab of its own; the evidence stays in `folder`."""
+    """Run the chaos test in a new lab. Return the report, and leave the evidence in `folder`."""
     with Lab.up(lay_out(folder)) as lab:
         chaos = Chaos(lab, folder, seed, storm_s)
         try:
             report = chaos.run(minutes)
         except (shop.DemoFailed, LabError, OSError, RuntimeError, subprocess.SubprocessError) as problem:
             report = chaos.report
-            report.violations.append(f"the run broke off: {type(problem).__name__}: {problem}")
+            report.violations.append(f"the run was aborted: {type(problem).__name__}: {problem}")
             traceback.print_exc()
         chaos.keep_evidence()
     (folder / "report.json").write_text(json.dumps(vars(report), indent=2) + "\n")
@@ -394,7 +408,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--minutes", type=float, default=30)
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1_000_000))
-    parser.add_argument("--storm", type=float, default=60, metavar="SECONDS", help="of faults between two calms")
+    parser.add_argument("--storm", type=float, default=60, metavar="SECONDS", help="duration of each storm")
     parser.add_argument("--out", type=Path, metavar="FOLDER")
     options = parser.parse_args()
     folder = options.out or Path(tempfile.mkdtemp(prefix="sundog-chaos-"))

@@ -1,4 +1,4 @@
-"""What chaos is made in: three hosts, four groups of four kinds, two mirrored pools whose second disks take faults."""
+"""The lab of the chaos test: three hosts, four different groups, and two mirrored pools with one faulty disk each."""
 
 import contextlib
 import json
@@ -17,13 +17,13 @@ NODES = ("n1", "n2", "n3")
 TIMEOUT_S = 2.0
 FAULTY = ("c0t2d0s0", "c0t4d0s0")
 PARTS = shop.PARTS
-#: The module that each daemon runs as: its process is known by it.
+#: The module that each daemon runs, which identifies its process.
 DAEMONS = {"sundogd": "sundog.daemon.start", "failfast": "sundog.failfast.main"}
 
 
 @dataclass(frozen=True)
 class Kind:
-    """A group, and by which of its parts it is seen from outside: addresses, mount points, listening TCP ports."""
+    """A group, and the signs that show from outside where it runs: its address, mount point and listening TCP port."""
 
     name: str
     address: str
@@ -42,7 +42,7 @@ GROUPS = (
     Kind("ip", f"10.{NET}.0.103"),
     Kind("tcp", f"10.{NET}.0.104", port=7000),
 )
-#: Those whose acknowledged writes are on a pool: they must outlive everything.
+#: The groups that store their writes on a pool. No fault may lose a write that they have acknowledged.
 WRITTEN = tuple(group for group in GROUPS if group.mount)
 
 _CLUSTER = """cluster: chaos
@@ -81,7 +81,7 @@ groups:
 
 
 def lay_out(folder: Path) -> Path:
-    """The files of the lab, named after this process; returns the lab file."""
+    """Write the files of the lab, which is named after this process. Return the path of the lab file."""
     (folder / "cluster.yaml").write_text(_CLUSTER.format(net=NET, timeout=TIMEOUT_S))
     shop.write_key(folder)
     disks: dict[str, Any] = {disk: {"size": "96M"} for pair in shop.POOLS.values() for disk in pair}
@@ -109,9 +109,9 @@ def lay_out(folder: Path) -> Path:
 
 
 def begin(lab: Lab) -> None:
-    """Boot, make the pools, start the cluster; returns when all groups are online. Raises DemoFailed.
+    """Boot the hosts, create the pools, start the cluster and wait until all groups are online.
 
-    Every daemon must be found then: one that is not would never be killed.
+    Raise DemoFailed on failure, and also if the process of a daemon cannot be found: no storm could kill that daemon.
     """
     for node in NODES:
         lab.wait_booted(node, 120)
@@ -120,17 +120,17 @@ def begin(lab: Lab) -> None:
     shop.wait_for("all groups online", lambda: set(owners(lab, "n3")) == {one.name for one in GROUPS}, 120)
     unseen = [f"{name} of {node}" for node in NODES for name, module in DAEMONS.items() if not pids(lab, node, module)]
     if unseen:
-        raise shop.DemoFailed(f"no process is found of {', '.join(unseen)}")
+        raise shop.DemoFailed(f"no process found for {', '.join(unseen)}")
 
 
 def owners(lab: Lab, ask: str) -> dict[str, str]:
-    """Group -> owner, of those that are online."""
+    """Return the owner of each online group, according to the node `ask`."""
     groups = Site(lab, NODES).status(ask).get("groups", {})
     return {name: group["owner"] for name, group in groups.items() if group["state"] == "online"}
 
 
 def journal(lab: Lab, node: str) -> list[dict[str, Any]]:
-    """What the node's daemons have written down, read from outside; also of a node that is off."""
+    """Return the node's journal entries. The files are read from outside, so the node may be off."""
     entries = []
     for name in ("journal.1", "journal"):
         path = lab.path(node, f"/var/sundog/{name}")
@@ -139,15 +139,15 @@ def journal(lab: Lab, node: str) -> list[dict[str, Any]]:
                 try:
                     entries.append(dict(json.loads(line)))
                 except ValueError:
-                    continue  # the power went in the middle of it
+                    continue  # a power cut truncated this line
     return entries
 
 
 def pids(lab: Lab, node: str, word: str) -> list[int]:
-    """The host's pids of the node's processes that have `word` in their command line."""
+    """Return the lab machine's pids of the node's processes that have `word` in their command line."""
     found = []
     for folder, _, _ in os.walk(lab.places.cgroup(node)):
-        with contextlib.suppress(OSError):  # a contract, or a process, that ends just now
+        with contextlib.suppress(OSError):  # the contract or the process has just ended
             for pid in Path(folder, "cgroup.procs").read_text().split():
                 with contextlib.suppress(OSError):
                     if word in Path(f"/proc/{pid}/cmdline").read_text():
@@ -156,10 +156,10 @@ def pids(lab: Lab, node: str, word: str) -> list[int]:
 
 
 def kill_daemon(lab: Lab, node: str, name: str) -> bool:
-    """Whether there was one: on a host that has just booted, or resets itself, there may be none."""
+    """Kill a daemon, and return whether it was running. A host that is booting or resetting may have none."""
     killed = False
     for pid in pids(lab, node, DAEMONS[name]):
-        with contextlib.suppress(ProcessLookupError):  # it may end by itself just now
+        with contextlib.suppress(ProcessLookupError):  # the process may have just ended
             os.kill(pid, signal.SIGKILL)
             killed = True
     return killed

@@ -1,14 +1,16 @@
-"""Who holds which group, seen from outside: a process of its own that looks every 50 ms and asks nobody.
+"""The observer of the chaos test: a separate process that checks every 50 ms which nodes run each group.
 
-usage: python -m lab.chaos_watch LAB OUT. It reads the kernel's view of each node (/proc/PID of the node's init: mounts,
-net/fib_trie, ns/net) and notes every change in OUT, one JSON object a line, until SIGTERM; then a last line with the
-number of looks. A node holds a group as long as it has any sign of it: its address, its pool's mount point, a process
-that listens on its port.
+usage: python -m lab.chaos_watch LAB OUT
 
-Two nodes that hold one group are a double activation, with one exception. A frozen node counts as holding what it had,
-but it is silent (the lab drops its frames) and writes nothing: another may hold the group beside it. When it is thawed
-it is reset before it does anything; until the reset is through its kernel still shows what it had. That overlap is
-noted as `thawed` with how long it lasted, and is a double activation too when it lasts longer than THAW_S.
+The observer does not ask Sundog. It reads the kernel's view of each node (mounts, net/fib_trie and ns/net in /proc/PID
+of the node's init), and writes every change to OUT as one JSON object a line. On SIGTERM it writes a last line with the
+number of samples. A node holds a group while it shows any sign of the group: the address, the pool's mount point, or a
+process that listens on the port.
+
+Two nodes that hold the same group are a double activation, with one exception. A frozen node still shows its signs, but
+it writes nothing and the lab drops its frames, so another node may hold the group too. After a thaw the node is reset
+before it does anything, but its kernel shows the signs until the reset is complete. This overlap is recorded as
+`thawed` with its duration. It counts as a double activation if it lasts longer than THAW_S.
 """
 
 import json
@@ -33,7 +35,7 @@ _NETLINK_SOCK_DIAG = 4
 _SOCK_DIAG_BY_FAMILY = 20
 _NLM_F_REQUEST_DUMP = 0x301
 _TCP_LISTEN = 10
-#: nlmsghdr and inet_diag_req_v2: all TCP sockets of IPv4 that listen (sock_diag(7)).
+#: A request for all listening IPv4 TCP sockets: nlmsghdr and inet_diag_req_v2 (sock_diag(7)).
 _WHO_LISTENS = struct.pack(
     "=IHHIIBBxxI48x",
     72,
@@ -45,33 +47,36 @@ _WHO_LISTENS = struct.pack(
     socket.IPPROTO_TCP,
     1 << _TCP_LISTEN,
 )
-_PORT_AT = 20  # in an answer: after nlmsghdr, and four bytes of inet_diag_msg
+_PORT_AT = 20  # in a reply: after nlmsghdr and four bytes of inet_diag_msg
 WATCHED = frozenset(sign for group in GROUPS for sign in group.signs)
 
 Held = dict[str, frozenset[str]]  # node -> groups
 
 
 def ports(pid: int) -> list[int]:
-    """Those that listen in the network of this process. To read net/tcp is to walk all connections of the machine."""
+    """Return the listening TCP ports in the network namespace of a process.
+
+    This uses netlink, because reading net/tcp would walk all connections of the machine.
+    """
     with linux.in_network(f"/proc/{pid}/ns/net"):
         kernel = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, _NETLINK_SOCK_DIAG)
     found = []
     with kernel:
         kernel.send(_WHO_LISTENS)
         while True:
-            answers = kernel.recv(65536)
-            while answers:
-                length, kind = struct.unpack_from("=IH", answers)
+            replies = kernel.recv(65536)
+            while replies:
+                length, kind = struct.unpack_from("=IH", replies)
                 if kind != _SOCK_DIAG_BY_FAMILY:
-                    if struct.unpack_from("=i", answers, 16)[0]:
-                        raise RuntimeError("the kernel does not tell who listens: it needs tcp_diag")
+                    if struct.unpack_from("=i", replies, 16)[0]:
+                        raise RuntimeError("the kernel cannot list listening sockets: it needs tcp_diag")
                     return found
-                found.append(struct.unpack_from("!H", answers, _PORT_AT)[0])
-                answers = answers[length:]
+                found.append(struct.unpack_from("!H", replies, _PORT_AT)[0])
+                replies = replies[length:]
 
 
 def signs_of(pid: int) -> frozenset[str]:
-    """What the node of this init has of all that is watched; nothing when it is not running."""
+    """Return the signs of groups on the node whose init has this pid. A node that is off has none."""
     try:
         mounts = Path(f"/proc/{pid}/mounts").read_text()
         routes = Path(f"/proc/{pid}/net/fib_trie").read_text()
@@ -88,11 +93,12 @@ def held(signs: frozenset[str]) -> frozenset[str]:
 
 class Watch:
     def __init__(self, places: Places, out: IO[str]) -> None:
+        """Samples all nodes, and records changes and double activations."""
         self.places = places
         self.out = out
         self.last: dict[str, tuple[frozenset[str], str]] = {}
-        self.beside: set[tuple[str, str]] = set()  # (frozen node, group) while another holds it
-        self.thawed: dict[tuple[str, str], float] = {}  # the same, since its thaw
+        self.beside: set[tuple[str, str]] = set()  # (frozen node, group) while another node also holds the group
+        self.thawed: dict[tuple[str, str], float] = {}  # time of the thaw for each such pair
         self.double: set[str] = set()
         self.looks = 0
         self.stopping = False
@@ -102,7 +108,7 @@ class Watch:
         self.out.flush()
 
     def see(self, node: str) -> tuple[frozenset[str], str]:
-        """Its signs, and whether it is on, frozen or off."""
+        """Return the node's signs, and whether the node is on, frozen or off."""
         pid = power.pid_of(self.places, node)
         if not pid:
             return frozenset(), "off"
@@ -146,7 +152,10 @@ class Watch:
             self.double.discard(group)
 
     def still(self, group: str, nodes: list[str]) -> bool:
-        """One look is not one instant: do those that were seen first still hold it after the last was seen?"""
+        """Return whether all these nodes still hold the group.
+
+        A sample reads the nodes one after another, so the first may have released the group before the last took it.
+        """
         return all(group in held(signs) and power_is == "on" for signs, power_is in map(self.see, nodes))
 
     def run(self) -> None:
@@ -163,7 +172,7 @@ class Watch:
 
 def main(arguments: Optional[list[str]] = None) -> None:
     lab, out = arguments or sys.argv[1:]
-    os.nice(-10)  # what it watches must not keep it from looking
+    os.nice(-10)  # the observed cluster must not starve the observer
     with open(out, "w", encoding="utf-8") as file:
         watch = Watch(Places(lab), file)
         signal.signal(signal.SIGTERM, watch.stop)

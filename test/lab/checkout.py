@@ -9,14 +9,14 @@ from sunlab import image
 from sunlab.lab import Lab
 
 TOP = Path(__file__).parents[2]
-#: Where it is on the host.
+#: The path of the checkout on the host.
 CHECKOUT = "/root/sundog"
 
 
-def git(folder: Path, *words: str) -> str:
+def git(folder: Path, *args: str) -> str:
     settings = ("-c", f"safe.directory={folder}", "-c", "user.name=lab", "-c", "user.email=lab@example.org")
     return subprocess.run(
-        ["git", *settings, "-C", str(folder), *words], stdout=subprocess.PIPE, text=True, check=True
+        ["git", *settings, "-C", str(folder), *args], stdout=subprocess.PIPE, text=True, check=True
     ).stdout
 
 
@@ -26,7 +26,7 @@ def commit(folder: Path) -> None:
 
 
 def copy_tree(folder: Path, *parts: str) -> Path:
-    """A new repository with one commit: those parts of this tree as they are now, or all of it."""
+    """Create a repository with one commit that holds `parts` of the working tree, or the whole tree."""
     for name in git(TOP, "ls-files", "--cached", "--others", "--exclude-standard", *parts).splitlines():
         if (TOP / name).is_file():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)

@@ -1,4 +1,4 @@
-"""A client in the lab that asks a web server without a pause, and tells each answer that it missed."""
+"""A client in the lab that polls a web server continuously, and reports each request that failed."""
 
 import subprocess
 from typing import Any
@@ -31,7 +31,10 @@ while True:
 
 
 def asking(lab: Lab, node: str, address: str, port: int, every_s: float = 0.05) -> "subprocess.Popen[Any]":
-    """Begin to ask, from a node. A group is online before a server that it starts in the background listens."""
+    """Start the client on `node` once the server listens.
+
+    The wait is needed because a group is online before a server that it starts in the background listens.
+    """
     lab.exec(node, ["/usr/bin/python3", "-IS", "-c", _UNTIL_IT_LISTENS, address, str(port)])
     return lab.popen(
         node,
@@ -43,8 +46,8 @@ def asking(lab: Lab, node: str, address: str, port: int, every_s: float = 0.05) 
 
 
 def missed(client: "subprocess.Popen[Any]") -> str:
-    """End it; what it missed, "" for nothing."""
-    said, _ = client.communicate("", timeout=60)
-    lost, _, answers = str(said).rpartition("answers: ")
-    assert int(answers) > 20, said
+    """Stop the client. Return its list of failed requests, which is "" if there were none."""
+    output, _ = client.communicate("", timeout=60)
+    lost, _, answers = str(output).rpartition("answers: ")
+    assert int(answers) > 20, output
     return lost

@@ -1,4 +1,4 @@
-"""What holds for every test in a lab."""
+"""Settings and fixtures for all lab tests."""
 
 import pytest
 
@@ -6,13 +6,16 @@ from lab.isolation import undo_faults
 from lab.site import Site
 from sunlab.lab import Lab
 
-# Benches time what they wait for; tests leave the processor to it.
+# Benchmarks poll often because they measure time. Tests poll less often, to leave the CPU to the cluster.
 Site.asks_each_s = 0.25
 
 
 @pytest.fixture(autouse=True)
 def shared_labs_without_faults(request: pytest.FixtureRequest) -> None:
-    """Runs after the fixtures of the module and before those of the test. A fixture gives a lab, or has it as `lab`."""
+    """Undo the faults in every shared lab, after the module's fixtures and before the test's own.
+
+    A fixture provides a lab either as its value or as the attribute `lab` of its value.
+    """
     shared = [getattr(value, "lab", value) for value in request.node.funcargs.values()]
     for lab in {one.spec.lab: one for one in shared if isinstance(one, Lab)}.values():
         undo_faults(lab)

@@ -1,4 +1,4 @@
-"""A lab host whose process table is full, or whose memory has run out: by limits of the kernel (cgroups, version 1)."""
+"""Exhausts the process table or the memory of a lab host, using the limits of cgroups version 1."""
 
 import os
 import time
@@ -10,11 +10,11 @@ import pytest
 
 from sunlab.lab import Lab
 
-_LEAVES_WITHIN_S = 10.0  # a process that ends, with all processors busy
+_LEAVES_WITHIN_S = 10.0  # time for a process to exit while all CPUs are busy
 
 
 def hierarchy(controller: str) -> Path:
-    """Where a controller of version 1 is mounted; the test is skipped where there is none."""
+    """Return the mount point of a cgroup version 1 controller. Skip the test if the machine has none."""
     for line in Path("/proc/mounts").read_text().splitlines():
         _, where, kind, options = line.split(" ")[:4]
         if kind == "cgroup" and controller in options.split(","):
@@ -23,7 +23,7 @@ def hierarchy(controller: str) -> Path:
 
 
 def processes(lab: Lab, node: str) -> list[int]:
-    """Pids on this machine of everything in the node."""
+    """Return the lab machine's pids of all processes of the node."""
     pids: list[int] = []
     for folder, _, _ in os.walk(lab.places.cgroup(node)):
         with suppress(OSError):  # the contract has ended meanwhile
@@ -39,7 +39,7 @@ def command_line(pid: int) -> str:
 
 
 class Limited:
-    """As long as this is entered, `node`'s processes (but those in `free`) are under a limit; new ones inherit it."""
+    """A context that puts the processes of `node`, except those in `free`, under a limit. New processes inherit it."""
 
     def __init__(self, lab: Lab, node: str, controller: str, free: Iterable[int] = ()) -> None:
         self.top = hierarchy(controller)
@@ -61,7 +61,7 @@ class Limited:
     def __exit__(self, *_: object) -> None:
         deadline = time.monotonic() + _LEAVES_WITHIN_S
         while True:
-            # Again: one that was not moved yet may have begun another, and one may be on its way out of the kernel.
+            # Retry: a process may have forked before it was moved, and another may still be exiting.
             for pid in (self.group / "cgroup.procs").read_text().split():
                 self._move(int(pid), self.top)
             try:
@@ -81,7 +81,7 @@ class Limited:
 
 
 def child_of(pid: int, pids: Iterable[int]) -> Optional[int]:
-    """The one of `pids` whose parent is `pid`."""
+    """Return the process in `pids` whose parent is `pid`, or None."""
     for one in pids:
         try:
             stat = Path(f"/proc/{one}/stat").read_text()

@@ -1,4 +1,4 @@
-"""Lab hosts that can be installed anew: all they had is lost, and they get another hostid."""
+"""Lab hosts that can be reinstalled, which erases all their files and gives them a new hostid."""
 
 import json
 import shutil
@@ -12,7 +12,7 @@ from sunlab.lab import Lab
 
 
 class FreshHosts(Site):
-    """The hosts begin with Sundog installed, and without any file of the lab file."""
+    """Hosts that start with Sundog installed, but without the files that the lab file lists."""
 
     def __init__(self, lab, nodes, group, folder):
         super().__init__(lab, nodes, group)
@@ -41,7 +41,7 @@ class FreshHosts(Site):
         return Path(f"/proc/{self.lab.pid(node)}/root{path}")
 
     def configure(self, *nodes):
-        """Give them the configuration and key that lab.site.layout has made."""
+        """Give the nodes the configuration and key that `layout` in test/lab/site.py has written."""
         for node in nodes:
             for name in ("cluster.yaml", "key"):
                 self.sh(node, f"umask 077; cat > /etc/sundog/{name}", input=(self.folder / name).read_text())

@@ -1,7 +1,7 @@
-"""What keeps the tests of a shared lab apart. test/conftest.py registers this file as a pytest plugin.
+"""Isolates the tests that share a lab. test/conftest.py registers this file as a pytest plugin.
 
-A failed test takes all shared fixtures with it, so the next test gets a new lab. So does a test that is marked
-`spoils_lab`. Any other test may leave faults behind: `undo_faults` runs before the next one.
+After a test that fails or is marked `spoils_lab`, all shared fixtures are torn down, so the next test gets a new lab.
+Any other test may leave faults behind, because `undo_faults` runs before the next one.
 """
 
 import contextlib
@@ -42,7 +42,10 @@ def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, None, None]:
 
 
 def undo_faults(lab: Lab) -> None:
-    """No cut, no pulled cable, no faulty disk; every host is on and has booted. Raises LabError if one does not."""
+    """Undo all network cuts, pulled cables and disk faults, and boot every host.
+
+    Raise LabError if one does not boot.
+    """
     lab.heal()
     status = lab.status()
     for name, server in status["nas"].items():
@@ -56,14 +59,14 @@ def undo_faults(lab: Lab) -> None:
         for port in pulled_cables(lab, name):
             lab.plug(name, port)
         if node["power"] == "off":
-            with contextlib.suppress(LabError):  # it was between two boots
+            with contextlib.suppress(LabError):  # the host was in the middle of a reboot
                 lab.boot(name)
     for name in status["nodes"]:
         lab.wait_booted(name, BOOT_S)
 
 
 def pulled_cables(lab: Lab, node: str) -> list[str]:
-    """As `Lab.plug` names them."""
+    """Return the node's unplugged ports, named as `Lab.plug` expects them."""
     ends = {f"net{number}": network.cable(node, number) for number in range(len(lab.spec.nodes[node].addresses))}
     ends.update({f"term/{line[node]}": serial.cable(node, line[node]) for line in lab.spec.serial if node in line})
     ends["bmc"] = network.cable(network.bmc(node), 0)

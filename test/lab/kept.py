@@ -1,6 +1,6 @@
-"""A lab that serves one test after another: it is mended in between, and built anew after a failure (isolation.py).
+"""A lab that several tests use in turn. It is restored between tests, and rebuilt after a failure (isolation.py).
 
-What a test finds in it is what happened since that test began, so each passes alone and in any order.
+A test sees only the events since its own start, so each test passes alone and in any order.
 """
 
 import contextlib
@@ -18,24 +18,27 @@ from lab.site import Site
 from sundog.errors import SundogError
 from sunlab.lab import Lab, LabError
 
-#: Seconds; a busy machine boots three nodes slowly.
+#: The default timeout. A busy machine boots three nodes slowly.
 PATIENCE_S = 180.0
 CLUSTER = "/etc/sundog/cluster.yaml"
 
 
 class Asked(Site):
-    """A site that is asked without commands: one that is typed again and again costs more than the cluster itself."""
+    """A site that is queried through the control socket.
+
+    Polling with commands costs more CPU than the cluster itself.
+    """
 
     def __init__(self, lab: Lab) -> None:
         super().__init__(lab, tuple(lab.spec.nodes))
         self.remember()
 
     def remember(self) -> None:
-        """`said` and `was_reset` count from now."""
+        """Make the present the starting point for `said` and `was_reset`."""
         self.began_at, self.inits = time.monotonic(), self.lab.init_pids()
 
     def answer(self, node: str, op: str, **words: str) -> dict[str, Any]:
-        """Nothing while the node does not answer."""
+        """Send a request to the node. Return the reply, or {} if the node does not answer."""
         try:
             return dict(self.control(node).ask(op=op, **words)[op])
         except (LabError, SundogError):
@@ -48,29 +51,30 @@ class Asked(Site):
         return dict(self.quorum(node).get("holders", {}).get(name, {}))
 
     def all_vote(self, ask: str) -> bool:
-        told = self.quorum(ask)
+        """Return whether, according to `ask`, every voter votes and no change of voters is in progress."""
+        quorum = self.quorum(ask)
         return (
-            bool(told)
-            and not told["changing"]
+            bool(quorum)
+            and not quorum["changing"]
             and all(
-                one["votes"] and one["life"] and one["state"].partition(":")[0] in ("answers", "stands by")
-                for one in told["holders"].values()
+                voter["votes"] and voter["life"] and voter["state"].partition(":")[0] in ("answers", "stands by")
+                for voter in quorum["holders"].values()
             )
         )
 
     def links(self, ask: str) -> dict[str, str]:
-        """ "TO FROM LINK" -> state."""
+        """Return the state of each heartbeat link, under the key "TO FROM LINK"."""
         return {
             f"{one['to']} {one['from']} {one['link']}": one["state"]
             for one in self.answer(ask, "links").get("links", ())
         }
 
     def explained(self, ask: str) -> str:
-        """All that `sundog explain` has to make its words of."""
+        """Return, as JSON text, the data from which `sundog explain` renders its output."""
         return json.dumps(self.answer(ask, "explain", group=self.group))
 
     def said(self, code: str, *nodes: str) -> list[str]:
-        """What the journals of these nodes, or of all, have under a code."""
+        """Return the texts of the journal entries with this code, from `nodes` or by default from all nodes."""
         return [
             entry["text"]
             for node in nodes or self.nodes
@@ -79,11 +83,11 @@ class Asked(Site):
         ]
 
     def was_reset(self, node: str) -> bool:
-        """Is it on, in another boot?"""
+        """Return whether the node is on and has booted again since `remember`."""
         return self.lab.init_pids().get(node) not in (None, self.inits[node])
 
     def has_address(self, node: str) -> bool:
-        """Has its kernel the group's address?"""
+        """Return whether the node's kernel has the group's address."""
         try:
             routes = Path(f"/proc/{self.lab.pid(node)}/net/fib_trie").read_text()
         except (LabError, OSError):
@@ -91,20 +95,23 @@ class Asked(Site):
         return any(address.startswith("10.") and address.endswith(".0.100") for address in LOCAL.findall(routes))
 
     def request(self, ask: str, request: str, node: str = "") -> None:
-        """What `sundog group REQUEST` asks for, until the leader takes it."""
+        """Send the request of `sundog group REQUEST`, and repeat it until the leader accepts it."""
 
-        def taken() -> bool:
+        def is_accepted() -> bool:
             try:
                 self.control(ask).request(request, self.group, node)
             except (LabError, SundogError):
                 return False
             return True
 
-        self.until(f"the leader takes '{request} {self.group} {node}'", taken, PATIENCE_S)
+        self.until(f"the leader accepts '{request} {self.group} {node}'", is_accepted, PATIENCE_S)
 
 
 class Kept(Asked):
-    """`folder` has the files of the lab. `spent`: set by a test after which the lab cannot be mended."""
+    """A site that can be restored to its initial state between tests.
+
+    `folder` holds the files of the lab. A test sets `spent` if the lab cannot be restored after it.
+    """
 
     def __init__(self, lab: Lab, folder: Path) -> None:
         super().__init__(lab)
@@ -112,23 +119,25 @@ class Kept(Asked):
         self.spent = False
 
     def prepare(self) -> None:
-        """Once, between the first boot and the start of the cluster."""
+        """Hook that runs once, between the first boot and the start of the cluster."""
 
     def end(self) -> None:
-        """Once, before the lab is taken down."""
+        """Hook that runs once, before the lab is taken down."""
 
     def mend(self) -> None:
-        """No fault is left, every host is on, in the cluster and votes, and the group is online on n1."""
+        """Restore the initial state: no faults, every node is a voting member, and the group is online on n1."""
         undo_faults(self.lab)
         self.start()
-        self.until("all have a lease", lambda: all(self.status(one).get("lease_s") for one in self.nodes), PATIENCE_S)
-        # Until then no node's death is survived.
-        self.until("all vote", lambda: self.all_vote("n1"), PATIENCE_S)
+        self.until(
+            "all nodes have a lease", lambda: all(self.status(one).get("lease_s") for one in self.nodes), PATIENCE_S
+        )
+        # Before all voters vote, the cluster cannot survive the loss of a node.
+        self.until("all voters vote", lambda: self.all_vote("n1"), PATIENCE_S)
         self.home()
         self.remember()
 
     def home(self) -> None:
-        """The group to n1, and its failures forgotten."""
+        """Clear the group's failures, and bring it online on n1."""
         group = self.until("the group is known", lambda: self.status("n1").get("groups", {}).get(self.group))
         if group["failures"]:
             self.request("n1", "clear")
@@ -138,18 +147,21 @@ class Kept(Asked):
             self.until("the group is online on n1", lambda: self.agreed_owner() == "n1", PATIENCE_S)
 
     def led_by_others(self) -> None:
-        """As mended, and n1 does not lead: who leads cannot be asked to switch itself off."""
+        """Make sure that n1 is not the leader, because the leader cannot be asked to fence itself."""
         if self.status("n1").get("leader") == "n1":
             self.start_led_by_others("n1", PATIENCE_S)
             self.mend()
 
     def agreed_owner(self) -> Optional[str]:
-        """By its kernel too: the ledger still names a host that has booted faster than it was missed."""
+        """Return the owner on which all nodes agree and whose kernel has the address, or None.
+
+        The ledger alone is not enough: it still names a host that rebooted before its absence was detected.
+        """
         owner = next((node for node in self.nodes if self.has_address(node)), None)
         return owner if owner and all(self.owner(node) == owner for node in self.nodes) else None
 
     def configure(self, **sections: Any) -> None:
-        """These sections in place of those of a configuration that is written as JSON."""
+        """Replace these sections of the configuration, which must be written as JSON, and wait for the rollout."""
         before = json.loads(self.lab.path("n2", CLUSTER).read_text())
         if {**before, **sections} != before:
             text = json.dumps({**before, **sections})
@@ -161,11 +173,11 @@ class Kept(Asked):
             )
 
 
-Kind = TypeVar("Kind", bound=Kept)
+SiteType = TypeVar("SiteType", bound=Kept)
 
 
 class Keeper:
-    """Keeps one lab at a time, since an idle one has its cost. For a fixture of a module, which is to `close` it."""
+    """Keeps one lab at a time, because even an idle lab uses CPU. The module fixture that owns it must `close` it."""
 
     def __init__(self, request: pytest.FixtureRequest) -> None:
         self.folders: pytest.TempPathFactory = request.getfixturevalue("tmp_path_factory")
@@ -173,8 +185,8 @@ class Keeper:
         self.kept: Any = None
         self.made_for: object = None
 
-    def site(self, lay_out: Callable[[Path], Path], kind: type[Kind]) -> Kind:
-        """A mended site in the lab of the file that `lay_out` writes into a folder."""
+    def site(self, lay_out: Callable[[Path], Path], kind: type[SiteType]) -> SiteType:
+        """Return a restored site of class `kind`. `lay_out` writes the lab's files into a directory."""
         made_for = (lay_out, kind)
         if made_for != self.made_for or self.kept.spent:
             self.close()
@@ -186,7 +198,7 @@ class Keeper:
             self.kept.prepare()
             self.ends.callback(self.kept.end)
             self.made_for = made_for
-        site: Kind = self.kept
+        site: SiteType = self.kept
         site.mend()
         return site
 

@@ -1,4 +1,4 @@
-"""What an ordinary user of a lab host can do with Sundog's files. It runs on the host, as that user."""
+"""Reports the access that an unprivileged user has to Sundog's files. Runs on a lab host, as that user."""
 
 import errno
 import json
@@ -14,7 +14,7 @@ def succeeds(action, *arguments):
     except PermissionError:
         return False
     except (FileNotFoundError, ConnectionRefusedError):
-        return True  # nothing is there just now, but the user was let through
+        return True  # the target is absent just now, but permission was granted
     return True
 
 
@@ -30,7 +30,7 @@ def connect(path):
 
 
 def abilities(path):
-    """Who can open a file can lock it, too."""
+    """Return the kinds of access that the user has to `path`. A user who can open a file can also lock it."""
     try:
         mode = os.stat(path).st_mode
     except (PermissionError, FileNotFoundError):

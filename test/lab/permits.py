@@ -1,8 +1,9 @@
-"""Stands at the control socket in a coordinator's place: permits every start, by force while the file FORCE is there.
+"""A stand-in for the coordinator on the control socket, which permits every start.
 
-What is known of the group is in FORCE.known, as JSON.
+usage: permits.py CONTROL FORCE LOG
 
-usage: permits.py CONTROL FORCE LOG. Requests are appended to LOG, one a line. Runs in a lab node, by its own Python.
+Permits allow force while the file FORCE exists. FORCE.known holds the group's resource identities as JSON. Requests are
+appended to LOG, one a line. The script runs on a lab node, with that node's Python.
 """
 
 import json
@@ -32,7 +33,7 @@ class Conversation(socketserver.StreamRequestHandler):
             self.wfile.write(json.dumps(answer).encode() + b"\n")
 
 
-os.makedirs(os.path.dirname(CONTROL), exist_ok=True)  # gone at every boot
+os.makedirs(os.path.dirname(CONTROL), exist_ok=True)  # every boot removes the directory
 if os.path.exists(CONTROL):
     os.unlink(CONTROL)
 with socketserver.ThreadingUnixStreamServer(CONTROL, Conversation) as server:

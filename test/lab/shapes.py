@@ -1,6 +1,7 @@
-"""A shape of simulation/drawn/shapes.py as a lab, and its four faults one after the other.
+"""Builds a cluster shape of simulation/drawn/shapes.py as a lab, and injects its four faults in turn.
 
-Each group has an address, and a process or a zone on its own pool. The hosts' interfaces tell where a group is.
+Each group has an address, and either a process or a zone on its own pool. The addresses on the hosts' interfaces show
+where each group runs.
 """
 
 import json
@@ -82,13 +83,13 @@ class Scenario:
         self.site.start()
 
     def homes(self, ask):
-        """Group -> owner and epoch; empty unless all are online."""
+        """Return the owner and epoch of each group, or {} unless all groups are online."""
         groups = self.site.status(ask).get("groups", {})
         online = all(one["state"] == "online" for one in groups.values())
         return {name: (one["owner"], one["epoch"]) for name, one in groups.items() if online}
 
     def is_whole(self):
-        """Are all groups online, do all hosts vote, and does nothing but capacity speak against any host?"""
+        """Return whether all groups are online, all voters answer, and nothing but capacity rules out any node."""
         if not self.homes("n1") or not all(self.site.status(node).get("lease_s") for node in self.shape.nodes):
             return False
         control = self.site.control("n1")
@@ -99,9 +100,12 @@ class Scenario:
         )
 
     def survive(self, fault):
-        """How many groups moved, and the seconds until all were online."""
+        """Inject a fault, check the result and undo the fault.
+
+        Return the number of groups that moved, and the seconds until all groups were online.
+        """
         site = self.site
-        site.until("the cluster is whole", self.is_whole, WITHIN_S)
+        site.until("the cluster is healthy", self.is_whole, WITHIN_S)
         before = self.homes("n1")
         node = before["g1"][0]
         counts = Counter(owner for owner, _ in before.values())
@@ -157,7 +161,7 @@ class Scenario:
 
 
 def play(folder, shape, timeout="3s"):
-    """Fault -> groups that moved, and seconds. Raises AssertionError."""
+    """Return the number of moved groups and the recovery time for each fault. Raise AssertionError if a check fails."""
     with Lab.up(lay_out(folder, shape, timeout)) as lab:
         scenario = Scenario(lab, shape)
         scenario.start()

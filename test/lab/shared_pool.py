@@ -1,4 +1,4 @@
-"""A lab of two hosts that share one disk, and a client on their network; and a zone on a pool of that disk."""
+"""A lab of two hosts that share one disk, with a client on their network and a zone on a pool of that disk."""
 
 import os
 from pathlib import Path
@@ -34,15 +34,15 @@ SERVICE = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bun
 
 
 def service_state(lab: Lab, node: str, name: str, zone: str = "") -> str:
-    """What `svcs -Ho state` prints there, asked for without a command; "" while nobody answers."""
+    """Return the output of `svcs -Ho state` without starting a process, or "" if svc.startd does not answer."""
     try:
         root = f"/proc/{lab.pid(node)}/root"
         if zone:
             root += f"/proc/{Path(root, 'run/zones', zone).read_text().split()[1]}/root"
-        said = call("svcs", ["-Ho", "state", name], door=f"{root}/run/svc/door") or []
+        reply = call("svcs", ["-Ho", "state", name], door=f"{root}/run/svc/door") or []
     except (OSError, IndexError):
         return ""
-    return "".join(text for kind, text in said if kind == "out").strip()
+    return "".join(text for kind, text in reply if kind == "out").strip()
 
 
 class Hosts:
@@ -50,11 +50,11 @@ class Hosts:
         self.lab = lab
 
     def sh(self, where: str, line: str) -> str:
-        """Run a line of shell; it must succeed."""
+        """Run a shell command that must succeed, and return its output."""
         return self.lab.exec(where, ["/bin/sh", "-c", line]).stdout.strip()
 
     def fails(self, where: str, line: str) -> str:
-        """The same, and it must exit 1; what it said on stderr."""
+        """Run a shell command that must exit with status 1, and return its stderr."""
         done = self.lab.exec(where, ["/bin/sh", "-c", line], check=False)
         assert done.returncode == 1, done
         return done.stderr.strip()
@@ -70,17 +70,17 @@ class Hosts:
         return service_state(self.lab, node, name, "web1")
 
     def boot_zone(self, node: str) -> None:
-        """Until its services are up."""
+        """Boot the zone, and wait until its services are online."""
         self.sh(node, "zoneadm -z web1 boot")
         self.until(lambda: self.service(node, "multi-user-server") == "online", "the zone's milestone")
 
     def left_of_zone(self, node: str) -> list[str]:
-        """Control groups of the zone that are still there."""
+        """Return the zone's control groups that still exist."""
         return [line for line in self.sh(node, "ls /system/contract").splitlines() if line.startswith("zone.")]
 
 
 def build(folder: Path, name: str) -> Lab:
-    """Two booted hosts. The lab's name is made unique, as others may run labs on this machine."""
+    """Return a lab of two booted hosts. Its name is made unique, because other labs may run on this machine."""
     plan = folder / "lab.yaml"
     plan.write_text(PLAN.format(name=f"{name}{os.getpid() % 100000}"))
     lab = Lab.up(plan)

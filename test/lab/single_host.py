@@ -1,4 +1,4 @@
-"""One lab host in single mode, set up by the text of docs/single.md."""
+"""One lab host in single mode, set up with the configuration and commands in docs/single.md."""
 
 import json
 import os
@@ -41,7 +41,7 @@ class Single(Site):
 
 @contextmanager
 def single_host(folder, edit):
-    """`edit` changes the text of the page's configuration."""
+    """Yield a single host whose group is online. `edit` transforms the text of the page's configuration."""
     configuration, commands = blocks("single.md", "Set it up")
     for name, text in SCRIPTS.items():
         (folder / name).write_text(f"#!/bin/sh\n{text}\n")

@@ -1,4 +1,4 @@
-"""A cluster in the lab, and what an operator would look at."""
+"""A cluster in the lab, with helpers to operate it and to wait for its state."""
 
 import json
 import os
@@ -13,7 +13,7 @@ from sunlab.lab import Lab, LabError
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 FAILFAST = "svc:/system/sundog/failfast:default"
-#: A timeout that leaves an owner's daemons the time to restart, with other labs on the same two cores.
+#: A timeout long enough for an owner's daemons to restart, while other labs share the same two cores.
 RESTARTS_WITHIN_S = 8
 
 
@@ -34,12 +34,18 @@ def layout(
     timeout_s: int = 3,
     platform: str = "",
 ) -> Path:
-    """Files of a lab of such hosts, on 10.NET and 192.168.NET, with one group of a server and an address: its lab file.
+    """Write the files of a lab on the networks 10.NET and 192.168.NET. Return the path of the lab file.
 
-    `quorum`: a section of the configuration; `links`: more lines of its links; `serial`: lines that the lab has;
-    `more`: other sections; `ipv6`: the second network is fd00:NET::/64;
-    `server`: type and parameters of the server; `files`: more of them, place in the node -> text. The lab is named
-    after this process, so that several run side by side.
+    The cluster has one group, with a server and a floating IP address. The lab is named after this process, so that
+    several labs can run side by side.
+
+    * `quorum`: the quorum section of the configuration.
+    * `server`: the type and parameters of the server.
+    * `files`: further files, as text by path on the node.
+    * `links`: further lines of the links section.
+    * `serial`: the lab's serial lines.
+    * `ipv6`: use fd00:NET::/64 as the second network.
+    * `more`: text to append to the configuration.
     """
     stem, subnet, bits = (
         (f"fd00:{net}::", f"fd00:{net}::/64", 64) if ipv6 else (f"192.168.{net}.", f"192.168.{net}.0/24", 24)
@@ -90,7 +96,7 @@ def layout(
 
 
 class Site:
-    """`group`: the one whose owner is asked for."""
+    """A cluster in a lab. Methods that concern a group use `group`; a parameter `ask` names the node to query."""
 
     asks_each_s = 0.1
 
@@ -100,7 +106,7 @@ class Site:
         self.group = group
 
     def sh(self, node: str, line: str, check: bool = True) -> str:
-        """A shell command's output; without `check`, "" when it fails or the node is off."""
+        """Run a shell command and return its output. Without `check`, return "" if it fails or the node is off."""
         try:
             return str(self.lab.exec(node, ["/bin/sh", "-c", line], check=check, timeout=60).stdout)
         except LabError:
@@ -113,10 +119,10 @@ class Site:
             self.sh(node, f"svcadm enable {FAILFAST} {COORDINATOR}")
 
     def start_led_by_others(self, node: str, within_s: float) -> None:
-        """All, but `node` does not lead: who leads cannot be asked to switch itself off."""
+        """Start all nodes, with a leader other than `node`, because the leader cannot be asked to fence itself."""
         others = [one for one in self.nodes if one != node]
         self.start()
-        self.until("somebody leads", lambda: self.status(others[0]).get("leader"), within_s)
+        self.until("a leader is elected", lambda: self.status(others[0]).get("leader"), within_s)
         self.until("the group is online", lambda: self.owner(others[0]), within_s)
         if self.status(others[0]).get("leader") == node:
             self.sh(node, f"svcadm disable -s {COORDINATOR}")
@@ -126,41 +132,48 @@ class Site:
         self.until("the group is online", lambda: self.owner(others[0]), within_s)
 
     def bring(self, node: str, ask: str, within_s: float) -> None:
-        """The group to `node`, by a command on `ask`."""
+        """Bring the group online on `node`, by a command on `ask`."""
         self.until_fit(node, ask, within_s)
         self.sh(ask, f"sundog group online {self.group} --node {node}")
         self.until(f"the group is online on {node}", lambda: self.owner(ask) == node, within_s)
 
     def until_fit(self, node: str, ask: str, within_s: float = 30.0) -> None:
-        """Wait for the leader's own verdict: a node is "up" by any frame, and fit only after its first heartbeat."""
+        """Wait until the leader considers `node` ready for the group.
 
-        def fits() -> bool:
+        Any frame makes a node "up", but the node is ready only after its first heartbeat.
+        """
+
+        def is_ready() -> bool:
             try:
-                told = self.control(ask).explain(self.group)
+                explanation = self.control(ask).explain(self.group)
             except (LabError, SundogError):
                 return False
-            return bool(told["seen_by"]) and any(
-                one["node"] == node and one["verdict"] in ("fits", "chosen") for one in told["candidates"]
+            return bool(explanation["seen_by"]) and any(
+                one["node"] == node and one["verdict"] in ("fits", "chosen") for one in explanation["candidates"]
             )
 
-        self.until(f"the leader would give the group to {node}", fits, within_s)
+        self.until(f"{node} is ready for the group", is_ready, within_s)
 
     def take_over(self, dead: str, by: str) -> None:
-        """The power of `dead` is cut; `by` takes the group, and keeps it when the other is back."""
+        """Cut the power of `dead`, and check that the group fails over to `by` and stays there when `dead` rejoins."""
         self.lab.kill(dead)
         self.until(f"the group is online on {by}", lambda: self.owner(by) == by)
         self.lab.boot(dead)
         self.lab.wait_booted(dead, 60)
         self.until(
-            "the dead host is back", lambda: self.status(by)["nodes"][dead]["state"] == "up" and self.owner(dead) == by
+            "the failed node has rejoined",
+            lambda: self.status(by)["nodes"][dead]["state"] == "up" and self.owner(dead) == by,
         )
 
     def control(self, node: str) -> Control:
-        self.lab.argv(node, [])  # neither off nor frozen
+        self.lab.argv(node, [])  # raises if the node is off or frozen
         return Control(f"/proc/{self.lab.pid(node)}/root/run/sundog/control", 20)
 
     def status(self, node: str) -> dict[str, Any]:
-        """What `sundog status --json` prints there, asked for without a command, since tests ask again and again."""
+        """Return the node's status as in `sundog status --json`, or {} if the node does not answer.
+
+        This uses the control socket instead of the command, because tests poll it.
+        """
         try:
             return self.control(node).status()
         except (LabError, SundogError):
@@ -175,6 +188,7 @@ class Site:
         self.until(f"{ask} shows the group online on {node}", lambda: self.owner(ask) == node)
 
     def pid(self, node: str) -> str:
+        """Return the pid of the node's coordinator, or "" if none runs."""
         rows = self.sh(node, f"svcs -Hp {COORDINATOR}", check=False).splitlines()
         return rows[1].split()[1] if len(rows) > 1 else ""
 
@@ -182,7 +196,7 @@ class Site:
         return self.sh(node, f"svcs -H -o state {fmri}", check=False).strip()
 
     def told(self, node: str) -> str:
-        """What a node has to say of itself, when something has not come about."""
+        """Return the node's logs and status, for the message of a failed wait."""
         lines = (
             f"tail -20 $(svcs -L {COORDINATOR})",
             "sundog log --local -n 30",
@@ -193,11 +207,14 @@ class Site:
         return f"---- {node}\n" + "\n".join(self.sh(node, line, check=False) for line in lines)
 
     def until(self, what: str, claim: Callable[[], Any], within_s: float = 30.0) -> Any:
-        """Ask until it is so; what the claim gave in the end."""
+        """Poll `claim` until it returns a true value, and return that value.
+
+        `what` describes it if the wait times out.
+        """
         until = time.monotonic() + within_s
         while True:
-            found = claim()
-            if found:
-                return found
+            result = claim()
+            if result:
+                return result
             assert time.monotonic() < until, what + "\n" + "\n".join(map(self.told, self.nodes))
             time.sleep(self.asks_each_s)

@@ -1,4 +1,4 @@
-"""A svc.startd alone in a pid namespace, with its files in a folder of the test and its contracts in its own cgroup."""
+"""Runs svc.startd alone in a pid namespace, with its files in a test directory and its contracts in its own cgroup."""
 
 import os
 import signal
@@ -42,7 +42,7 @@ class Said(NamedTuple):
 
 
 def cgroup_top() -> str:
-    """Where cgroup v2 is mounted."""
+    """Return the mount point of cgroup v2."""
     with open("/proc/mounts", encoding="utf-8") as file:
         return next(line.split()[1] for line in file if line.split()[2] == "cgroup2")
 
@@ -59,7 +59,7 @@ class Host:
     # --- power
 
     def boot(self) -> "Host":
-        """Start svc.startd as pid 1 of a new pid namespace; returns when it answers."""
+        """Start svc.startd as pid 1 of a new pid namespace, and wait until it answers."""
         if os.path.exists(self.door):
             os.unlink(self.door)
         command = [
@@ -81,7 +81,7 @@ class Host:
         return self
 
     def cut(self) -> None:
-        """A power cut: everything dies at once."""
+        """Simulate a power cut: kill all processes at once."""
         with open(self.contracts / "cgroup.kill", "w", encoding="ascii") as file:
             file.write("1")
         self.process.kill()
@@ -104,13 +104,13 @@ class Host:
         return Said(int(pick("exit")), pick("out"), pick("err"))
 
     def do(self, command: str, *args: str, text: str = "") -> str:
-        """The same, and it must succeed."""
-        said = self.run(command, *args, text=text)
-        assert said.status == 0, said
-        return said.out
+        """Run a command that must succeed, and return its output."""
+        result = self.run(command, *args, text=text)
+        assert result.status == 0, result
+        return result.out
 
     def manifest(self, name: str, body: str, enabled: str = "true") -> None:
-        """A service of these elements, which are put into the DTD's order."""
+        """Write the manifest of a service with the elements in `body`, sorted into the DTD's order."""
         elements = sorted(ElementTree.fromstring(f"<b>{body}</b>"), key=lambda e: ORDER.index(e.tag))
         body = "".join(ElementTree.tostring(e, encoding="unicode") for e in elements)
         (self.home / "manifest" / f"{name}.xml").write_text(
@@ -119,12 +119,12 @@ class Host:
             f"<create_default_instance enabled='{enabled}'/>{body}</service></service_bundle>"
         )
 
-    # --- looking
+    # --- inspection
 
     def until(self, holds: Callable[[], bool], what: str, within_s: float = 20.0) -> None:
         deadline = time.monotonic() + within_s
         while not holds():
-            assert time.monotonic() < deadline, f"waited in vain for {what}"
+            assert time.monotonic() < deadline, f"timed out waiting for {what}"
             time.sleep(0.03)
 
     def state(self, name: str) -> str:
@@ -134,14 +134,14 @@ class Host:
         self.until(lambda: self.state(name) == state, f"{name} to be {state}, not {self.state(name)}", within_s)
 
     def members(self, name: str) -> list[int]:
-        """Pids, as the test sees them, of the service's contract."""
+        """Return the pids in the service's contract, as the test's pid namespace sees them."""
         contract = self.do("svcprop", "-p", "restarter/contract", f"site/{name}").strip()
         if not contract:
             return []
         try:
             return [int(p) for p in (self.contracts / contract / "cgroup.procs").read_text().split()]
         except FileNotFoundError:
-            return []  # empty, and gone already
+            return []  # the contract was empty and is already removed
 
     def kill(self, name: str, number: int = signal.SIGKILL) -> None:
         for pid in self.members(name):
@@ -151,7 +151,7 @@ class Host:
         return (self.home / "log" / f"site-{name}:default.log").read_text()
 
     def children(self) -> list[tuple[str, str]]:
-        """(name, state letter) of svc.startd's own children."""
+        """Return the name and state letter of each child of svc.startd."""
         init = subprocess.run(["pgrep", "-P", str(self.process.pid)], capture_output=True, text=True, check=True).stdout
         listed = subprocess.run(
             ["ps", "--ppid", init.strip(), "-o", "comm=,state="], capture_output=True, text=True, check=False

@@ -1,4 +1,4 @@
-"""Commands typed at a terminal of a lab host, for the tests that follow a page of the manual."""
+"""Runs commands on a terminal of a lab host, for the tests that follow a page of the manual."""
 
 import os
 import pty
@@ -11,7 +11,7 @@ from typing import NamedTuple
 from sunlab.lab import Lab
 
 WITHIN_S = 30.0
-#: A command that goes on has said this last, and the next host's turn has come.
+#: The last output of a command that keeps running while the next host takes its turn.
 WAITS = "Ctrl-C cancels."
 CODE = re.compile(r"^ +((?:[a-z]{3,8} ){5}[a-z]{3,8})$", re.MULTILINE)
 
@@ -23,7 +23,7 @@ class Step(NamedTuple):
 
 
 class Terminal:
-    """One command at a terminal of a host. Questions are answered with what the page has behind them."""
+    """One command on a terminal of a host. Each prompt is answered with the text that follows it in `step.shown`."""
 
     def __init__(self, lab: Lab, step: Step, code: str) -> None:
         self.step = step
@@ -37,14 +37,14 @@ class Terminal:
         os.close(inner)
 
     def run(self, within_s: float = WITHIN_S) -> "Terminal":
-        """Until it has ended, or waits for another host."""
+        """Run the command until it ends, or until it waits for another host."""
         until = time.monotonic() + within_s
         while WAITS not in self.text[self.answered :]:
             assert time.monotonic() < until, self.text
             if select.select([self.end], [], [], 0.2)[0]:
                 try:
                     self.text += os.read(self.end, 65536).decode()
-                except OSError:  # EIO: nobody has the terminal open any more
+                except OSError:  # EIO: no process has the terminal open any more
                     break
             self.answer()
         else:

@@ -1,4 +1,4 @@
-"""A lab of two hosts with two networks and three shared disks, under a name of its own, and how to look at it."""
+"""A uniquely named lab of two hosts with two networks and three shared disks, and helpers to inspect it."""
 
 import os
 import time
@@ -15,7 +15,7 @@ os.fsync(file)
 
 
 def plan(name: str) -> dict[str, Any]:
-    """What a lab file would say. The name is made unique, as others may run labs on this machine."""
+    """Return the contents of the lab file. The name is made unique, because other labs may run on this machine."""
     return {
         "lab": f"{name}{os.getpid() % 100000}",
         "networks": {"public": {"subnet": "10.0.0.0/24"}, "private": {"subnet": "192.168.7.0/24"}},
@@ -39,12 +39,12 @@ def build(name: str) -> Lab:
 def until(holds: Callable[[], bool], what: str, within_s: float = 20.0) -> None:
     deadline = time.monotonic() + within_s
     while not holds():
-        assert time.monotonic() < deadline, f"waited in vain for {what}"
+        assert time.monotonic() < deadline, f"timed out waiting for {what}"
         time.sleep(0.15)
 
 
 def answers(lab: Lab, where: str, address: str) -> bool:
-    """Does a ping from there come back within a second?"""
+    """Return whether `address` answers a ping from `where` within a second."""
     return lab.exec(where, ["ping", "-q", "-c", "1", "-w", "1", address], check=False).returncode == 0
 
 
@@ -53,7 +53,7 @@ def write_fsynced(lab: Lab, node: str, path: str, text: str) -> None:
 
 
 def ensure_on(lab: Lab) -> None:
-    """Both hosts up and whole again, whatever the test before this one did to them."""
+    """Heal the network, and boot and thaw both hosts, whatever the previous test did to them."""
     lab.heal()
     for node in lab.spec.nodes:
         if node not in lab.init_pids():

@@ -1,10 +1,10 @@
-"""Asks everything that shows a lab cluster's health, and waits until all give one answer.
+"""Polls every source of a lab cluster's health, and waits until all of them agree.
 
     with observing(site, folder) as observer:
         observer.until("degraded", has={("vote-lost", "witness")})
 
-The sources are the coordinator of each live node, `sundog status --json` and `sundog health` there, and the API and
-/metrics of a real console that runs in the test's process.
+The sources are the coordinator of each live node, `sundog status --json` and `sundog health` on that node, and the API
+and /metrics of a real console that runs in the test's process.
 """
 
 import json
@@ -23,7 +23,7 @@ EXIT_STATUSES = {"ok": 0, "degraded": 1, "stopped": 1, "critical": 2}
 
 
 class Verdict(NamedTuple):
-    """Each problem is (code, name of the subject, node or "")."""
+    """The health and problems that one source reports. Each problem is (code, name of the subject, node or "")."""
 
     health: Optional[str]
     problems: frozenset[tuple[str, str, str]]
@@ -38,7 +38,7 @@ class Verdict(NamedTuple):
         )
 
     def has(self, wanted):
-        """`wanted` is a code, (code, subject) or (code, subject, node)."""
+        """Return whether a problem matches `wanted`, which is a code, (code, subject) or (code, subject, node)."""
         start = (wanted,) if isinstance(wanted, str) else tuple(wanted)
         return any(problem[: len(start)] == start for problem in self.problems)
 
@@ -60,7 +60,7 @@ class NodeSocket(Local):
 
 
 class Observer:
-    """`samples` is the last scrape of /metrics, and `exit_status` the last one of `sundog health`."""
+    """Compares the sources. `samples` is the last scrape of /metrics, `exit_status` the last of `sundog health`."""
 
     def __init__(self, site, console):
         self.site = site
@@ -71,9 +71,9 @@ class Observer:
         self.exit_status = None
 
     def until(self, health, has=(), lacks=(), nodes=None, commands=True, within_s=120.0):
-        """Wait until all sources agree on a verdict with this health, all of `has` and none of `lacks`; return it.
+        """Wait until all sources report this health, all problems in `has` and none in `lacks`. Return their report.
 
-        `nodes`: those to ask, by default all that are on. `commands=False` saves two processes on each node.
+        `nodes` are the nodes to query, by default all that are on. `commands=False` saves two processes on each node.
         """
 
         def is_expected(verdict):
@@ -97,20 +97,20 @@ class Observer:
             time.sleep(self.site.asks_each_s)
 
     def metric(self, name, **labels):
-        """The values in the last scrape of the series `sundog_NAME` that have these labels."""
+        """Return the values of the series `sundog_NAME` with these labels in the last scrape."""
         return [
             one.value for one in self.samples if one.name == f"sundog_{name}" and labels.items() <= one.labels.items()
         ]
 
     def until_metric(self, name, expected, **labels):
-        """Scrape again until `metric` gives `expected`: on a busy machine a scrape may lack a part."""
+        """Scrape until `metric` returns `expected`. On a busy machine a scrape may be incomplete."""
 
-        def is_so():
+        def matches():
             if self.metric(name, **labels) != expected:
                 self._from_metrics()
             return self.metric(name, **labels) == expected
 
-        self.site.until(f"sundog_{name} with {labels} is {expected}", is_so, 120)
+        self.site.until(f"sundog_{name} with {labels} is {expected}", matches, 120)
 
     def _verdicts(self, nodes, commands):
         for node in nodes:
@@ -142,6 +142,6 @@ class Observer:
 
 @contextmanager
 def observing(site, folder):
-    """An Observer of a `lab.site.Site` whose coordinators run. The console keeps its files in `folder`."""
+    """Yield an observer of a `Site` whose coordinators run. The console keeps its files in `folder`."""
     with serve({"site": [NodeSocket(site.lab, node) for node in site.nodes]}, folder) as console:
         yield Observer(site, console)

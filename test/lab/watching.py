@@ -1,7 +1,7 @@
-"""Two hosts whose groups really serve: a zone with a page, a store on a pool, a server that is asked; and a client.
+"""Two hosts whose groups serve a real client: a web page in a zone, a store on a pool, and a server with a probe.
 
-The labs of the tests and of test/bench/watch.py are made here. A pool or an address is there because users need it, so
-what counts is whether the client is answered, and by whom.
+The health check tests and test/bench/watch.py build their labs here. Pools and addresses exist for the sake of users,
+so these tests check whether the client gets a response, and from which host.
 """
 
 import json
@@ -23,10 +23,11 @@ from sunlab.lab import Lab, LabError
 NODES = ("n1", "n2")
 FILES = "/opt/shop/store.py"
 ORDERS = "/files/orders"
-#: Where the client asks for a group: the last part of its address, and its port.
+#: For each group, the last byte of its address and its port.
 PORTS = {"shop": (101, 80), "files": (102, 7000), "db": (103, 7001), "twin": (104, 0)}
 ZONE = "create -b\nset zonepath=/shop/web1\nset brand=sparse\nset autoboot=false\nset ip-type=shared\n"
-#: Asks the server, and says what it answers. A file makes it fail on one host. `socket` would double its cost.
+#: A probe that queries the server and prints the response. A flag file makes it fail on one host. It imports `_socket`,
+#: because `socket` would double its cost.
 ASK = """#!/usr/bin/python3 -IS
 import _socket, posix, sys
 if posix.access("/var/tmp/refuse." + sys.argv[1], posix.F_OK):
@@ -40,7 +41,7 @@ print(b"".join(iter(lambda: server.recv(1000), b"")).decode().splitlines()[-1])
 
 
 def groups(net: int) -> dict[str, Mapping[str, str]]:
-    """Group -> resource -> what the configuration says of it."""
+    """Return the configuration text of each resource, by group and resource name."""
     address = {name: f"type: floating-ip, address: 10.{net}.0.{last}/24" for name, (last, _) in PORTS.items()}
     return {
         "shop": {
@@ -74,10 +75,10 @@ def lay_out(
     monitors: Mapping[str, Mapping[str, str]] = {},
     timeout_s: int = 3,
 ) -> Path:
-    """The files of such a lab on 10.NET and 192.168.NET; its lab file.
+    """Write the files of a lab on the networks 10.NET and 192.168.NET. Return the path of the lab file.
 
-    `watch`: of every resource; empty: as preset. `order`: the nodes of groups that are not to be on n1 first.
-    `more`: lines of the configuration.
+    `watch` is the health check setting of every resource; if empty, the default applies. `order` has the node lists of
+    groups that do not prefer n1. `more` has further lines of the configuration.
     """
     public = f"10.{net}.0"
     private = f"192.168.{net}"
@@ -140,14 +141,14 @@ def lay_out(
 
 
 class Watched(Site):
-    """`client` is answered by whoever serves; `net`: the number in the addresses."""
+    """A two-node site with a client. `net` is the second byte of its public addresses."""
 
     def __init__(self, lab: Lab, net: int) -> None:
         super().__init__(lab, NODES)
         self.net = net
 
     def prepare(self, pools: Mapping[str, str], zone: str = "") -> None:
-        """Pools (name -> disk) and an installed zone, made on n1 by hand and let go of."""
+        """Create the pools (name -> disk) and install the zone on n1, then detach the zone and export the pools."""
         for pool, disk in pools.items():
             self.sh("n1", f"zpool create -f -o cachefile=none {pool} {disk}")
         if zone:
@@ -163,7 +164,7 @@ class Watched(Site):
             self.sh("n1", f"zpool export {pool}")
 
     def begin(self, groups: Iterable[str]) -> None:
-        """Start the cluster, and wait until these are online."""
+        """Start the cluster, and wait until `groups` are online."""
         self.start()
         self.until(
             "all groups are online", lambda: all(self.entry(group).get("state") == "online" for group in groups), 60
@@ -172,7 +173,10 @@ class Watched(Site):
     # ---- what users see
 
     def asked(self, group: str, order: int = 0, within_s: float = 0.5) -> str:
-        """The host that answers the client for the group; "" if none does. `order`: a number to keep on its disk."""
+        """Send a request from the client. Return the host that responds, or "" if none does.
+
+        `order` is a number for the server to store on its disk.
+        """
         last, port = PORTS[group]
         request = f"POST /{order}" if order else "GET /"
         with linux.in_network(f"/run/netns/{self.lab.places.client_netns('client')}"):
@@ -185,7 +189,10 @@ class Watched(Site):
 
     @contextmanager
     def crowd(self, node: str, port: int, clients: int) -> Iterator[None]:
-        """So many clients who ask a server on that host, each again as soon as it has an answer."""
+        """Run `clients` clients against a server on `node`.
+
+        Each sends its next request as soon as it has a response.
+        """
         over = threading.Event()
 
         def ask() -> None:
@@ -209,7 +216,7 @@ class Watched(Site):
                 one.join()
 
     def serves(self, group: str, node: str, within_s: float) -> None:
-        """Wait until the client is answered, and the group is online there."""
+        """Wait until the group is online on `node` and responds to the client."""
         self.until(
             f"{group} answers on {node}",
             lambda: (
@@ -226,14 +233,17 @@ class Watched(Site):
         return dict(self.status(ask).get("groups", {}).get(group, {}))
 
     def watch(self, group: str, resource: str) -> dict[str, Any]:
-        """What its owner's monitor says of it."""
+        """Return the resource's health check status on the group's owner."""
         owner = self.entry(group).get("owner") or "n1"
         return dict(self.entry(group, owner).get("watch", {}).get(resource, {}))
 
     def verdict(self, group: str, node: str, *words: str) -> str:
-        """Wait until `sundog explain` has these words of that host, which looks every 30 s; the line."""
+        """Wait until the line for `node` in `sundog explain` contains all `words`, and return that line.
+
+        A standby is checked only every 30 s.
+        """
         self.until(
-            f"explain {group} says of {node}: {words}",
+            f"explain {group} shows for {node}: {words}",
             lambda: all(word in self._verdict(group, node) for word in words),
             60,
         )
@@ -243,23 +253,27 @@ class Watched(Site):
         return found
 
     def fit(self, group: str, node: str) -> None:
-        """Wait until nothing speaks against that host."""
-        self.until(f"{group} could run on {node}", lambda: self._verdict(group, node) in ("fits", "chosen"), 60)
+        """Wait until `node` is ready for the group."""
+        self.until(f"{node} is ready for {group}", lambda: self._verdict(group, node) in ("fits", "chosen"), 60)
 
     def _verdict(self, group: str, node: str) -> str:
         with suppress(LabError, SundogError):
-            told = self.control("n1").explain(group)
-            return "".join(one["verdict"] for one in told["candidates"] if told["seen_by"] and one["node"] == node)
+            explanation = self.control("n1").explain(group)
+            return "".join(
+                candidate["verdict"]
+                for candidate in explanation["candidates"]
+                if explanation["seen_by"] and candidate["node"] == node
+            )
         return ""
 
     def lines(self, node: str, file: str) -> list[str]:
-        """The whole lines that the host has written there, read without a command."""
+        """Return the complete lines of a file on the node, without running a command."""
         with suppress(FileNotFoundError):
             return self.lab.path(node, file).read_text().split("\n")[:-1]
         return []
 
     def entries(self, *codes: str) -> list[dict[str, Any]]:
-        """What both hosts have written under these codes, in order."""
+        """Return the journal entries of both nodes that have these codes, in order of time."""
         rows = [json.loads(line) for node in self.nodes for line in self.lines(node, "/var/sundog/journal")]
         return sorted((row for row in rows if row["code"] in codes), key=lambda row: str(row["time"]))
 
@@ -267,14 +281,14 @@ class Watched(Site):
         return [row["text"] for row in self.entries(*codes)]
 
     def places(self, group: str) -> tuple[str, str]:
-        """Where the group is online, and the other host."""
+        """Wait until the group is online. Return its owner and the other node."""
         owner = self.until(
             f"{group} is online", lambda: (now := self.entry(group)).get("state") == "online" and now["owner"]
         )
         return owner, next(node for node in self.nodes if node != owner)
 
     def whole(self) -> None:
-        """Both hosts up, every cable in, every disk well, a cluster of two, and no failure held against any group."""
+        """Undo all faults, wait until both nodes are members, and clear the failures of all groups."""
         self.lab.heal()
         for node in self.nodes:
             for interface in ("net0", "net1"):
@@ -293,14 +307,20 @@ class Watched(Site):
                 self.sh("n1", f"sundog group clear {group}")
 
     def well(self, group: str, resource: str) -> None:
-        """Wait until the monitor has found it good. Until then a resource that says no has time to come up."""
+        """Wait until the resource's check is `good`.
+
+        Before that, a bad result counts as a resource that still starts.
+        """
         self.until(f"{resource} of {group} is good", lambda: self.watch(group, resource).get("state") == "good", 60)
 
     def verify_clean(self) -> None:
-        """As `whole`, and every group is at rest; one that is online serves, and its standby could take it."""
+        """Undo all faults, and wait until every group is stable.
+
+        Each online group must respond to the client, and its standby must be ready.
+        """
         self.whole()
         for group in self.status("n1")["groups"]:
-            self.until(f"{group} is at rest, without a failure", partial(self._at_rest, group), 90)
+            self.until(f"{group} is stable and has no failure", partial(self._at_rest, group), 90)
             if self.entry(group)["state"] == "online":
                 here, other = self.places(group)
                 if PORTS.get(group, (0, 0))[1]:
@@ -308,7 +328,10 @@ class Watched(Site):
                 self.fit(group, other)
 
     def _at_rest(self, group: str) -> bool:
-        """Clears its failures: a move that the last test has caused may record one only now."""
+        """Return whether the group is in its wanted state on both nodes, without a bad check or a failure.
+
+        Failures are cleared here too, because a failover that the previous test caused may record one late.
+        """
         entries = [self.entry(group, node) for node in self.nodes]
         if any(entry.get("failures") for entry in entries):
             self.sh("n1", f"sundog group clear {group}")

@@ -1,4 +1,4 @@
-"""Two hosts and a witness on a site of its own: a client of the lab that both reach over a third network."""
+"""Two hosts and a witness on a third site, which is a lab client that both hosts reach over a third network."""
 
 import json
 import os
@@ -18,7 +18,7 @@ LIB = str(Path(__file__).parents[2] / "lib")
 
 
 def third_site(folder: Path, name: str, net: int, quorum: str, timeout_s: int = 3) -> Path:
-    """The lab file of two hosts as lab.site makes it, with a client `third` at 10.NET.9.9 that both nodes reach."""
+    """Write the lab file of two hosts that both reach a client `third` at 10.NET.9.9. Return its path."""
     file = layout(folder, name, net, NODES, quorum=quorum, timeout_s=timeout_s)
     plan: dict[str, Any] = json.loads(file.read_text())
     plan["networks"]["third"] = {"subnet": f"10.{net}.9.0/24"}
@@ -30,7 +30,7 @@ def third_site(folder: Path, name: str, net: int, quorum: str, timeout_s: int = 
 
 
 class WitnessProcess:
-    """sundogd --witness on the client `third` of a lab, with its files in `folder`."""
+    """Runs `sundogd --witness` on the client `third` of a lab, with its files in `folder`."""
 
     def __init__(self, lab: Any, folder: Path, address: str) -> None:
         self.lab = lab
@@ -63,7 +63,7 @@ class WitnessProcess:
         assert "witness of site" in line, line
 
     def stop(self) -> int:
-        """SIGTERM; its exit status."""
+        """Send SIGTERM to the witness, and return its exit status."""
         if self.process is None:
             return 0
         process = self.process
@@ -80,7 +80,7 @@ class WitnessProcess:
                 process.stderr.close()
 
     def given(self, key: str) -> None:
-        """It is to have another key than the nodes'."""
+        """Configure the witness with `key` instead of the nodes' key."""
         (self.folder / "own-key").touch(0o600)
         (self.folder / "own-key").write_text(key)
         self.file.write_text(self.file.read_text().replace(f"{self.folder}/key", f"{self.folder}/own-key"))

@@ -21,7 +21,7 @@ class Site:
         return self.lab.exec(node, ["/bin/sh", "-c", line], timeout=60).stdout.strip()
 
     def method(self, node: str, words: str) -> int:
-        """Exit status of the method, as svc.startd would see it."""
+        """Run a method, and return its exit status as svc.startd would see it."""
         return self.lab.exec(
             node, ["/bin/sh", "-c", f"SMF_FMRI=svc:/test {METHOD} {words}"], check=False, timeout=90
         ).returncode
@@ -30,7 +30,7 @@ class Site:
         return self.run_on("n2", argv, timeout_s=timeout_s, input=input)
 
     def run_on(self, node: str, argv: Sequence[str], *, timeout_s: float = 60, input: Optional[str] = None) -> Done:
-        """As sundog.solaris.run; a file that svccfg is to read goes along."""
+        """Run a command on the node, like `run` in solaris/run.py. An input file of svccfg is copied to the node."""
         if argv[0] == SVCCFG:
             text = input if argv[2] == "-" else Path(argv[2]).read_text()
             argv = ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"]
@@ -39,10 +39,10 @@ class Site:
         return Done(tuple(argv), done.returncode, done.stdout, done.stderr, False, 0.0)
 
     def until(self, claim: Callable[[], bool], within_s: float = 20.0) -> None:
-        until(claim, "a claim on the site", within_s)
+        until(claim, "the expected state", within_s)
 
     def leave(self, node: str, zone: str) -> None:
-        """Stop the zone, and its pool."""
+        """Stop the zone and its pool."""
         for words in (f"zone stop group=g resource=z {zone}", "zpool stop group=g resource=d pool=tank"):
             assert self.method(node, words) == 0, self.sh(node, "tail -1 /var/tmp/asked")
 
@@ -59,7 +59,7 @@ class Site:
         return Path(f"/proc/{self.lab.pid(node)}/root/run/sundog/control").is_socket()
 
     def install(self, node: str, zone: str) -> None:
-        """Unless an earlier test has. The pool is let go of."""
+        """Install the zone unless an earlier test has done so, and export the pool."""
         self.sh(
             node,
             f"zpool import -f -o cachefile=none tank && {{ test -d /tank/{zone} || {{ zonecfg -z {zone} -f "
@@ -68,14 +68,14 @@ class Site:
         )
 
     def take(self, node: str, zone: str) -> None:
-        """Start the pool by force, and the zone on it."""
+        """Start the pool with force, and then the zone on it."""
         self.sh(node, "touch /var/run/sundog/force")
         for words in ("zpool start group=g resource=d pool=tank", f"zone start group=g resource=z {zone}"):
             assert self.method(node, words) == 0, self.sh(node, "tail -1 /var/tmp/asked")
         assert self.method(node, f"zone probe {zone}") == 0
 
     def permits(self, node: str) -> None:
-        """Put the permit server in the coordinator's place, under SMF."""
+        """Run the stand-in permit server under SMF, in place of the coordinator."""
         self.sh(
             node,
             f"""mkdir -p /var/run/sundog

@@ -1,4 +1,4 @@
-"""A pool that an administrator has created and left imported is in the cache file, and so there at the next boot."""
+"""A pool that an administrator has created and left imported is in the cache file, so the next boot imports it."""
 
 from pathlib import Path
 
@@ -17,7 +17,7 @@ def having(site: Site) -> "list[str]":
 
 
 def epoch(site: Site) -> int:
-    """How often the group was begun, as n2 knows; its status goes on from the ledger that it had before a boot."""
+    """Return the group's epoch according to n2. After a boot, n2 first shows the ledger that it had stored."""
     return int(site.status("n2").get("groups", {}).get("tcp", {}).get("epoch", 0))
 
 
@@ -34,7 +34,7 @@ def test_it_is_the_clusters_from_then_on_and_one_that_came_up_with_its_host_is_n
         assert site.sh(owner, "zpool get cachefile tank").split()[-2:] == ["none", "local"]
         site.sh(owner, "zpool set cachefile= tank")
         before = epoch(site)
-        # In this order the owner never lacks a majority, and no majority outlives it.
+        # In this order the owner never loses quorum, and no quorum remains after the owner is gone.
         first, last = (node for node in NODES if node != owner)
         for node in (first, owner, last):
             lab.kill(node)

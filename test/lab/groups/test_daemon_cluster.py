@@ -1,4 +1,4 @@
-"""sundogd and failfast on three lab hosts: what their death, their key and their identity do to a group."""
+"""How the loss of a daemon, a wrong key or a duplicate hostid affects a group on three lab hosts."""
 
 from contextlib import closing
 from pathlib import Path
@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
 NODES = ("n1", "n2", "n3")
 GROUP = "svc:/system/sundog/group:tcp"
 START = "/usr/bin/sleep 100000 & test ! -e /var/tmp/dies || kill -9 $PPID"
-#: A daemon of the host that can be broken.
+#: An SMF service of the host that a test can make fail.
 WEB = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>
 <service_bundle type='manifest' name='web'><service name='site/web' type='service' version='1'>
 <create_default_instance enabled='false'/>
@@ -48,20 +48,20 @@ def test_the_group_comes_up_and_a_killed_daemon_moves_nothing(site: Kept) -> Non
         pid = site.pid("n1")
         site.sh("n1", f"kill -9 {pid}")
         site.until("SMF starts another sundogd", lambda pid=pid: site.pid("n1") not in ("", "-", pid))
-        site.until("it answers", lambda: site.status("n1").get("lease_s"))
+        site.until("the coordinator has a lease", lambda: site.status("n1").get("lease_s"))
     for node in NODES:
         group = site.status(node)["groups"]["tcp"]
         assert (group["owner"], group["state"], group["epoch"]) == ("n1", "online", epoch)
     assert site.sh("n1", "svcs -H -o ctid svc:/system/sundog/resource/exec:tcp,server") == server
     assert site.sh("n1", log).removeprefix(before).count("adopts tcp (online)") == 3
-    # An upgrade of the package restarts all of it at once.
+    # A package upgrade restarts all services at once.
     pid = site.pid("n1")
     booted = site.sh("n1", "cat /var/run/sundog/boot_id")
     site.sh("n1", "svcadm restart sundog/failfast sundog/coordinator sundog/monitor")
     site.until("SMF starts another sundogd", lambda: site.pid("n1") not in ("", "-", pid))
-    site.until("it answers", lambda: site.status("n1").get("lease_s"))
+    site.until("the coordinator has a lease", lambda: site.status("n1").get("lease_s"))
     assert site.sh("n1", "svcs -H -o ctid svc:/system/sundog/resource/exec:tcp,server") == server
-    # One name for all of it, and no reset at its end.
+    # The service `sundog` stands for all of them, and disabling it resets no host.
     site.sh("n1", "svcadm enable -r sundog")
     site.until("sundog is online", lambda: site.state("n1", "svc:/system/sundog:default") == "online")
     site.sh("n1", "svcadm disable sundog")
@@ -88,7 +88,7 @@ def test_frames_of_another_key_are_counted_and_their_node_is_no_member(site: Kep
         f"svcadm disable -s {COORDINATOR}; cp -p /etc/sundog/key /root/key; "
         f"head -c 32 /dev/urandom | base64 > /etc/sundog/key; svcadm enable {COORDINATOR}",
     )
-    site.until("n1 counts what n3 sends", lambda: site.status("n1")["counters"]["dropped"].get("key"))
+    site.until("n1 counts the dropped frames of n3", lambda: site.status("n1")["counters"]["dropped"].get("key"))
     assert "WRONG-KEY" in site.sh("n1", "sundog log --local")
     site.until("n3 is out", lambda: site.status("n1")["nodes"]["n3"]["state"] == "out")
     site.sh("n3", f"svcadm disable -s {COORDINATOR}; cp -p /root/key /etc/sundog/key")
@@ -110,15 +110,15 @@ def test_disabling_the_coordinator_hands_the_groups_over_without_a_reset(site: K
     site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"))
     assert site.sh("n1", "cat /var/run/sundog/boot_id") == booted
     assert "10.81.0.100" not in site.sh("n1", "ipadm show-addr")
-    said = site.sh(site.owner("n2") or "", "sundog timeline tcp")
-    assert "starts on n" in said and "floating-ip " in said
+    timeline = site.sh(site.owner("n2") or "", "sundog timeline tcp")
+    assert "starts on n" in timeline and "floating-ip " in timeline
 
 
 def test_shutting_a_host_down_hands_its_groups_over_though_smf_stops_them_before_the_coordinator(site: Kept) -> None:
     site.sh("n1", "init 5", check=False)
     site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"))
     site.until("the host is off", lambda: "n1" not in site.lab.init_pids())
-    assert not site.said("TAKEOVER"), "nobody waited for its lease"
+    assert not site.said("TAKEOVER"), "the group must move without waiting for the lease to expire"
 
 
 def test_a_daemon_that_stays_dead_costs_the_host_and_not_the_group(site: Kept) -> None:
@@ -134,11 +134,11 @@ def test_a_daemon_that_stays_dead_costs_the_host_and_not_the_group(site: Kept) -
     assert "10.81.0.100" not in site.sh("n1", "ipadm show-addr")
 
 
-# ---- two hosts that run a service of theirs, and a third that does not get in
+# ---- two hosts that run an SMF service, and a third host that is refused
 
 
 def with_a_twin(folder: Path) -> Path:
-    """n3 has the hostid of n2."""
+    """Write the files of a lab in which n3 has the hostid of n2."""
     file = layout(
         folder,
         "svc",
@@ -149,7 +149,7 @@ def with_a_twin(folder: Path) -> Path:
         hostids={"n2": "00c0ffee", "n3": "00c0ffee"},
     )
     cluster = folder / "cluster.yaml"
-    # It comes later than the others, and a new cluster waits for every vote.
+    # n3 gets no vote: it starts later than the others, and a new cluster waits for every vote.
     cluster.write_text(cluster.read_text().replace("  n3: {", "  n3: {votes: 0, "))
     return file
 
@@ -162,15 +162,15 @@ class Pair(Kept):
         return all(self.holder(ask, node).get("state") == "answers" for node in self.nodes)
 
     def refusal(self) -> str:
-        """Start n3, until it is refused: what it has written into its log since."""
+        """Start n3 and wait until it is refused. Return the new part of its coordinator's log."""
         log = f"cat $(svcs -L {COORDINATOR}) 2> /dev/null; true"
         before = self.sh("n3", log)
         self.start("n3")
         self.until("n3 is refused", lambda: self.state("n3", COORDINATOR) == "maintenance")
-        said = self.sh("n3", log).removeprefix(before)
+        output = self.sh("n3", log).removeprefix(before)
         self.sh("n3", f"svcadm disable {COORDINATOR}; svcadm clear {COORDINATOR}", check=False)
-        self.until("n3 is as it was", lambda: self.state("n3", COORDINATOR) == "disabled")
-        return said
+        self.until("the coordinator of n3 is disabled again", lambda: self.state("n3", COORDINATOR) == "disabled")
+        return output
 
 
 @pytest.fixture

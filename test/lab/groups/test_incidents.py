@@ -1,4 +1,4 @@
-"""One incident history: every node, the console's API and /metrics tell the same."""
+"""Every node, the console's API and /metrics report the same incident history."""
 
 import json
 import time
@@ -13,12 +13,13 @@ from sunlab.lab import Lab, LabError
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 NODES = ("n1", "n2", "n3")
-#: A database that hangs: its check cannot tell until the file `refuses` appears.
+#: The probe of a database that hangs: its result is unknown until the file `refuses` appears.
 PROBE = """test -e /var/tmp/refuses && { echo no answer; exit 1; }
 test -e /var/tmp/hangs && sleep 100
 echo serves
 """
-#: A good check that needs most of its limit is a warning for a day, and the cluster would never be "ok" again.
+#: The timeout of the check. A good check that uses most of its timeout raises a warning for a day, and the cluster
+#: would not be "ok" again.
 CHECK_S = 8
 SERVER = (
     f"exec, start: /usr/bin/sleep 100000 &, probe: /usr/bin/sh /opt/probe, watch: {{every: 1s, within: {CHECK_S}s}}"
@@ -54,7 +55,7 @@ def observer(tmp_path_factory):
 
 
 def agreed(observer, op, key, claim, **words):
-    """Wait until every node and the console's API give one answer, which is as claimed."""
+    """Wait until every node and the console's API give the same reply, and `claim` holds for it. Return the reply."""
     site = observer.site
 
     def answer():
@@ -66,11 +67,11 @@ def agreed(observer, op, key, claim, **words):
             return None
         return [first] if observer.client.ask(op, "site", **words).json.get(key) == first else None
 
-    return site.until(f"all agree on the {key}", answer, WITHIN_S)[0]
+    return site.until(f"all sources agree on the {key}", answer, WITHIN_S)[0]
 
 
 def settled(observer):
-    """Wait until the cluster is healthy and has no open incident. Return the owner, and the ids so far."""
+    """Wait until the cluster is healthy and has no open incident. Return the owner and the incident IDs so far."""
     observer.until("ok", commands=False)
     found = agreed(observer, "incidents", "incidents", lambda found: all(one["ended"] for one in found))
     return observer.site.owner("n1"), [one["id"] for one in found]
@@ -78,8 +79,8 @@ def settled(observer):
 
 def metrics_agree(observer, group):
     """Wait until /metrics has the downtime of the group's incidents. Return it."""
-    found = observer.site.control("n1").ask(op="incidents")["incidents"]
-    away_s = sum(fared["away_s"] for one in found for fared in one["groups"] if fared["group"] == group)
+    incidents = observer.site.control("n1").ask(op="incidents")["incidents"]
+    away_s = sum(outcome["away_s"] for one in incidents for outcome in one["groups"] if outcome["group"] == group)
     labels = {"cluster": "site", "group": group, "window": "1d", "cause": "unplanned"}
 
     def scraped():
@@ -131,7 +132,7 @@ def test_drain_and_init_6_are_no_incident(observer):
     owner, before = settled(observer)
     other = next(node for node in NODES if node != owner)
     site.lab.exec(other, ["sundog", "node", "drain", owner, "--reason", "patches"], timeout=WITHIN_S)
-    site.sh(owner, "init 5", check=False)  # as `init 6`, but the test says when the host boots
+    site.sh(owner, "init 5", check=False)  # like `init 6`, but the test decides when the host boots
 
     def is_out():
         found = site.control(other).ask(op="incidents", planned=True)["incidents"]
@@ -149,14 +150,14 @@ def test_drain_and_init_6_are_no_incident(observer):
 def test_a_database_that_hangs_is_down_from_its_last_good_answer(observer):
     site = observer.site
     owner, before = settled(observer)
-    site.sh(owner, "sundog group restart tcp")  # planned work keeps it apart from a recent incident
+    site.sh(owner, "sundog group restart tcp")  # planned work separates this failure from a recent incident
 
     def check():
         return site.status(owner).get("groups", {}).get("tcp", {}).get("watch", {}).get("server", {}).get("state")
 
-    site.until("its check is good", lambda: check() == "good", WITHIN_S)
+    site.until("the server's check is good", lambda: check() == "good", WITHIN_S)
     site.sh(owner, "touch /var/tmp/hangs")
-    site.until("its check gets no answer", lambda: check() == "unknown", WITHIN_S)
+    site.until("the server's check is unknown", lambda: check() == "unknown", WITHIN_S)
     time.sleep(HANGS_S)
     site.sh(owner, "touch /var/tmp/refuses")
     hang = agreed(

@@ -1,4 +1,4 @@
-"""A group that serves a volume by iSCSI, under a name that a real BIND has: the same disk wherever it runs."""
+"""A group serves a volume by iSCSI under a name in a real BIND. Initiators see the same disk wherever it runs."""
 
 import json
 import subprocess
@@ -34,7 +34,7 @@ RESOURCES = {
     },
     "name": {"type": "hostname", "name": NAME, "server": SERVER, "key_file": KEY, "needs": ["disks"]},
 }
-# It asks nobody, and keeps all its files in the test's folder.
+# The name server contacts no other server, and keeps all its files in the test's directory.
 NAMED = """include "{folder}/dns.key";
 options {{ directory "{folder}"; listen-on {{ {server}; }}; listen-on-v6 {{ none; }}; pid-file none;
           session-keyfile none; recursion no; notify no; dnssec-validation no; }};
@@ -46,7 +46,7 @@ ZONE = f"$TTL 60\n@ SOA ns root 1 60 60 600 60\n@ NS ns\nns A {SERVER}\n"
 
 class Unhurried(Site):
     def until(self, what: str, claim: Callable[[], Any], within_s: float = 30.0) -> Any:
-        """Most of this test is waiting, and each question costs the coordinator time."""
+        """Poll less often: this test mostly waits, and each query costs the coordinator CPU time."""
 
         def seldom() -> Any:
             time.sleep(0.5)
@@ -99,12 +99,12 @@ def resolved(site: Site, name: str) -> str:
 
 
 def sh(site: Site, node: str, line: str) -> str:
-    """With more patience than Site.sh: a change of ZFS waits for its transaction group."""
+    """Like `Site.sh` with a longer timeout, because a ZFS change waits for its transaction group."""
     return site.lab.exec(node, ["/bin/sh", "-c", line], timeout=WITHIN_S).stdout
 
 
 def is_served(site: Site, node: str, guid: str) -> None:
-    """Once the group is online there: by that GUID, to Ann alone, and the name leads there."""
+    """Wait until the group is online on `node`, and check the LU's GUID, its single initiator and the DNS name."""
     site.until(f"the group is online on {node}", lambda: site.owner(node) == node, WITHIN_S)
     assert sh(site, node, "stmfadm list-lu -v").split()[:6] == ["LU", "Name:", guid, "Operational", "Status:", "Online"]
     assert [line.split()[-1] for line in sh(site, node, f"stmfadm list-view -l {guid}").splitlines()] == [
@@ -126,7 +126,7 @@ def move(site: Site, away: str, to: str, guid: str) -> None:
 
 
 def test_initiators_find_the_same_disk_by_the_same_name_after_a_move_and_a_power_cut(site: Site) -> None:
-    # As the manual has it: the pool stays imported, and COMSTAR's services have never run.
+    # As in the manual, the pool stays imported, and COMSTAR's services have never run.
     guid = sh(
         site,
         "n1",
@@ -138,9 +138,9 @@ def test_initiators_find_the_same_disk_by_the_same_name_after_a_move_and_a_power
     second = next(node for node in NODES if node != first)
     is_served(site, first, guid)
     move(site, first, second, guid)
-    assert site.lab.init_pids() == boots, "a host had to be reset to let go of the pool"
+    assert site.lab.init_pids() == boots, "a host had to be reset to release the pool"
 
-    # The host keeps its views over the power cut, and this one is none of the configuration's.
+    # The host keeps its views across the power cut, and this view is not in the configuration.
     sh(site, second, f"stmfadm create-hg former && stmfadm add-view -t {TARGET} -h former {guid}")
     site.lab.kill(second)
     is_served(site, first, guid)

@@ -13,7 +13,7 @@ NET = 211
 NODES = ("n1", "n2")
 DISK = "c0t5d0s6"
 MONITOR = "svc:/system/sundog/monitor:default"
-#: As nginx does, it answers 403 for a folder without an index, and its start command returns when it listens.
+#: Like nginx, this server answers 403 for a directory without an index, and its start command returns once it listens.
 SERVER = """import os, socket
 with socket.create_server(("127.0.0.1", 8080)) as listener:
     if os.fork():
@@ -60,7 +60,7 @@ def test_a_lost_page_fails_the_group_over_and_is_bad_on_the_next_node_too(tmp_pa
         site.start()
         first = site.until("the group is online", lambda: site.owner("n1"), 90)
         second = next(node for node in NODES if node != first)
-        site.until("a page that was never good is unknown", lambda: is_forbidden(first, "page", "unknown"), 60)
+        site.until("the unverified page check is unknown", lambda: is_forbidden(first, "page", "unknown"), 60)
         site.sh(first, "touch /var/tmp/index.html")
         site.until(
             "the standby has stored the good result",

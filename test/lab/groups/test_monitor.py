@@ -1,4 +1,4 @@
-"""The monitor on a lab host: it comes up with the coordinator, sees what goes wrong, and stays away when told to."""
+"""The monitor daemon on a lab host: its start with the coordinator, its health checks, and disabling it."""
 
 from pathlib import Path
 from typing import Any, Iterator
@@ -43,8 +43,8 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 
 @pytest.fixture
 def site(built: Site) -> Site:
-    """A server that the monitor has never found good would get a minute to come up."""
-    built.until("all is well", lambda: watch(built) == {"server": "good", "ip": "good"}, 60)
+    """Wait for good checks first: a server that has had no good result would get a minute to start."""
+    built.until("all checks are good", lambda: watch(built) == {"server": "good", "ip": "good"}, 60)
     return built
 
 
@@ -54,20 +54,22 @@ def watch(site: Site) -> dict[str, Any]:
 
 
 def test_the_monitor_comes_up_with_the_coordinator_and_finds_all_well(site: Site) -> None:
-    site.until("all is well", lambda: watch(site) == {"server": "good", "ip": "good"}, 30)
+    site.until("all checks are good", lambda: watch(site) == {"server": "good", "ip": "good"}, 30)
     assert site.sh("n1", f"svcprop -c -p sundog/begun {MONITOR}") == "true\n"
 
 
 def test_a_probe_command_that_hangs_could_not_tell_and_one_that_fails_says_no(site: Site) -> None:
     site.sh("n1", "touch /var/tmp/hangs")
-    site.until("it could not tell", lambda: watch(site).get("server") == "unknown")
+    site.until("the check is unknown", lambda: watch(site).get("server") == "unknown")
     site.sh("n1", "touch /var/tmp/ill; rm /var/tmp/hangs")
-    said = "server of group tcp is restarted on n1: refused"
-    site.until("it is ill, and restarted", lambda: said in site.lab.path("n1", "/var/sundog/journal").read_text())
+    expected = "server of group tcp is restarted on n1: refused"
+    site.until(
+        "the unhealthy server is restarted", lambda: expected in site.lab.path("n1", "/var/sundog/journal").read_text()
+    )
     site.sh("n1", "rm /var/tmp/ill")
-    assert said in site.sh("n1", "sundog log --local -n 50")
-    site.until("it is well", lambda: watch(site).get("server") == "good")
-    site.until("somebody is told", lambda: "tcp recovered on n1" in site.sh("n1", "cat /var/tmp/told", False), 60)
+    assert expected in site.sh("n1", "sundog log --local -n 50")
+    site.until("the server is healthy", lambda: watch(site).get("server") == "good")
+    site.until("the alert is sent", lambda: "tcp recovered on n1" in site.sh("n1", "cat /var/tmp/told", False), 60)
     assert '"cause": "refused"' in site.sh("n1", "sundog incident show --json")
 
 
@@ -80,17 +82,22 @@ def test_the_tasks_on_the_log_and_on_alerts(site: Site) -> None:
 
 def test_who_disables_the_monitor_is_told_in_each_status_what_that_means(site: Site) -> None:
     site.sh("n1", f"svcadm disable {MONITOR}")
-    site.until("nobody looks", lambda: watch(site) == {"server": "waiting", "ip": "waiting"})
+    site.until("no health check runs", lambda: watch(site) == {"server": "waiting", "ip": "waiting"})
     assert "svcadm enable system/sundog/monitor" in site.sh("n1", "sundog status --json")
     site.sh("n1", f"svcadm restart {COORDINATOR}; svcadm enable {MONITOR}")
-    site.until("all is well", lambda: watch(site) == {"server": "good", "ip": "good"}, 30)
+    site.until("all checks are good", lambda: watch(site) == {"server": "good", "ip": "good"}, 30)
 
 
 @pytest.mark.spoils_lab
 def test_an_address_that_is_deleted_is_back_at_once(site: Site) -> None:
-    """Long before its next turn: the routing socket tells. Its incident would take in those of later tests."""
+    """The routing socket reports the loss long before the next check.
+
+    The test spoils the lab, because its incident would absorb those of later tests.
+    """
     name = site.sh("n1", "ipadm show-addr -p -o addrobj,addr | grep 10.83.0.100").partition(":")[0]
     site.sh("n1", f"ipadm delete-addr {name}")
     journal = site.lab.path("n1", "/var/sundog/journal")
-    site.until("its loss is noticed", lambda: "10.83.0.100/24 is not on this host" in journal.read_text(), 8)
-    site.until("it is back", lambda: name in site.sh("n1", "ipadm show-addr -p -o addrobj"))
+    site.until(
+        "the loss of the address is detected", lambda: "10.83.0.100/24 is not on this host" in journal.read_text(), 8
+    )
+    site.until("the address is restored", lambda: name in site.sh("n1", "ipadm show-addr -p -o addrobj"))

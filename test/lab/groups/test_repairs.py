@@ -1,4 +1,4 @@
-"""A node that has lost its link, and has it again, can take the group back: its old failure does not count."""
+"""A node whose datalink has failed and recovered can take the group again: its old failure no longer counts."""
 
 import os
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Every resource type on real lab hosts, by the methods that SMF runs: start, stop and probe, each twice."""
+"""Runs the SMF methods start, stop and probe of every resource type on lab hosts, each twice."""
 
 import json
 import os
@@ -67,7 +67,7 @@ groups:
 
 
 class Killed(BaseException):
-    """The coordinator is gone."""
+    """Simulates the death of the coordinator."""
 
 
 @pytest.fixture(scope="module")
@@ -98,7 +98,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 
 @pytest.fixture
 def site(built: Site) -> Site:
-    """No host has a pool, and no permit allows force."""
+    """Make sure that no host has a pool imported, and that no permit allows force."""
     for node, pid in built.lab.init_pids().items():
         Path(f"/proc/{pid}/root/run/sundog/force").unlink(missing_ok=True)
         assert " fuse.zfs " not in Path(f"/proc/{pid}/mounts").read_text(), f"a test has left a pool on {node}"
@@ -106,7 +106,7 @@ def site(built: Site) -> Site:
 
 
 def both_ways(site: Site, node: str, kind: str, words: str) -> None:
-    """Started twice it is online, stopped twice it is not."""
+    """Start the resource twice and stop it twice, and check the probe after each step."""
     for method, online in (("start", True), ("start", True), ("stop", False), ("stop", False)):
         assert site.method(node, f"{kind} {method} group=g resource=r {words}") == 0
         assert (site.method(node, f"{kind} probe {words}") == 0) is online
@@ -139,7 +139,7 @@ def test_another_machine_that_answers_for_an_address_is_told_of(site: Site) -> N
         assert site.method("n1", f"floating-ip start group=g resource=r {words}") == 0
         probe = f"rm -rf /var/run/sundog/addresses; {METHOD} floating-ip probe {words}"
         assert "another machine" not in site.sh("n1", probe)
-        # As a machine does that asks nobody before it takes an address.
+        # Imitate a machine that takes an address without duplicate address detection.
         site.sh("n2", f"/sbin/ip address add {words[8:].partition(' ')[0]} dev net0 nodad")
         try:
             assert f"also uses {address}" in site.sh("n1", probe)
@@ -149,18 +149,18 @@ def test_another_machine_that_answers_for_an_address_is_told_of(site: Site) -> N
 
 
 def test_a_host_that_would_take_the_address_away_and_one_that_hears_two_owners_are_unfit(site: Site) -> None:
-    look = (
+    preflight = (
         "PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.config.fields import Cidr; from sundog.resource "
         "import floating_ip as f; from sundog.solaris.host import Host; print(f.preflight(Host(), "
         'f.Params(Cidr("10.79.0.107/24"))))\'; rm -rf /var/run/sundog/addresses'
     )
-    assert site.sh("n3", look) == "[]"
+    assert site.sh("n3", preflight) == "[]"
     site.sh("n3", "netadm enable -p ncp Automatic")
-    assert "profile Automatic is reactive" in site.sh("n3", look)
+    assert "profile Automatic is reactive" in site.sh("n3", preflight)
     site.sh("n3", "netadm enable -p ncp DefaultFixed")
     for node in ("n1", "n2"):
         site.sh(node, "/sbin/ip address add 10.79.0.107/24 dev net0")
-    assert "two machines use 10.79.0.107" in site.sh("n3", look)
+    assert "two machines use 10.79.0.107" in site.sh("n3", preflight)
     for node in ("n1", "n2"):
         site.sh(node, "/sbin/ip address del 10.79.0.107/24 dev net0")
 
@@ -193,20 +193,20 @@ def test_an_older_pool_of_the_same_name_is_never_taken_for_the_groups(site: Site
     words = "zpool start group=g resource=r pool=tank"
     other = site.sh("n1", "zpool create -o cachefile=none tank c0t2d0s0; zpool list -H -o guid tank; zpool export tank")
     ours = (set(re.findall(r"id: (\d+)", site.sh("n2", "zpool import"))) - {other}).pop()
-    look = (
+    preflight = (
         "PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.resource import zpool; from sundog.solaris.host "
         'import Host; print(zpool.preflight(Host(), zpool.Params("tank"), {"pool tank": "%s"}))\''
     )
     try:
         assert site.method("n2", words) == 96
         assert "several pools named tank" in site.sh("n2", "tail -1 /var/tmp/asked")
-        assert site.sh("n2", look % ours) == "[]"
+        assert site.sh("n2", preflight % ours) == "[]"
         site.sh("n2", f"""echo '{{"pool tank": "{ours}"}}' > {known}""")
         assert site.method("n2", words) == 0
         assert site.sh("n2", "zpool list -H -o guid tank") == ours
         assert f"/var/sundog/pools/{ours}/c0t1d0s0" in site.sh("n2", "zpool status tank")
         assert site.method("n2", "zpool stop group=g resource=r pool=tank") == 0
-        assert re.search(f"its GUID is ({other}|{ours})", site.sh("n2", look % 123))
+        assert re.search(f"its GUID is ({other}|{ours})", site.sh("n2", preflight % 123))
         site.sh("n2", f"""echo '{{"pool tank": "123"}}' > {known}""")
         assert site.method("n2", words) == 96
         assert "sundog group accept" in site.sh("n2", "tail -1 /var/tmp/asked")
@@ -239,7 +239,7 @@ def test_a_pool_is_online_only_with_its_file_systems_mounted(site: Site) -> None
         assert site.sh("n1", probe).startswith("failed: pool tank is imported, but its data is not mounted")
         site.sh("n1", "rm /tank/stray; zfs mount tank; zfs create -o sharenfs=on tank/logs")
         assert site.method("n1", f"zpool start {words}") == 0
-        # What an operator does to single file systems is reported at most.
+        # An operator's changes to single file systems cause at most a warning.
         site.sh("n1", "zfs create tank/new; zfs unmount tank/new")
         assert site.sh("n1", probe) == "online: ONLINE"
         site.sh("n1", "zfs unshare tank/logs")
@@ -298,7 +298,7 @@ def test_a_zone_is_configured_attached_booted_and_moves_and_its_server_is_reache
     assert "refused" in site.sh("n2", ASK.format("10.79.0.105"))
     assert site.method("n1", f"floating-ip start {address} zone=web2") == 0
     site.until(lambda: "hello" in site.sh("n2", ASK.format("10.79.0.105")))
-    # The address goes with its zone, and comes again.
+    # A reboot of the zone removes the address, and the next start restores it.
     site.sh("n1", "zoneadm -z web2 reboot")
     assert site.method("n1", f"floating-ip probe {address} zone=web2") == 1
     both_ways(site, "n1", "floating-ip", "address=10.79.0.105/24 zone=web2")
@@ -306,7 +306,7 @@ def test_a_zone_is_configured_attached_booted_and_moves_and_its_server_is_reache
 
 
 def test_a_zone_starts_again_when_somebody_took_its_pool_away_and_when_that_is_full(site: Site) -> None:
-    """zfs-fuse refuses `zfs set` then, and so the detach; illumos lets it use what it keeps back (dsl_synctask.h)."""
+    """On a full pool zfs-fuse refuses `zfs set`, so the detach fails. illumos uses reserved space (dsl_synctask.h)."""
     pool = "group=g resource=d pool=tank"
     words = "zone=web1 config=/etc/sundog/files/web1.cfg"
     start, stop = (f"zone {method} group=g resource=z {words}" for method in ("start", "stop"))
@@ -321,7 +321,7 @@ def test_a_zone_starts_again_when_somebody_took_its_pool_away_and_when_that_is_f
     try:
         assert "pool tank is full" in site.sh("n1", f"{METHOD} zpool probe pool=tank")
         both_ways(site, "n1", "zone", words)
-        # Whether it lives long without a free block is luck in the lab; attached it must be.
+        # In the lab the zone may or may not survive without a free block, but it must be attached.
         site.method("n1", start)
         assert re.search(":web1:(running|installed|down|shutting_down):", site.sh("n1", "zoneadm list -cp"))
         assert site.method("n1", stop) == 0
@@ -337,7 +337,7 @@ def test_a_zone_goes_on_after_each_crash_of_its_owner_on_the_other_host_and_on_t
     for number, node in enumerate(("n1", "n2", "n2")):
         site.take(node, zone)
         assert site.sh(node, f"ls {root} | grep -c crash; touch {root}/crash{number}; sync") == str(number)
-        # As beadm(8) does it for the zones of a host that is updated.
+        # Imitate what beadm(8) does for the zones of a host that is updated.
         site.sh(
             node,
             f"zfs snapshot tank/web1/ROOT/zbe@{number} && zfs clone -o canmount=noauto "
@@ -368,12 +368,12 @@ def test_the_address_of_a_zone_with_a_stack_of_its_own_is_watched_there(site: Si
 
 
 def test_a_zone_of_solaris_goes_to_and_fro_with_its_newest_data_and_one_boot_environment(site: Site) -> None:
-    """By moves and by crashes, in every order of two; each attach is as Oracle's own cluster does it.
+    """Covers every sequence of two switchovers or crashes. Each attach is done as Solaris Cluster does it.
 
-    In the end it stays with a host that has crashed, and finds it unavailable.
+    At the end the zone restarts on the host that has crashed, where its state is `unavailable`.
     """
 
-    def takes(node: str, written: int) -> None:
+    def start_and_verify(node: str, written: int) -> None:
         site.take(node, zone)
         assert site.sh(node, "cd /tank/web3/root/root && ls went* | wc -l") == str(written)
         assert site.sh(node, "zfs list -H -r -o name tank/web3 | grep -c 'ROOT/[^/]*$'") == "1"
@@ -383,14 +383,14 @@ def test_a_zone_of_solaris_goes_to_and_fro_with_its_newest_data_and_one_boot_env
     site.install("n3", "web3")
     for number, end in enumerate(("move", "crash", "crash", "move", "move", "crash")):
         node = f"n{3 + number % 2}"
-        takes(node, number)
+        start_and_verify(node, number)
         if end == "move":
             site.leave(node, zone)
         else:
             site.crash(node)
     site.until(lambda: site.sh("n4", "zoneadm -z web3 list -p").split(":")[2] == "unavailable")
     assert site.method("n4", f"zone stop group=g resource=z {zone}") == 0
-    takes("n4", 6)
+    start_and_verify("n4", 6)
     site.leave("n4", zone)
 
 
@@ -440,7 +440,7 @@ def test_instances_are_finished_wherever_svccfg_was_killed(site: Site, node: str
     lines_left = 0
 
     def killed(argv: Sequence[str], **more: Any) -> Done:
-        """Ends the coordinator with its svccfg, after so many lines of the batch that writes the properties."""
+        """Simulate a kill of the coordinator and its svccfg, after `lines_left` lines of the property batch."""
         lines = Path(argv[2]).read_text().splitlines(keepends=True) if argv[0] == SVCCFG else []
         if not any(line.startswith("addpg") for line in lines):
             return run(argv, **more)

@@ -15,7 +15,7 @@ NET = 153
 EXEC = "svc:/system/sundog/resource/exec:"
 WEB = "svc:/site/web:default"
 ALERTS = "/var/tmp/alerts"
-#: `sh /opt/serve NAME` notes its start, and leaves a process. `sh /opt/halt NAME` notes its stop, and ends nothing.
+#: `sh /opt/serve NAME` logs a start and leaves a process. `sh /opt/halt NAME` logs a stop and ends no process.
 SERVE = "echo start >> /var/tmp/$1.log\nsleep 100000 &\necho $! > /var/tmp/$1.pid\n"
 HALT = "echo stop >> /var/tmp/$1.log\n"
 #: A server with a helper, which writes its pid file late.
@@ -31,7 +31,7 @@ MANIFEST = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bu
 <exec_method type='method' name='stop' exec=':kill' timeout_seconds='60'/>
 <property_group name='startd' type='framework'><propval name='critical_failure_count' type='integer' value='1000'/>
 <propval name='critical_failure_period' type='integer' value='1'/></property_group></service></service_bundle>"""
-#: It ends of its own accord when it is asked to, which is no error to SMF.
+#: A server that exits cleanly on request, which is no error to SMF.
 WEB_SERVER = """echo start >> /var/tmp/web.log
 (until rm /var/tmp/web.end 2> /dev/null; do sleep 0.3; done) &
 """
@@ -62,7 +62,7 @@ FILES = {
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
-    """Every group is offline until a test asks for it."""
+    """Yield a site on which every group is offline until a test starts it."""
     manual = dict.fromkeys(GROUPS, "[n1, n2]\n    start: manual")
     alert = "alerts: {note: {type: command, run: /usr/bin/sh /opt/alert}}"
     file = lay_out(
@@ -93,7 +93,7 @@ def sundog(site: Watched, node: str, line: str) -> str:
 
 
 def bring_up(site: Watched, group: str, node: str, *logs: str) -> None:
-    """Anew, with these logs empty before the start."""
+    """Restart the group on `node`, with its failures cleared and these logs empty."""
     sundog(site, node, f"group offline {group}")
     sundog(site, node, f"group clear {group}")
     site.sh(node, "rm -f " + " ".join(f"/var/tmp/{name}.log" for name in (group, *logs)))
@@ -125,7 +125,7 @@ def test_a_suspended_server_stays_stopped_also_under_the_next_coordinator_and_re
     sundog(site, other(node), f"{what} --for 1h --reason upgrade")
     try:
         kill(site, node, "db")
-        site.until("it is disabled", lambda: site.state(node, f"{EXEC}db,server") == "disabled")
+        site.until("the server is disabled", lambda: site.state(node, f"{EXEC}db,server") == "disabled")
         coordinator = site.pid(node)
         site.sh(node, f"svcadm restart {COORDINATOR}")
         site.until(
@@ -133,11 +133,15 @@ def test_a_suspended_server_stays_stopped_also_under_the_next_coordinator_and_re
             lambda: site.pid(node) not in ("", coordinator) and site.status(node).get("lease_s"),
             60,
         )
-        site.until("it is found ill", lambda: site.entry("db", node).get("watch", {}).get("server", {}).get("said"), 60)
+        site.until(
+            "the check finds the server unhealthy",
+            lambda: site.entry("db", node).get("watch", {}).get("server", {}).get("said"),
+            60,
+        )
         assert [log(site, node, name) for name in ("db", "app", "other")] == [["start"]] * 3
     finally:
         sundog(site, node, what.replace("suspend", "resume"))
-    site.until("it runs again", lambda: is_up(site, node, "db") and len(log(site, node, "app")) == 2, 60)
+    site.until("the group runs again", lambda: is_up(site, node, "db") and len(log(site, node, "app")) == 2, 60)
     assert log(site, node, "db") == ["start", "stop", "start"] and log(site, node, "other") == ["start"]
     assert "maintenance" not in site.sh(node, "svcs -H -o state '*/sundog/*'")
     assert site.entry("db", node)["owner"] == node and not site.entry("db", node)["failures"]
@@ -149,13 +153,13 @@ def test_a_suspended_resource_stays_stopped_through_other_restarts_until_an_oper
     sundog(site, "n1", "resource suspend db.server --for 1h --reason upgrade")
     try:
         kill(site, "n2", "db")
-        site.until("it is disabled", lambda: site.state("n2", server) == "disabled")
+        site.until("the server is disabled", lambda: site.state("n2", server) == "disabled")
         sundog(site, "n2", "resource restart db.other")
         assert log(site, "n2", "db") == ["start"] and log(site, "n2", "other") == ["start"] * 2
         site.sh("n2", f"svcadm enable -t {server}")
-        site.until("it runs", lambda: is_up(site, "n2", "db"))
+        site.until("the group runs", lambda: is_up(site, "n2", "db"))
         site.sh("n2", f"svcadm restart {server}")
-        site.until("it runs again", lambda: len(log(site, "n2", "app")) == 3 and is_up(site, "n2", "db"), 60)
+        site.until("the group runs again", lambda: len(log(site, "n2", "app")) == 3 and is_up(site, "n2", "db"), 60)
     finally:
         sundog(site, "n2", "resource resume db.server")
 
@@ -164,7 +168,9 @@ def test_restarts_within_the_budget_are_not_cut_short_by_illumos(site: Watched) 
     bring_up(site, "db", "n2", "app")
     for starts in range(2, 7):
         kill(site, "n2", "db")
-        site.until("it runs again", lambda n=starts: len(log(site, "n2", "app")) >= n and is_up(site, "n2", "db"))
+        site.until(
+            "the group runs again", lambda n=starts: len(log(site, "n2", "app")) >= n and is_up(site, "n2", "db")
+        )
     assert site.entry("db")["owner"] == "n2" and not site.entry("db")["failures"]
 
 
@@ -175,13 +181,13 @@ def test_a_server_that_keeps_crashing_moves_after_its_restarts_and_is_alerted(si
     site.fit(group, other(node))
     site.sh(node, f"svcadm restart {EXEC}{group},server")  # an operator's restart does not count
     for starts in (2, 3, 4):
-        site.until("it runs", lambda n=starts: len(log(site, node, group)) == n and is_up(site, node, group))
+        site.until("the group runs", lambda n=starts: len(log(site, node, group)) == n and is_up(site, node, group))
         kill(site, node, group)
-    site.until("it has moved", lambda: site.places(group)[0] == other(node), 60)
+    site.until("the group has failed over", lambda: site.places(group)[0] == other(node), 60)
     assert len(log(site, node, group)) == 4
     assert "recovery.restarts" in site.entry(group)["failures"][0]["reason"]
     site.until(
-        "the move is alerted",
+        "the failover is alerted",
         lambda: any(
             "moved" in alert["kinds"] and group in str(alert)
             for one in site.nodes
@@ -197,7 +203,7 @@ def test_a_suspended_service_of_the_host_stays_stopped_and_an_operator_can_start
     try:
         site.sh("n1", f"svcadm restart {WEB}")
         site.until(
-            "it runs again",
+            "the service runs again",
             lambda: (
                 len(log(site, "n1", "web")) == 2
                 and site.state("n1", WEB) == "online"
@@ -205,11 +211,11 @@ def test_a_suspended_service_of_the_host_stays_stopped_and_an_operator_can_start
             ),
         )
         site.sh("n1", "touch /var/tmp/web.end")
-        site.until("it is disabled", lambda: site.state("n1", WEB) == "disabled")
+        site.until("the service is disabled", lambda: site.state("n1", WEB) == "disabled")
         assert len(log(site, "n1", "web")) == 2
     finally:
         sundog(site, "n1", "group resume web")
-    site.until("it has recovered", lambda: site.state("n1", WEB) == "online" and is_up(site, "n1", "web"), 60)
+    site.until("the service has recovered", lambda: site.state("n1", WEB) == "online" and is_up(site, "n1", "web"), 60)
     assert len(log(site, "n1", "web")) == 3
     sundog(site, "n1", "group offline web")
 
@@ -218,12 +224,12 @@ def test_a_service_of_the_host_that_keeps_ending_moves(site: Watched) -> None:
     bring_up(site, "web", "n2")
     site.fit("web", "n1")
 
-    def ends_until_it_has_moved() -> bool:
+    def end_service_and_check_failure() -> bool:
         site.sh("n2", "sleep 2; touch /var/tmp/web.end")
         return bool(site.entry("web")["failures"])
 
-    site.until("it is given up on n2", ends_until_it_has_moved, 90)
-    site.until("it has moved", lambda: site.places("web")[0] == "n1", 60)
+    site.until("the group has failed on n2", end_service_and_check_failure, 90)
+    site.until("the group has failed over", lambda: site.places("web")[0] == "n1", 60)
     assert "recovery.restarts" in site.entry("web")["failures"][0]["reason"]
     sundog(site, "n1", "group offline web")
     site.sh("n2", "rm -f /var/tmp/web.end")
@@ -256,7 +262,7 @@ def test_a_pid_file_may_be_stale_and_late_and_tells_the_server_from_its_helper(s
     site.sh("n1", "touch /var/tmp/go")
     site.well("forks", "server")
     kill(site, "n1", "forks")
-    site.until("it is restarted", lambda: len(log(site, "n1", "forks")) == 2 and is_up(site, "n1", "forks"), 60)
+    site.until("the server is restarted", lambda: len(log(site, "n1", "forks")) == 2 and is_up(site, "n1", "forks"), 60)
     site.sh("n1", f"echo {stranger} > /var/tmp/forks.pid")
     sundog(site, "n1", "group offline forks")
     assert site.sh("n1", "pgrep -f '^sleep 10000[123]$'").split() == [stranger]
@@ -265,7 +271,7 @@ def test_a_pid_file_may_be_stale_and_late_and_tells_the_server_from_its_helper(s
 
 def test_processes_that_a_stop_command_leaves_get_sigterm_and_then_sigkill(site: Watched) -> None:
     bring_up(site, "deaf", "n1")
-    site.until("it ignores SIGTERM", lambda: log(site, "n1", "deaf"))
+    site.until("the server ignores SIGTERM", lambda: log(site, "n1", "deaf"))
     sundog(site, "n1", "group offline deaf")
     assert log(site, "n1", "deaf") == ["up", "TERM"] and not site.sh("n1", "pgrep -f '/opt/dea[f]'", check=False)
     assert "timed out" not in site.sh("n1", f"cat $(svcs -L {EXEC}deaf,server)")
@@ -280,7 +286,9 @@ def test_an_added_resource_that_failed_to_start_stays_out_of_other_restarts(site
     )
     site.lab.exec("n1", ["sundog", "apply", "--yes", "/var/tmp/more.yaml"], check=False, timeout=120)
     try:
-        site.until("its start has failed", lambda: site.state("n1", f"{EXEC}db,late") == "maintenance")
+        site.until(
+            "the added resource has failed to start", lambda: site.state("n1", f"{EXEC}db,late") == "maintenance"
+        )
         tries = log(site, "n1", "late")
         sundog(site, "n1", "resource restart db.other")
         assert log(site, "n1", "late") == tries and log(site, "n1", "other") == ["start"] * 2

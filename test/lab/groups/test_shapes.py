@@ -1,4 +1,4 @@
-"""One shape with its four faults on lab hosts; test/bench/shapes.py runs all six."""
+"""Runs one cluster shape with its four faults on lab hosts. test/bench/shapes.py runs all six shapes."""
 
 import pytest
 

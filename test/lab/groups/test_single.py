@@ -7,7 +7,7 @@ import pytest
 from lab.single_host import blocks, single_host
 
 pytestmark = pytest.mark.lab
-#: One process asks many monitors: a command for each would take most of the test's time.
+#: Runs many monitors in one process. A command for each would take most of the test's time.
 ASK = """import json, sys
 sys.path.insert(0, "/usr/lib/sundog/lib")
 from sundog.monitord.query import tried
@@ -29,12 +29,14 @@ def built(tmp_path_factory):
 
 @pytest.fixture
 def site(built):
-    built.until("all is good", lambda: {built.states().get(one) for one in ("page", "data", "hardware")} == {"good"})
+    built.until(
+        "all checks are good", lambda: {built.states().get(one) for one in ("page", "data", "hardware")} == {"good"}
+    )
     return built
 
 
 def asked(site, zone="", within_s=60, **monitors):
-    """Type -> its parameters; type -> "state: said; warning"."""
+    """Run each monitor type once with its parameters. Return "state: text; warning" for each type."""
     site.put("/var/tmp/ask.py", ASK)
     site.put(
         "/var/tmp/specs",
@@ -55,16 +57,16 @@ def not_good(answers):
 
 def test_a_fault_of_the_host_is_shown_until_it_is_repaired(site):
     site.sh("n1", "fmadm sunlab-inject fault.memory.dimm GMCA-8000-YN Major mem:///dimm=0 errors")
-    site.until("it is bad", lambda: site.states()["hardware"] == "bad")
+    site.until("the hardware check is bad", lambda: site.states()["hardware"] == "bad")
     shown = site.sh("n1", "sundog status", check=False)
     assert "single host office" in shown and "GMCA-8000-YN (major)" in shown and "no other node" not in shown
     site.sh("n1", "fmadm repaired mem:///dimm=0")
-    site.until("it is good", lambda: site.states()["hardware"] == "good")
+    site.until("the hardware check is good", lambda: site.states()["hardware"] == "good")
     site.until(
         "the host has no problem but those of checks",
         lambda: all(one["subject"]["kind"] in ("check", "group") for one in site.status("n1")["problems"]),
     )
-    site.until("the operator is told", lambda: "GMCA-8000-YN" in site.sh("n1", "cat /var/tmp/told", check=False))
+    site.until("the alert is sent", lambda: "GMCA-8000-YN" in site.sh("n1", "cat /var/tmp/told", check=False))
 
 
 def test_host_monitors_read_the_commands_of_a_host_and_a_zone_while_the_coordinator_stands_still(site):
@@ -105,7 +107,7 @@ def test_host_monitors_read_the_commands_of_a_host_and_a_zone_while_the_coordina
         assert "shows its login prompt" in zone["console"]
     finally:
         site.sh("n1", f"kill -CONT {coordinator}")
-    site.until("it leads again", lambda: site.status("n1").get("leader") and site.owner("n1"))
+    site.until("the coordinator leads again", lambda: site.status("n1").get("leader") and site.owner("n1"))
     assert site.lab.pid("n1") == boot
 
 
@@ -121,16 +123,16 @@ def test_nothing_is_restarted_while_the_monitor_is_frozen_or_the_resource_suspen
     assert "web.server is suspended until" in shown and "new release" in shown and "bulk load" not in shown
     assert site.sh("n1", "cat /var/tmp/pid") == server
     site.sh("n1", resume)
-    site.until("a restart has cured it", lambda: site.states()["page"] == "good")
+    site.until("a restart has recovered the page", lambda: site.states()["page"] == "good")
     assert site.sh("n1", "cat /var/tmp/pid") != server
     site.until(
-        "the answers are stored",
+        "the check results are stored",
         lambda: "restart: 2 bad results in a row" in site.sh("n1", blocks("tasks.md", "Tune a monitor")[0]),
     )
 
 
 def test_the_group_stops_when_the_coordinator_gets_a_second_request_while_it_ends(site):
-    """The coordinator is paused, so that the request comes before its first order to svc.startd."""
+    """The coordinator is paused, so that the second request arrives before its first command to svc.startd."""
     pid = site.sh("n1", "svcprop -p restarter/start_pid sundog/coordinator:default").strip()
     try:
         site.sh("n1", f"kill -STOP {pid}; svcadm disable -t sundog/coordinator; svcadm restart sundog/coordinator")

@@ -57,7 +57,7 @@ class Mirrored(Site):
         return {entry["code"]: entry["text"] for entry in self.control(node).ask(op="journal", lines=2000)["entries"]}
 
     def until_refused(self, ask, epoch):
-        """Return why no start after that epoch succeeds."""
+        """Wait until the start after `epoch` is refused, and return the reason."""
 
         def settled():
             entry = self.entry(ask)
@@ -98,7 +98,7 @@ def test_100_acknowledged_writes_are_kept_unless_an_operator_gives_them_up(tmp_p
         first, second = (node for node in nodes if node != dead)
         site.until("the standbys know the pool", lambda: site.owner(first) == site.owner(second) == dead)
 
-        # The owner loses one half, writes on, and dies together with the other half.
+        # The owner loses one half, continues to write, and then fails together with the other half.
         lab.disk(dead, B, "fail")
         site.write(dead, "order", 100)
         site.until("the ledger has the stale half", lambda: site.entry(first).get("stale_pools"))
@@ -107,7 +107,7 @@ def test_100_acknowledged_writes_are_kept_unless_an_operator_gives_them_up(tmp_p
         site.array(A, "fail")
         untouched = site.digest(B)
         site.until_refused(first, epoch)
-        journal = site.until("the journal has it", lambda: site.codes(first).get("GROUP-FAILED"))
+        journal = site.until("the journal has the failure", lambda: site.codes(first).get("GROUP-FAILED"))
         assert "only stale devices here, last written 20" in journal and f"stale: {B}, " in journal
         assert "sundog group online tcp --accept-loss" in journal
         assert "pool tank has had a stale device for" in site.sundog(first, "status").stdout
@@ -130,7 +130,7 @@ def test_100_acknowledged_writes_are_kept_unless_an_operator_gives_them_up(tmp_p
         site.sh(owner, "zpool clear tank")
         site.until("both halves are current", lambda: "stale_pools" not in site.entry(owner))
 
-        # A half is taken offline just before an orderly stop, and the other half is lost for good.
+        # One half is taken offline just before an orderly stop, and the other half is lost permanently.
         site.sh(owner, f"zpool offline tank {B}")
         site.write(owner, "refund", 3)
         assert site.sundog(owner, "group offline tcp").returncode == 0
@@ -154,7 +154,7 @@ def test_100_acknowledged_writes_are_kept_unless_an_operator_gives_them_up(tmp_p
         assert (site.count(first, "later"), site.count(first, "refund")) == (2, 0)
         assert site.digest(A) == newer
 
-        # The consent is used up: the half that was given up is refused in its turn.
+        # The consent applies only once: the half that was abandoned is now refused too.
         assert site.sundog(first, "group offline tcp").returncode == 0
         site.array(B, "fail")
         refused = site.sundog(first, "group online tcp")

@@ -1,4 +1,4 @@
-"""A pool is not exported under what runs or starts on it, however the stop came about."""
+"""A pool is never exported while a resource runs or starts on it, whatever caused the stop."""
 
 import os
 from typing import Iterator
@@ -17,7 +17,7 @@ POOL, DB, APP = (
 NOTES = "/var/tmp/notes"
 SLOW = "/var/tmp/slow"
 BROKEN = "/var/tmp/broken"
-#: A database that recovers on its pool for as long as SLOW is there, and notes what it finds.
+#: A database whose recovery on its pool lasts while the file SLOW exists. It logs whether its data is mounted.
 DATABASE = f"""#!/bin/sh
 if [ -f /files/db/data ]; then found=mounted; else found=gone; fi
 echo $1 $found >> {NOTES}
@@ -65,13 +65,15 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
 
 @pytest.fixture
 def site(built: Watched) -> Watched:
-    """The group is online, and nothing is noted."""
+    """Bring the group online, and empty the database's log."""
     built.whole()
     for node in built.nodes:
         built.sh(node, f"rm -f {SLOW} {BROKEN}")
     built.sh("n1", "sundog group online files", check=False)
     here, other = built.places("files")
-    built.until("all of it is online", lambda: [built.state(here, one) for one in (POOL, DB, APP)] == ["online"] * 3)
+    built.until(
+        "all resources are online", lambda: [built.state(here, one) for one in (POOL, DB, APP)] == ["online"] * 3
+    )
     built.fit("files", other)
     for node in built.nodes:
         built.sh(node, f"rm -f {NOTES}")
@@ -79,7 +81,7 @@ def site(built: Watched) -> Watched:
 
 
 def is_pool_untouched(site: Watched, node: str) -> bool:
-    """Nobody has disabled it, and its stop method does not run."""
+    """Return whether the pool's instance is still enabled, and its stop method has not begun."""
     return (
         site.sh(node, f"svcprop -c -p general_ovr/enabled {POOL}").strip() == "true"
         and site.state(node, POOL) == "online"
@@ -118,12 +120,12 @@ def test_a_stop_while_smf_restarts_the_database_waits_for_it_also_under_the_next
     coordinator = site.pid(here)
     site.sh(here, f"kill -9 {coordinator}")
     site.until(
-        "the next coordinator has taken up the stop",
+        "the next coordinator has resumed the stop",
         lambda: site.pid(here) not in ("", coordinator) and "db" in site.entry("files", here).get("waits_for", ""),
     )
     assert is_pool_untouched(site, here)
     site.sh(here, f"rm {SLOW}")
-    site.until("it has stopped", lambda: site.entry("files").get("state") == "offline")
+    site.until("the group has stopped", lambda: site.entry("files").get("state") == "offline")
     assert site.lines(here, NOTES)[-1] == "stop mounted" and "files" not in site.sh(here, "zpool list -H -o name")
     assert site.lab.init_pids() == boots
 
@@ -134,7 +136,7 @@ def test_svcadm_restart_of_the_pool_waits_for_a_start_method_on_it_and_restarts_
     site.sh(here, f"svcadm restart {POOL}")
     site.until("the application is stopped first", lambda: site.state(here, APP) == "disabled")
     site.sh(here, f"test -f /files/db/data && rm {SLOW}")
-    site.until("all is online again", lambda: site.state(here, "svc:/system/sundog/group:files") == "online")
+    site.until("the group is online again", lambda: site.state(here, "svc:/system/sundog/group:files") == "online")
     assert site.lines(here, NOTES)[-3:] == ["start mounted", "stop mounted", "start mounted"]
     assert site.places("files")[0] == here and not site.entry("files")["failures"]
 
@@ -152,10 +154,12 @@ def test_a_resource_that_is_added_restarts_the_groups_own_instance_and_nothing_e
     )
     with site.lab.popen("n1", ["sundog", "apply", "--yes", "/var/tmp/more.yaml"]) as apply:
         try:
-            site.until("the group's instance waits for it", lambda: site.state(here, group) == "offline", 60)
+            site.until(
+                "the group's instance waits for the new resource", lambda: site.state(here, group) == "offline", 60
+            )
         finally:
             for node in site.nodes:
                 site.sh(node, f"touch {gate}")
         assert apply.wait(120) == 0
-    site.until("it is online again", lambda: site.state(here, group) == "online")
+    site.until("the group's instance is online again", lambda: site.state(here, group) == "online")
     assert site.lines(here, NOTES) == [] and site.places("files")[0] == here and site.journal("RESOURCE-ADDED")

@@ -1,4 +1,4 @@
-"""Operators start things by hand: Sundog adopts them or waits, and never starts a second copy."""
+"""Operators start resources by hand. Sundog adopts them or waits, and never starts a second copy."""
 
 from pathlib import Path
 from typing import Iterator
@@ -14,7 +14,7 @@ NODES = ("n1", "n2", "n3")
 NET = 171
 POOL_NET = 172
 WITHIN_S = 90
-#: A server that holds a lock as a real one holds its port, and a probe that asks for the lock on its own host.
+#: A server that holds a lock as a real server holds its port, and a probe that tests the lock on its own host.
 SERVE = "/usr/bin/flock -n /var/run/{0}.lock /usr/bin/sleep 100000"
 PROBE = "/usr/bin/flock -n -s /var/run/{0}.lock /usr/bin/true; test $? = 1"
 SERVICE = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>
@@ -106,7 +106,7 @@ def running(site: Site) -> list[str]:
 
 
 def await_trust(site: Site) -> None:
-    """Until the owner has heard that the probe says no on the standby."""
+    """Wait until the owner has learned that the probe fails on the standby, and so trusts the probe."""
 
     def is_proven() -> bool:
         facts = site.sh("n1", "cat /var/sundog/probe-trust", check=False).partition(f'"{site.group}.app/')[2]
@@ -142,10 +142,10 @@ def test_a_pool_that_was_imported_by_hand_during_a_suspension_is_adopted(tmp_pat
         lab.wait_booted("n1", 60)
         site.until("n1 is back", lambda: site.status("n1").get("lease_s"), WITHIN_S)
         site.sh("n2", "zpool import -f tank && echo rescued > /tank/note")
-        said = site.sh("n1", "sundog resume")
+        output = site.sh("n1", "sundog resume")
         owner = site.until("the group is online", lambda: site.owner("n1"), WITHIN_S)
         assert [node for node in NODES if "tank" in site.sh(node, "zpool list -H -o name")] == ["n2"] == [owner]
-        assert "pool tank is imported" in said and site.sh("n2", "cat /tank/note") == "rescued\n"
+        assert "pool tank is imported" in output and site.sh("n2", "cat /tank/note") == "rescued\n"
         assert {"STRAY-ACTIVE", "STRAY-ADOPTED"} <= set(codes(site, "n2"))
 
 
@@ -154,10 +154,10 @@ def test_a_server_that_was_started_by_hand_during_a_suspension_does_not_run_twic
     await_trust(site)
     site.sh("n1", "sundog group suspend resumed --for 1h --reason upgrade")
     pids = [row.split()[1] for row in site.sh("n1", "svcs -Hp resource/exec:resumed,app").splitlines()[1:]]
-    start_by_hand(site, "n1")  # it takes the lock as soon as the cluster's server has ended
+    start_by_hand(site, "n1")  # this copy takes the lock as soon as the cluster's server has ended
     site.sh("n1", f"kill {' '.join(pids)} || true")
     site.sh("n1", "sundog group resume resumed")
-    site.until("Sundog has found it", lambda: strays(site) == ["n1"] or "n2" in running(site), WITHIN_S)
+    site.until("Sundog has found the stray", lambda: strays(site) == ["n1"] or "n2" in running(site), WITHIN_S)
     assert running(site) == ["n1"]
 
     site.sh("n1", "sundog group offline resumed --anyway --no-wait")
@@ -169,7 +169,7 @@ def test_a_server_that_was_started_by_hand_during_a_suspension_does_not_run_twic
     assert (group(site)["state"], running(site)) == ("stopping", ["n1"])
     stop_by_hand(site, "n1")
     owner = site.until("the group is online again", lambda: site.owner("n1"), WITHIN_S)
-    site.until("it runs there alone", lambda: running(site) == [owner], WITHIN_S)
+    site.until("the server runs only on the owner", lambda: running(site) == [owner], WITHIN_S)
 
 
 def test_a_server_that_is_started_by_hand_on_the_standby_is_reported(lab: Lab) -> None:
@@ -182,8 +182,8 @@ def test_a_server_that_is_started_by_hand_on_the_standby_is_reported(lab: Lab) -
             one["verdict"] for one in site.control("n3").explain("standby")["candidates"] if one["node"] == "n2"
         )
 
-    site.until("explain objects", lambda: "active outside the cluster on n2" in verdict(), WITHIN_S)
-    site.until("n3 shows it", lambda: strays(site, "n3") == ["n2"], WITHIN_S)
+    site.until("explain reports the stray", lambda: "active outside the cluster on n2" in verdict(), WITHIN_S)
+    site.until("n3 shows the stray", lambda: strays(site, "n3") == ["n2"], WITHIN_S)
     assert "end its processes by hand" in " ".join(site.sh("n3", "sundog status").split())
     assert "STRAY-ACTIVE" in codes(site, "n2")
     assert not site.sh("n1", "sundog group move standby", check=False) and site.owner("n1") == "n1"
@@ -198,7 +198,7 @@ def test_a_switchover_is_given_up_if_the_probe_does_not_confirm_the_stop(lab: La
     site.sh("n1", "sundog group online stubborn")
     on_n1(lab, "stubborn")
     site.sh("n1", "touch /var/run/stuck; sundog group move stubborn --no-wait")
-    site.until("the stop is given up", lambda: "still runs after its stop" in group(site).get("why", ""), WITHIN_S)
+    site.until("the stop is aborted", lambda: "still runs after its stop" in group(site).get("why", ""), WITHIN_S)
     assert site.owner("n1") == "n1" and not site.sh("n2", "ls /var/run/up", check=False)
 
 
@@ -207,20 +207,28 @@ def test_a_probe_of_a_file_that_is_left_behind_blocks_nothing(lab: Lab) -> None:
     await_trust(site)
     pid = site.sh("n1", "cat /var/run/app.pid").strip()
     site.sh("n1", f"kill -9 {pid}")
-    site.until("it is restarted in place", lambda: site.sh("n1", "cat /var/run/app.pid").strip() != pid, WITHIN_S)
+    site.until(
+        "the server is restarted in place", lambda: site.sh("n1", "cat /var/run/app.pid").strip() != pid, WITHIN_S
+    )
     for node in ("n2", "n1"):
         site.until_fit(node, "n1", WITHIN_S)
         site.bring(node, "n1", WITHIN_S)
     for node in ("n1", "n2"):
         site.until(
-            "the probe is named", lambda node=node: group(site, node).get("untrusted_probes") == ["app"], WITHIN_S
+            "the probe is reported as untrusted",
+            lambda node=node: group(site, node).get("untrusted_probes") == ["app"],
+            WITHIN_S,
         )
         assert "PROBE-UNTRUSTED" in codes(site, node) and not {"STRAY-ACTIVE", "GROUP-KEPT"} & {*codes(site, node)}
 
 
 def test_probes_that_cannot_tell_nodes_apart_block_nothing(lab: Lab) -> None:
     site = on_n1(lab, "vague")
-    site.until("both are named", lambda: group(site, "n2").get("untrusted_probes") == ["yes-man", "afar"], WITHIN_S)
+    site.until(
+        "both probes are reported as untrusted",
+        lambda: group(site, "n2").get("untrusted_probes") == ["yes-man", "afar"],
+        WITHIN_S,
+    )
     assert "PROBE-UNTRUSTED" in codes(site, "n2")
     site.bring("n2", "n1", WITHIN_S)
     site.bring("n1", "n1", WITHIN_S)
@@ -229,7 +237,7 @@ def test_probes_that_cannot_tell_nodes_apart_block_nothing(lab: Lab) -> None:
 
 def test_a_probe_can_be_kept_off_the_standbys(lab: Lab) -> None:
     site = on_n1(lab, "unasked")
-    site.until("the owner runs it", lambda: site.sh("n1", "ls /var/run/asked", check=False), WITHIN_S)
+    site.until("the owner runs the probe", lambda: site.sh("n1", "ls /var/run/asked", check=False), WITHIN_S)
     site.sh("n2", "rm -f /var/run/asked; sundog resume")
     assert not site.sh("n2", "ls /var/run/asked", check=False)
 
@@ -240,7 +248,11 @@ def test_an_offline_group_waits_for_what_it_cannot_adopt_and_adopts_the_rest(lab
     site.sh("n2", "dladm create-vnic -t -l net0 web0 && svcadm enable -st site/page")
     site.sh("n3", f"ipadm create-addr -t -T static -a 10.{NET}.0.102/24 net0/byhand")
     site.sh("n1", "sundog group online parts --no-wait")
-    site.until("it waits", lambda: "ipadm delete-addr net0/byhand" in group(site).get("why", ""), WITHIN_S)
+    site.until(
+        "the group waits for the stray address",
+        lambda: "ipadm delete-addr net0/byhand" in group(site).get("why", ""),
+        WITHIN_S,
+    )
     site.until("both nodes have reported", lambda: strays(site) == ["n2", "n3"], WITHIN_S)
     assert group(site)["state"] == "offline"
     site.sh("n3", "ipadm delete-addr net0/byhand")

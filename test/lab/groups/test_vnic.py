@@ -1,4 +1,4 @@
-"""VNICs: links of their own on a host's link, also in the network namespace of a process, as a zone has it."""
+"""VNICs over a host's datalink, including VNICs in the network namespace of another process, as in a zone."""
 
 from pathlib import Path
 from typing import Iterator
@@ -61,7 +61,7 @@ def test_a_vnic_is_well_while_its_zone_has_it_and_clients_hear_where_the_zone_is
         site.sh(node, f"zpool create -o cachefile=none tank {disk} && zonecfg -z app -f /var/tmp/app.cfg")
         assert site.method(node, f"vnic start {nic}") == 0
         site.sh(node, "zoneadm -z app install && zoneadm -z app detach")
-        # An entry that the client never asks for again: only an announcement corrects it.
+        # The client never refreshes this ARP entry by itself, so only an announcement corrects it.
         site.sh("client", "ip neigh replace 10.0.0.78 lladdr 2:8:20:0:0:1 nud stale dev net0")
         for words in (f"zone start {zone}", f"vnic probe {nic}", f"vnic start {nic}"):
             assert site.method(node, words) == 0, site.sh(node, "tail -1 /var/tmp/asked")

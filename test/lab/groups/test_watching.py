@@ -1,6 +1,6 @@
-"""A group that says online serves its users: what goes wrong on its host is seen, and mended or moved.
+"""An online group serves its users: health checks detect faults on its host, and a restart or failover follows.
 
-A standby looks at itself every 30 s: after some tests the next one waits so long for a clean cluster.
+A standby is checked every 30 s, so after some tests the next one waits that long for a clean cluster.
 """
 
 import json
@@ -18,7 +18,7 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("watching")]
 NET = 89
 SERVER_PID = "pgrep -of '[s]tore.py 7001'"
-#: It takes one question after the other, and computes for a third of a second on each.
+#: A server that handles one request at a time, and computes for a third of a second on each.
 SUMS = """#!/usr/bin/python3 -IS
 import contextlib, socket, time
 door = socket.create_server(("", 7002), backlog=64)
@@ -37,9 +37,9 @@ BUSY = {
 }
 ODD = {"server": "type: exec, start: /usr/bin/sleep 987654 &"}
 ODD_PID = "pgrep -xf '/usr/bin/sleep 987654'"
-#: Each look costs commands: only what a test waits for is looked at more often than is preset.
+#: Each check runs commands, so only the checks that a test waits for run more often than the default.
 WATCHES = {("db", "server"): "{every: 2s}", ("files", "data"): "{every: 5s}", ("shop", "zone"): "{every: 5s}"}
-#: One asks the zone's page from inside, where it has its own loopback.
+#: The monitor `inside` requests the page from inside the zone, which has its own loopback interface.
 MONITORS = {
     "shop": {"inside": "type: http, url: 'http://127.0.0.1/', zone: web1, every: 20s"},
     "odd": {
@@ -51,7 +51,7 @@ MONITORS = {
 
 @pytest.fixture(scope="module")
 def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
-    """Each test that uses up the restarts of a resource has that resource to itself: they count for ten minutes."""
+    """A test that reaches a resource's restart limit has that resource to itself: restarts count for ten minutes."""
     wanted = {**groups(NET), "busy": BUSY, "odd": ODD}
     for (group, resource), watch in WATCHES.items():
         wanted[group] = {**wanted[group], resource: f"{wanted[group][resource]}, watch: {watch}"}
@@ -81,7 +81,7 @@ def site(built: Watched) -> Watched:
 
 @pytest.fixture
 def with_namesakes(tmp_path: Path) -> Iterator[Watched]:
-    """What was there before the cluster: n1 sees an older pool ledger, and not the group's own; n2 has a zone web1."""
+    """Yield a site with name clashes: n1 sees only an older pool `ledger`, and n2 has another zone `web1`."""
     wanted = {"shop": groups(NET)["shop"], "ledger": {"data": "type: zpool, pool: ledger"}}
     lab_file = lay_out(
         tmp_path,
@@ -154,18 +154,18 @@ def test_a_monitor_asks_in_the_zone_and_what_one_finds_bad_is_restarted(site: Wa
     here, _ = site.places("odd")
     before = site.sh(here, ODD_PID)
     site.sh(here, "touch /var/tmp/odd")
-    said = f"server of group odd is ill on {here}: monitor odd: no output (status 1)"
-    site.until("the server is ill", lambda: said in site.journal("RESOURCE-ILL"))
+    expected = f"server of group odd is ill on {here}: monitor odd: no output (status 1)"
+    site.until("the server is unhealthy", lambda: expected in site.journal("RESOURCE-ILL"))
     site.sh(here, "rm /var/tmp/odd")
-    site.until("it is restarted", lambda: site.sh(here, ODD_PID, check=False) not in ("", before))
-    site.until("it is good again", lambda: site.entry("odd", here)["monitors"]["odd"]["state"] == "good")
+    site.until("the server is restarted", lambda: site.sh(here, ODD_PID, check=False) not in ("", before))
+    site.until("the check is good again", lambda: site.entry("odd", here)["monitors"]["odd"]["state"] == "good")
     assert site.places("odd")[0] == here
 
 
 def test_a_group_leaves_a_host_whose_public_cable_is_pulled(site: Watched) -> None:
     here, other = site.places("db")
     site.until(
-        "the move is foretold",
+        "the simulation predicts the failover",
         lambda: (
             other == site.control(other).ask(op="simulate", fail=f"{here}:public")["simulate"]["groups"]["db"]["to"]
         ),
@@ -181,28 +181,28 @@ def test_another_machine_that_answers_for_an_address_is_named(site: Watched) -> 
     mac = site.sh("client", "ip -o link show net0").split("link/ether ")[1].split()[0]
     site.sh("client", f"ip address add {address} dev net0")
     try:
-        said = site.until("it is told", lambda: site.watch("twin", "ip").get("warning"), 60)
-        assert f"another machine, {':'.join(f'{int(part, 16):x}' for part in mac.split(':'))}, also uses" in said
+        warning = site.until("the duplicate address is reported", lambda: site.watch("twin", "ip").get("warning"), 60)
+        assert f"another machine, {':'.join(f'{int(part, 16):x}' for part in mac.split(':'))}, also uses" in warning
         assert site.places("twin")[0] == here
     finally:
         site.sh("client", f"ip address del {address} dev net0")
 
 
 def test_a_healthy_server_that_is_too_busy_to_answer_its_checks_is_left_alone(site: Watched) -> None:
-    def said() -> str:
+    def check_text() -> str:
         return str(site.watch("busy", "server").get("said", ""))
 
     site.control("n1").request("online", "busy", "")
     try:
         here, _ = site.places("busy")
-        server = site.until("it has been started", lambda: site.sh(here, "pgrep -of '[s]hop/sums'", check=False))
-        site.until("it answers", lambda: said() == "42")
+        server = site.until("the server has started", lambda: site.sh(here, "pgrep -of '[s]hop/sums'", check=False))
+        site.until("the server answers", lambda: check_text() == "42")
         with site.crowd(here, 7002, clients=6):
-            site.until("a check times out", lambda: "timed out after" in said())
-            # It is judged after so many, and one more has begun only when that is done.
+            site.until("a check times out", lambda: "timed out after" in check_text())
+            # The health state is decided after that many results, and the next check starts only afterwards.
             enough = len(site.lines(here, "/var/tmp/looks")) + UNSURE_TIMES + 1
-            site.until("more of them do", lambda: len(site.lines(here, "/var/tmp/looks")) >= enough, 60)
-            assert "timed out after" in said()
+            site.until("more checks time out", lambda: len(site.lines(here, "/var/tmp/looks")) >= enough, 60)
+            assert "timed out after" in check_text()
         assert site.places("busy")[0] == here and site.sh(here, "pgrep -of '[s]hop/sums'") == server
         assert [line for line in site.journal("RESOURCE-ILL", "RESTARTING", "MOVE") if "group busy" in line] == []
     finally:
@@ -220,7 +220,7 @@ def test_a_zone_boots_again_with_its_changed_file(site: Watched) -> None:
 
 
 def test_a_zone_that_ends_boots_again_on_a_pool_that_fills_up_and_moves_when_that_does_not_help(site: Watched) -> None:
-    """That the pool fills up is told in time, and resets no host."""
+    """A full pool is reported in time, and resets no host."""
 
     def boots_again_after(command: str) -> None:
         site.sh(here, command)
@@ -232,11 +232,13 @@ def test_a_zone_that_ends_boots_again_on_a_pool_that_fills_up_and_moves_when_tha
     site.sh(here, "zfs create shop/room && dd if=/dev/zero of=/shop/room/some bs=1024k count=3")
     site.lab.exec(here, ["sh", "-c", "dd if=/dev/zero of=/shop/all bs=1024k 2> /dev/null || :"], timeout=60)
     try:
-        site.until("it is told", lambda: "full" in site.watch("shop", "data").get("warning", ""))
-        # The lab's svc.startd ends, and its zone with it, if it cannot write a single block as it boots.
+        site.until("the full pool is reported", lambda: "full" in site.watch("shop", "data").get("warning", ""))
+        # The lab's svc.startd exits, and its zone halts, if it cannot write a single block during the boot.
         site.sh(here, "zfs destroy shop/room")
         site.until(
-            "there is a little room", lambda: int(site.sh(here, "zfs get -Hp -o value available shop")) > 2**20, 60
+            "the pool has some free space",
+            lambda: int(site.sh(here, "zfs get -Hp -o value available shop")) > 2**20,
+            60,
         )
         boots_again_after("zoneadm -z web1 halt")
     finally:
@@ -250,7 +252,7 @@ def test_a_zone_that_ends_boots_again_on_a_pool_that_fills_up_and_moves_when_tha
 
 def test_a_host_that_alone_lost_the_disk_of_a_pool_is_reset_and_the_other_takes_over(site: Watched) -> None:
     here, other = site.places("files")
-    site.until("an order is kept", lambda: site.asked("files", 4711))
+    site.until("an order is stored", lambda: site.asked("files", 4711))
     booted = site.lab.init_pids()[here]
     site.lab.disk(here, "c0t2d0s0", "fail")
     for order in (4712, 4713):

@@ -1,4 +1,4 @@
-"""An operator's move harms nobody: it says who is in the way, and has an end; and what a start finds in its way."""
+"""A switchover names its blocking processes and ends in bounded time. A start reports what obstructs it."""
 
 import os
 import subprocess
@@ -13,16 +13,16 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("watching-stops")]
 NET = 90
-#: It takes no SIGTERM.
+#: A server that ignores SIGTERM.
 DEAF = "#!/bin/sh\ntrap '' TERM\nwhile :; do sleep 1; done\n"
-#: It runs beside a server, and holds up the stop of their resource while a file is there.
+#: A process that runs beside a server, and delays the stop of their resource while a flag file exists.
 GATE = "#!/bin/sh\ntrap 'while [ -e /var/tmp/hold ]; do sleep 0.1; done; exit' TERM\nsleep 100000 &\nwait\n"
 SITS = "exec sleep 1000"
 
 
 @pytest.fixture(scope="module")
 def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
-    """Nobody looks at the resources: what is seen here is seen by the coordinators."""
+    """Health checks are off, so the coordinators alone detect everything in these tests."""
     files = groups(NET)["files"]
     wanted = {
         "files": {**files, "server": files["server"].replace(" &", " & /usr/bin/sh /opt/shop/gate &")},
@@ -61,7 +61,7 @@ def move(site: Watched, group: str, node: str, *more: str) -> "subprocess.Comple
 
 @contextmanager
 def shell(site: Watched, node: str, line: str) -> Iterator[None]:
-    """A user's shell that runs this line, and ends with the block."""
+    """Run `line` in a user's shell, which is killed at the end of the block."""
     with site.lab.popen(node, ["/bin/sh", "-c", f"echo; {line}"], stdout=subprocess.PIPE) as process:
         try:
             process.stdout.readline()
@@ -76,7 +76,7 @@ def test_a_move_names_who_is_in_the_pool_and_what_is_mounted_of_it_and_stops_not
     here, other = site.places("files")
     site.sh(here, "mkdir -p /files/ann /export/ann && mount -F lofs /files/ann /export/ann")
     with shell(site, here, f"cd /files && {SITS}"):
-        site.until("it sits there", lambda: site.sh(here, "pgrep -xf 'sleep 1000'", check=False))
+        site.until("the blocking process runs", lambda: site.sh(here, "pgrep -xf 'sleep 1000'", check=False))
         served_by = site.sh(here, "pgrep -f '[s]tore.py 7000'")
         done = move(site, "files", other)
         assert done.returncode != 0 and "(sleep) of root sits in /files" in done.stderr
@@ -84,7 +84,7 @@ def test_a_move_names_who_is_in_the_pool_and_what_is_mounted_of_it_and_stops_not
         assert site.asked("files") == here and site.sh(here, "pgrep -f '[s]tore.py 7000'") == served_by
         site.sh(here, "umount /export/ann")
         assert move(site, "files", other, "--anyway", "--no-wait").returncode == 0
-        site.until("it stops all the same", lambda: not site.asked("files"))
+        site.until("the forced stop has begun", lambda: not site.asked("files"))
     site.serves("files", other, 60)
 
 
@@ -107,8 +107,8 @@ def test_a_process_that_outlives_a_stop_is_named_with_the_end_of_the_wait(site: 
         waits: str = site.entry("deaf", here).get("waits_for", "")
         return waits if "of server not ended yet: killed at" in waits else ""
 
-    assert "(sh)" in site.until("it is named", named)
-    site.until("it has moved", lambda: site.places("deaf")[0] == other, 60)
+    assert "(sh)" in site.until("the process is reported", named)
+    site.until("the group has moved", lambda: site.places("deaf")[0] == other, 60)
     assert "an operator moved it" in site.entry("deaf")["why"]
 
 
@@ -126,7 +126,7 @@ def test_an_address_of_its_own_network_finds_its_interface_and_a_hosts_own_named
 
 
 def test_what_lies_where_a_pool_is_to_be_mounted_is_named_and_empty_folders_are_no_trouble(site: Watched) -> None:
-    """The file comes during the stop. The standby's own check or the start finds it, and both must name it."""
+    """The file appears during the stop. Either the standby's preflight or the start finds it, and both must name it."""
     here, other = site.places("files")
     site.sh(here, "touch /var/tmp/hold")
     with ThreadPoolExecutor() as beside:
@@ -137,9 +137,9 @@ def test_what_lies_where_a_pool_is_to_be_mounted_is_named_and_empty_folders_are_
         done = moving.result()
     assert done.returncode != 0 and "notes" in done.stderr
     site.serves("files", here, 30)
-    said = next(line for line in site.sh(here, "sundog status").splitlines() if line.startswith("files "))
-    assert "is not empty on this host: it contains " in said and " ... " in said
-    assert "long-notes; inspect it and move it away: ls -la /files" in said
+    status_line = next(line for line in site.sh(here, "sundog status").splitlines() if line.startswith("files "))
+    assert "is not empty on this host: it contains " in status_line and " ... " in status_line
+    assert "long-notes; inspect it and move it away: ls -la /files" in status_line
     site.sh(other, "rm /files/*notes; sundog group clear files")
     site.fit("files", other)
     assert move(site, "files", other).returncode == 0

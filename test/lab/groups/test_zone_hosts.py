@@ -1,4 +1,7 @@
-"""What a zone's brand does to its host: package servers, VNICs, the zonepath's parent; and Solaris without svcs -z."""
+"""Side effects of a zone's brand on its host (package servers, VNICs, the zonepath's parent), and Solaris's checks.
+
+Solaris has no `svcs -z`, so the services of a zone are checked differently there.
+"""
 
 from pathlib import Path
 from typing import Iterator
@@ -14,7 +17,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(240), pytest.mark.xdist_group
 
 FILE = "/var/tmp/app.cfg"
 WORDS = f"group=g resource=zone zone=app config={FILE}"
-#: Prints an expression, with the product's own modules.
+#: Evaluates and prints an expression, with the product's own modules.
 EVALUATE = f"""
 import sys
 sys.path.insert(0, "/usr/lib/sundog/lib")
@@ -27,7 +30,7 @@ print(eval(sys.argv[1]))
 
 @pytest.fixture(scope="module")
 def built() -> Iterator[Site]:
-    """n1 is illumos, n2 Solaris."""
+    """Yield a site where n1 runs illumos and n2 runs Solaris."""
     hosts = plan("zh")
     hosts["nodes"]["n2"]["platform"] = "solaris11.4"
     hosts["files"] = {"/opt/permits.py": str(Path(__file__).parents[1] / "permits.py")}
@@ -51,7 +54,7 @@ def site(built: Site) -> Iterator[Site]:
 
 
 def install(site: Site, node: str, text: str, pool_options: str = "") -> None:
-    """As the manual has it."""
+    """Install the zone as the manual describes."""
     site.lab.exec(node, ["sh", "-c", f"cat > {FILE}"], input=text)
     site.sh(
         node,

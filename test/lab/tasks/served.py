@@ -1,4 +1,4 @@
-"""A cluster whose coordinators end and begin while its hosts go on."""
+"""A cluster whose coordinators stop and start while its hosts keep running."""
 
 from functools import partial
 from pathlib import Path
@@ -14,17 +14,20 @@ ENDS_WITHIN_S = 5 * RESTARTS_WITHIN_S
 
 
 class Served(Site):
-    """A cluster whose hosts must go on as the boots that they are."""
+    """A cluster in which no host may be reset. `inits` records the init processes for comparison."""
 
     def begin(self) -> None:
         self.start()
         for node in self.nodes:
             self.until(f"{node} has the group online", partial(self.has_joined, node), 60)
-        self.until("all vote", self.all_vote)
+        self.until("all voters vote", self.all_vote)
         self.inits = dict(self.lab.init_pids())
 
     def has_joined(self, node: str) -> bool:
-        """Until it has a lease, a coordinator shows the ledger that its last run has left."""
+        """Return whether the node has a lease and shows the group online.
+
+        Until it has a lease, a coordinator shows the ledger of its previous run.
+        """
         return bool(self.status(node).get("lease_s") and self.owner(node))
 
     def all_vote(self) -> bool:
@@ -40,7 +43,7 @@ class Served(Site):
             self.until(f"the coordinator of {node} has ended", partial(self.has_ended, node), ENDS_WITHIN_S)
 
     def one_after_the_other(self) -> None:
-        """The owner last: it serves until then."""
+        """Disable the coordinators one by one. The owner comes last, and must keep the group until then."""
         last = self.owner(self.nodes[0]) or ""
         for node in self.nodes:
             if node != last:

@@ -1,4 +1,4 @@
-"""The commands of docs/tasks.md for changes and foresight, typed on lab hosts with the installed package."""
+"""Runs the commands of docs/tasks.md for changes and previews on lab hosts with the installed package."""
 
 import json
 
@@ -27,13 +27,13 @@ def test_a_day_of_changes(tmp_path):
     with Lab.up(file) as lab:
         site = Site(lab, NODES, "web")
 
-        def types(line, status=0):
+        def run_command(line, status=0):
             done = lab.exec("n2", ["/bin/sh", "-c", f"cd /var/tmp; {line}"], check=False, timeout=120)
             assert done.returncode == status, f"{line}: {done.stdout}{done.stderr}"
             return done.stdout + done.stderr
 
-        def adds(resource):
-            types(f"sed -i '/^      server:/a\\      {resource}' new/cluster.yaml")
+        def add_resource(resource):
+            run_command(f"sed -i '/^      server:/a\\      {resource}' new/cluster.yaml")
 
         for node in NODES:
             lab.wait_booted(node, 60)
@@ -43,39 +43,39 @@ def test_a_day_of_changes(tmp_path):
         server = site.sh("n1", SERVER)
 
         export, _, diff, apply = commands("Change the configuration")
-        types(export)
-        adds("ip2: {type: floating-ip, address: 10.142.0.101/24, needs: [server]}")
-        assert "ip2 is added" in types(diff)
-        types(apply)
+        run_command(export)
+        add_resource("ip2: {type: floating-ip, address: 10.142.0.101/24, needs: [server]}")
+        assert "ip2 is added" in run_command(diff)
+        run_command(apply)
         assert "10.142.0.101" in site.sh("n1", "ipadm show-addr")
-        adds("bad: {type: exec, start: /bin/false, user: nosuchuser}")
-        assert "n1: group web: bad" in types(apply, 1)
-        assert "runs on n1 without bad" in types(f"{apply} --no-check", 1)
+        add_resource("bad: {type: exec, start: /bin/false, user: nosuchuser}")
+        assert "n1: group web: bad" in run_command(apply, 1)
+        assert "runs on n1 without bad" in run_command(f"{apply} --no-check", 1)
         assert site.sh("n1", SERVER) == server and site.status("n1")["groups"]["web"]["epoch"] == 1
 
         listing, rollback = commands("Undo a change")
-        assert "3 (active)" in types(listing)
-        types(f"{rollback} --yes")
+        assert "3 (active)" in run_command(listing)
+        run_command(f"{rollback} --yes")
         site.until_owner("n2", "n1")
         site.until("the instance of the resource is gone", lambda: "web,bad" not in site.sh("n1", "svcs -a"))
-        assert "2 of 2 standbys are ready" in types(*commands("Prove the standbys"))
+        assert "2 of 2 standbys are ready" in run_command(*commands("Prove the standbys"))
 
         site.until_fit("n2", "n2", 60)
         preview, move = commands("Move several groups")
-        assert "web would move from n1 to n2" in types(preview)
-        types(move)
+        assert "web would move from n1 to n2" in run_command(preview)
+        run_command(move)
         assert "10.142.0.101" in site.sh("n2", "ipadm show-addr")
         assert "10.142.0.101" not in site.sh("n1", "ipadm show-addr")
-        timeline, asked = map(types, commands("Look back at a move"))
+        timeline, asked = map(run_command, commands("Look back at a move"))
         assert "from n1 to n2" in timeline and "root asks: move web" in asked
         here, there = commands("See what runs where")
-        assert "this is n2" in types(here) and "reported by n2" in site.sh("n1", there)
-        archive = types(*commands("Tell support")).split()[0]
-        assert "cluster.yaml" in types(f"tar tzf {archive}")
+        assert "this is n2" in run_command(here) and "reported by n2" in site.sh("n1", there)
+        archive = run_command(*commands("Tell support")).split()[0]
+        assert "cluster.yaml" in run_command(f"tar tzf {archive}")
 
         for line in commands("Configure the next cluster"):
-            types(line.replace("10.0.0.", "10.142.0."))
-        assert "m1: {addresses: [10.2.0.1," in types("cat shop2/cluster.yaml")
-        told = types(commands("Find single points of failure")[0] + " --faults 12", 1)
-        assert "n2 crashes: db, web" in told and "measured" in told
+            run_command(line.replace("10.0.0.", "10.142.0."))
+        assert "m1: {addresses: [10.2.0.1," in run_command("cat shop2/cluster.yaml")
+        rehearsal = run_command(commands("Find single points of failure")[0] + " --faults 12", 1)
+        assert "n2 crashes: db, web" in rehearsal and "measured" in rehearsal
         assert "n1 crashes" in json.dumps(site.control("n1").ask(op="rehearse", faults=1)["rehearsal"])

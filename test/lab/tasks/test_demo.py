@@ -1,4 +1,4 @@
-"""pip installs all of it from git, by way of a wheel, into an empty environment. The demo runs there."""
+"""pip installs the project from git, through a wheel, into an empty environment. The demo runs there."""
 
 import json
 import os
@@ -16,7 +16,7 @@ TOP = Path(__file__).parents[3]
 
 
 def run(*argv: object, cwd: Path) -> str:
-    """What it prints. The environment names no checkout."""
+    """Run a command without PYTHONPATH, so that it cannot use the checkout. Return its output."""
     plain = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
     done = subprocess.run(
         [str(word) for word in argv], cwd=cwd, env=plain, capture_output=True, text=True, timeout=220, check=False
@@ -27,7 +27,7 @@ def run(*argv: object, cwd: Path) -> str:
 
 @pytest.fixture(scope="module")
 def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, Path]]:
-    """A folder elsewhere, and the environment in it."""
+    """Yield a directory outside the checkout, and the virtual environment in it."""
     top = tmp_path_factory.mktemp("elsewhere")
     pip = [sys.executable, "-m", "pip", "-q", "--disable-pip-version-check"]
     run(sys.executable, "-m", "venv", "--without-pip", top / "env", cwd=top)

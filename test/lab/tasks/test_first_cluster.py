@@ -1,4 +1,4 @@
-"""docs/first-cluster.md, typed as it stands at the terminals of four hosts with nothing but the package's files."""
+"""Runs docs/first-cluster.md verbatim on the terminals of four hosts that have only the package's files."""
 
 import os
 import re
@@ -20,7 +20,7 @@ HOSTS = ("n1", "n2", "n3", "n4")
 
 
 def steps(page: str) -> Iterator[Step]:
-    """Every command of the page, with what the page says that it prints."""
+    """Yield every command of the page, with the output that the page shows for it."""
     for block in re.findall(r"^```\n(.*?)^```$", page, re.MULTILINE | re.DOTALL):
         for host, rest in re.findall(r"^(n\d)# (.*?)(?=^n\d# |\Z)", block, re.MULTILINE | re.DOTALL):
             here = re.match(r"[^\n]*<<'(\w+)'\n.*?^\1\n", rest, re.MULTILINE | re.DOTALL)
@@ -29,8 +29,8 @@ def steps(page: str) -> Iterator[Step]:
 
 
 def masked(text: str) -> list[str]:
-    """Without colours, and what is another each time: the code, times, who leads, a name that was made up."""
-    text = re.sub(r"[^\n]*\r\x1b\[K", "", text)  # the present step, taken away when it is done
+    """Return the lines without colours, and with variable parts masked: code, times, leader and generated names."""
+    text = re.sub(r"[^\n]*\r\x1b\[K", "", text)  # a progress line, which is erased when its step is done
     text = CODE.sub("CODE", re.sub(r"\x1b\[\d*m|\r|\*", "", text))
     for changing in (r"(?<=Code: ).*", r"\d+(\.\d+)? s\b", r"leader n\d", r"ledger \d+", r"\d\d:\d\d:\d\d", r"/sd\w+"):
         text = re.sub(changing, "…", text)
@@ -66,7 +66,7 @@ def test_what_the_page_has_typed_makes_a_cluster_and_prints_what_it_says(lab: La
                 break
             if masked(terminal.text) == masked(step.shown):
                 break
-            # What a cluster says of itself becomes so.
+            # Only the status may differ for a while, until the cluster has settled.
             assert step.command.startswith("sundog status") and time.monotonic() < until, (
                 f"{step.host}# {step.command}\n{terminal.text}\n--- the page:\n{step.shown}"
             )
@@ -80,7 +80,7 @@ def test_what_the_page_has_typed_makes_a_cluster_and_prints_what_it_says(lab: La
 
 
 def leaves_and_comes_back(site: Site) -> None:
-    """The fourth host, by the commands of docs/tasks.md."""
+    """Remove n4 and add it again, with the commands of docs/tasks.md."""
 
     def typed(host: str, command: str, answers: str = "", code: str = "") -> Terminal:
         terminal = Terminal(site.lab, Step(host, command, answers), code).run()
@@ -91,7 +91,7 @@ def leaves_and_comes_back(site: Site) -> None:
     assert disable in " ".join(masked(typed("n1", remove).text))
     typed("n4", disable)
     site.until(
-        "its services have ended",
+        "the services of n4 have ended",
         lambda: (
             set(site.sh("n4", f"svcs -H -o state {disable.removeprefix('svcadm disable ')}").split()) == {"disabled"}
         ),
@@ -110,4 +110,4 @@ def leaves_and_comes_back(site: Site) -> None:
     )
     assert "n4 has joined" in inviting.run().text
     typed("n4", enable)
-    site.until("it is in the cluster", lambda: site.status("n4").get("lease_s") and site.owner("n4"), 90)
+    site.until("n4 is in the cluster", lambda: site.status("n4").get("lease_s") and site.owner("n4"), 90)

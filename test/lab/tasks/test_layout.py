@@ -1,4 +1,4 @@
-"""A host whose SMF refuses the instances of one group: who is told, what still runs, and how it is repaired."""
+"""SMF on one host refuses the instances of one group: how that is reported, what keeps running, and the repair."""
 
 import json
 from pathlib import Path
@@ -63,7 +63,7 @@ def failures(site: Site, node: str) -> list:
 
 
 def add_a_resource_that_the_owner_cannot_set_up(good: Site, text: str) -> None:
-    """The group runs on undisturbed, also over a restart of the coordinator, and a rollback ends the failure."""
+    """Check that the group keeps running, even across a coordinator restart, and that a rollback ends the failure."""
     more = "      more: {type: service, fmri: 'svc:/site/plain:other'}\n      app: "
     servers = good.sh("n2", f"svcs -Hp {APP}").splitlines()[1:]
     good.lab.exec("n1", ["/bin/sh", "-c", "cat > /var/tmp/more.yaml"], input=text.replace("      app: ", more))
@@ -72,7 +72,7 @@ def add_a_resource_that_the_owner_cannot_set_up(good: Site, text: str) -> None:
     before = good.pid("n2")
     good.sh("n2", f"svcadm restart {COORDINATOR}")
     good.until(
-        "another coordinator says the same",
+        "the new coordinator reports the same failure",
         lambda: good.pid("n2") not in ("", before) and ("n2", None) in failures(good, "n2"),
         60,
     )
@@ -90,11 +90,11 @@ def test_a_group_that_one_host_cannot_set_up_fails_apply_and_runs_elsewhere(site
     site.lab.exec("n1", ["/bin/sh", "-c", "cat > /var/tmp/new.yaml"], input=text)
     apply = ["/usr/sbin/sundog", "apply", "/var/tmp/new.yaml"]
     done = site.lab.exec("n1", apply, check=False, timeout=120)
-    said = f"n2 cannot set up the SMF instances of bad: svccfg refused 'select {SERVICE}'"
-    assert done.returncode == 1 and said in " ".join(done.stderr.split())
+    expected = f"n2 cannot set up the SMF instances of bad: svccfg refused 'select {SERVICE}'"
+    assert done.returncode == 1 and expected in " ".join(done.stderr.split())
 
-    site.until("every node knows", lambda: all(failures(site, node) == [("n2", "bad")] for node in NODES))
-    assert said in " ".join(site.sh("n3", "sundog status").split())
+    site.until("every node shows the failure", lambda: all(failures(site, node) == [("n2", "bad")] for node in NODES))
+    assert expected in " ".join(site.sh("n3", "sundog status").split())
     bad = Site(site.lab, NODES, "bad")
     good = Site(site.lab, NODES, "good")
     site.until("each group runs where it can", lambda: (bad.owner("n3"), good.owner("n3")) == ("n1", "n2"), 60)
@@ -110,15 +110,15 @@ def test_a_group_that_one_host_cannot_set_up_fails_apply_and_runs_elsewhere(site
     site.lab.boot("n2")
     site.lab.wait_booted("n2", 60)
     site.until(
-        "n2 is back, and says the same",
+        "n2 has rejoined and reports the same failure",
         lambda: site.status("n2").get("lease_s") and failures(site, "n1") == [("n2", "bad")],
         60,
     )
     assert site.sh("n2", f"grep -c 'Executing start method' $(svcs -L {COORDINATOR})").strip() == "3", (
-        "one each boot, and the restart"
+        "expected one start for each boot, and one for the restart"
     )
 
     site.sh("n2", "svccfg import /lib/svc/manifest/system/sundog/resource-service.xml")
     site.lab.exec("n1", apply, timeout=120)
-    site.until("no node reports it any more", lambda: not any(failures(site, node) for node in NODES))
+    site.until("no node reports the failure any more", lambda: not any(failures(site, node) for node in NODES))
     bad.bring("n2", "n1", 60)

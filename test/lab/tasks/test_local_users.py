@@ -17,7 +17,7 @@ RUN = "/var/run/sundog"
 MONITOR = "svc:/system/sundog/monitor:default"
 FOLDERS = f"{RUN} /var/sundog /etc/sundog /var/log/sundog-console"
 AS_ANN = ["setpriv", "--reuid", "ann", "--regid", "60002", "--clear-groups"]  # the console's group, noaccess
-#: All that is open to users. The control socket asks who calls, and a certificate is no secret.
+#: The only paths that users may access. The control socket identifies its caller, and a certificate is public.
 PUBLIC = {f"{RUN}/control": ["connect"], "/etc/sundog/console/certificate.pem": ["read"]}
 READ_LOCK = (
     "import fcntl, sys; file = open(sys.argv[1]); fcntl.lockf(file, fcntl.LOCK_SH); "
@@ -39,7 +39,7 @@ WHO = "echo $(id -un) $LOGNAME $(ulimit -n)\n"
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    """One host with a group, a console and a witness."""
+    """Yield one host with a group, a console and a witness."""
     files = {"/opt/ordinary_user.py": (Path(__file__).parents[1] / "ordinary_user.py").read_text(), "/opt/who": WHO}
     file = layout(
         tmp_path_factory.mktemp("users"),
@@ -64,7 +64,7 @@ def site(tmp_path_factory):
             "useradd -s /bin/false bob; "
             "echo 'user.bob:100::::process.max-file-descriptor=(basic,345,deny)' >> /etc/project",
         )
-        # The first thing that makes the folder in this boot.
+        # This command is the first to create the run directory in this boot.
         lab.exec(
             "n1",
             ["sh", "-c", "umask 077; sundog check /etc/sundog/cluster.yaml --here"],
@@ -80,7 +80,7 @@ def site(tmp_path_factory):
 
 
 def open_to_ann(site):
-    """Root lists all that is there, so that a new file is tried as well."""
+    """Return the user's access to each path. Root lists the paths, so that a newly added file is tested too."""
     paths = site.sh("n1", f"find {FOLDERS} -print; find /tmp -mindepth 1").splitlines()
     assert "/var/sundog/ledger" in paths and f"{RUN}/deadline" in paths
     tried = site.lab.exec("n1", [*AS_ANN, "/usr/bin/python3", "/opt/ordinary_user.py", *paths], timeout=PATIENCE_S)

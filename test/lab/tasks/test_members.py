@@ -1,4 +1,4 @@
-"""A third host comes and goes, and coordinators are restarted, while a client asks a group: no answer is missed."""
+"""A client misses no response while a third node is added and removed and coordinators are restarted."""
 
 import json
 from pathlib import Path
@@ -19,7 +19,7 @@ PORT = 8000
 
 @pytest.fixture
 def two(tmp_path: Path) -> Iterator[Site]:
-    """Three hosts, of which the cluster has two."""
+    """Yield three hosts, two of which are in the cluster."""
     server = f"exec, start: /usr/bin/python3 -m http.server {PORT} &"
     place = layout(tmp_path, "third", NET, ("n1", "n2", "n3"), server=server, timeout_s=RESTARTS_WITHIN_S)
     file = tmp_path / "cluster.yaml"
@@ -38,7 +38,7 @@ def votes(site: Site, node: str) -> bool:
 
 
 def restart(site: Site, node: str) -> None:
-    """As for a new version of the software. Leases are renewed in between, so that none has to last two restarts."""
+    """Restart the coordinator as an upgrade does, and wait for its lease, so that no lease has to span two restarts."""
     before = site.pid(node)
     site.sh(node, "svcadm restart sundog/coordinator")
     site.until(
@@ -49,17 +49,19 @@ def restart(site: Site, node: str) -> None:
 
 def test_hosts_and_coordinators_come_and_go_while_a_client_asks_a_group(two: Site) -> None:
     client = asking(two.lab, "n2", f"10.{NET}.0.100", PORT)
-    said = two.sh("n2", f"sundog node add n3 --address 10.{NET}.0.3 --address 192.168.{NET}.3")
-    assert "nodes added: n3" in said and "next: copy" in said
+    output = two.sh("n2", f"sundog node add n3 --address 10.{NET}.0.3 --address 192.168.{NET}.3")
+    assert "nodes added: n3" in output and "next: copy" in output
     two.sh("n3", f"cat > /etc/sundog/cluster.yaml <<'END'\n{two.sh('n2', 'cat /etc/sundog/cluster.yaml')}END\n")
     two.start("n3")
     two.until("n3 votes", lambda: votes(two, "n3"))
     assert json.loads(two.sh("n1", "sundog quorum status --json"))["holders"]["n3"]["votes"] is True
     two.until("n3 is up", lambda: two.status("n1")["nodes"]["n3"]["state"] == "up")
-    said = two.sh("n1", "sundog node remove n3")
-    assert "nodes removed: n3" in said
-    two.until("n2 knows", lambda: set(two.status("n2")["nodes"]) == {"n1", "n2"})
-    two.until("n3 knows", lambda: "not among its nodes" in two.lab.path("n3", "/var/sundog/journal").read_text())
+    output = two.sh("n1", "sundog node remove n3")
+    assert "nodes removed: n3" in output
+    two.until("n2 shows the removal", lambda: set(two.status("n2")["nodes"]) == {"n1", "n2"})
+    two.until(
+        "n3 logs its removal", lambda: "not among its nodes" in two.lab.path("n3", "/var/sundog/journal").read_text()
+    )
     assert "not among its nodes" in two.sh("n3", "sundog log --local")
     assert "is suspended" in two.sh("n1", "sundog suspend --for 1h --reason upgrade")
     for node in ("n2", "n1"):
@@ -70,4 +72,6 @@ def test_hosts_and_coordinators_come_and_go_while_a_client_asks_a_group(two: Sit
     assert "n1 is empty" in two.sh("n1", "sundog node drain n1 --reason patching")
     two.until_owner("n2", "n2")
     assert "nodes removed: n1" in two.sh("n2", "sundog node remove n1")
-    two.until("n2 goes on alone", lambda: list(two.status("n2")["nodes"]) == ["n2"] and two.status("n2").get("lease_s"))
+    two.until(
+        "n2 continues alone", lambda: list(two.status("n2")["nodes"]) == ["n2"] and two.status("n2").get("lease_s")
+    )

@@ -1,4 +1,4 @@
-"""`node add` and `node remove` either work whole, as one version, or are refused with nothing changed."""
+"""`node add` and `node remove` either succeed completely, as one version, or are refused without any change."""
 
 import json
 from pathlib import Path
@@ -29,7 +29,7 @@ def site(tmp_path: Path) -> Iterator[Site]:
         site = Site(lab, NODES)
         site.start()
         site.until(
-            "all know the newest format",
+            "all nodes use the newest format",
             lambda: all(site.owner(node) and site.control(node).quorum()["format"] == formats.NEWEST for node in NODES),
             WITHIN_S,
         )
@@ -43,7 +43,7 @@ def sundog(site: Site, node: str, words: str) -> dict[str, Any]:
 
 def until_in_force(site: Site, version: int, *nodes: str) -> None:
     site.until(
-        f"configuration {version} is in force",
+        f"configuration {version} is active",
         lambda: all(site.control(node).ask(op="versions", here=True)["here"] == version for node in nodes),
         WITHIN_S,
     )
@@ -79,12 +79,14 @@ def test_a_dead_node_is_removed_only_once_it_is_fenced_and_rollback_brings_it_ba
         assert not refused["ok"] and "sundog fence confirm n3" in refused["remedy"]
         assert site.status("n1")["config_version"] == 1 and site.control("n1").quorum()["holders"]["n3"]["votes"]
 
-    site.until("the operator is believed", lambda: sundog(site, "n1", "fence confirm n3 --yes")["ok"], WITHIN_S)
+    site.until(
+        "the fence confirmation is accepted", lambda: sundog(site, "n1", "fence confirm n3 --yes")["ok"], WITHIN_S
+    )
     removed = sundog(site, "n1", "node remove n3 --comment burnt")
     assert removed["version"] == 2 and any("2 votes" in text for text in removed["warnings"])
     until_in_force(site, 2, "n1", "n2")
     assert "there is no node n3" in sundog(site, "n1", "node remove n3")["error"]
-    site.until("both list the same", lambda: history(site, "n1") == history(site, "n2"), WITHIN_S)
+    site.until("both nodes list the same versions", lambda: history(site, "n1") == history(site, "n2"), WITHIN_S)
     listed = history(site, "n1")
     assert [(one["version"], one["author"][-4:], one["comment"]) for one in listed] == [
         (1, "", ""),

@@ -37,7 +37,10 @@ def site(tmp_path: Path) -> Iterator[Site]:
 
 
 def publish_without_byte_code(site: Site, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Into /var/tmp/repo: the package of a build host with another Python. Of its libraries the daemons need two."""
+    """Publish to /var/tmp/repo a package as a build host with another Python would make it.
+
+    It carries only the two libraries that the daemons need.
+    """
     monkeypatch.syspath_prepend(TOP / "pkg")
     import layout as package
     import wheels
@@ -70,7 +73,7 @@ def test_a_host_compiles_before_its_daemons_restart_and_nothing_is_left_after_an
     site.until("the old coordinator has ended", lambda: site.pid("n1") != coordinator, 120)
     assert site.sh("n1", COMPILED_ON_IMPORT) == ""
     site.until(
-        "the new one runs the group",
+        "the new coordinator runs the group",
         lambda: site.status("n1").get("nodes", {}).get("n1", {}).get("version") == NEWER and site.owner("n1"),
     )
     # Each coordinator writes its incarnation as it starts.

@@ -1,8 +1,9 @@
-"""What pkg(7) does to services around an installation: its very command lines, and what it makes of the answers.
+"""Runs the exact SMF commands that pkg(7) uses around an installation, and checks the results that pkg relies on.
 
-restart_fmri, refresh_fmri, suspend_fmri and disable_fmri (pkg(7), Actuators; pkg5, src/modules/smf.py and
-src/modules/client/actuator.py). It reads state with `svcprop -c` alone and takes every exit status but 0 for a failure,
-or for a service that is not there; with --sync-actuators it waits by -s and -T, and 5 is a timeout, no failure.
+The actuators are restart_fmri, refresh_fmri, suspend_fmri and disable_fmri (pkg(7), Actuators; pkg5, src/modules/smf.py
+and src/modules/client/actuator.py). pkg reads states only with `svcprop -c`. It treats any exit status but 0 as a
+failure or as a missing service. With --sync-actuators it waits using -s and -T, and then status 5 means a timeout, not
+a failure.
 """
 
 import os
@@ -64,7 +65,7 @@ class Image:
         return len(self.call("cat", path).stdout.splitlines())
 
     def until(self, test: str) -> None:
-        """`test` is a command of the shell."""
+        """Wait until the shell command `test` succeeds."""
         self.lab.exec("n1", ["/bin/sh", "-c", f"until {test}; do sleep 0.02; done"], timeout=20)
 
     def until_state(self, state: str) -> None:
@@ -173,7 +174,7 @@ def test_a_value_is_told_in_one_line_quoted_for_the_shell(app: Image) -> None:
 
 
 def test_synchronous_actuators_have_done_it_when_they_return(app: Image) -> None:
-    """pkg gives -T and its number as one argument; illumos has neither for these verbs."""
+    """pkg passes -T and its number as one argument. illumos has neither -s nor -T for refresh and restart."""
     if app.platform == "illumos":
         assert [app.call("/usr/sbin/svcadm", verb, "-s", APP).returncode for verb in ("refresh", "restart")] == [2, 2]
         return

@@ -1,4 +1,4 @@
-"""README.md, followed as it stands on two hosts without Sundog: from pkg/build to a power cut and an upgrade."""
+"""Follows README.md verbatim on two hosts without Sundog, from pkg/build to a power cut and an upgrade."""
 
 import os
 import re
@@ -23,7 +23,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 README = (checkout.TOP / "README.md").read_text(encoding="utf-8")
 HOSTS = ("n1", "n2")
 WITHIN_S = 120
-#: What the operator answers, in the form that Terminal reads.
+#: The operator's answers, in the form that `Terminal` reads.
 ANSWERS = """Name of the cluster: shop
   10.0.0.0/24 (net0, 10.0.0.1) [Y/n]: y
   192.168.7.0/24 (net1, 192.168.7.1) [Y/n]: y
@@ -45,7 +45,7 @@ def start(host, p, permit):
     with open("/var/tmp/label", "w") as file:
         file.write(f"label {p.label}")
 """
-#: Its coordinator needs longer to start than the default lease of 2 s, as on a slow or busy host.
+#: The later version's coordinator takes longer to start than the default lease of 2 s, as on a slow or busy host.
 SLOW_START = "import time; time.sleep(2.5); gc.disable()"
 
 
@@ -55,7 +55,7 @@ def blocks(heading: str) -> list[str]:
 
 
 def commands(block: str) -> Iterator[tuple[str, str]]:
-    """Each line, with the host that its comment names: n1 if it names none."""
+    """Yield each command with the host that its comment names, by default n1."""
     for line in block.splitlines():
         named = re.search(r"# on (n\d|each host)", line)
         hosts = HOSTS if named and named[1] == "each host" else [named[1] if named else "n1"]
@@ -90,7 +90,7 @@ def write(site: Site, host: str, path: str, text: str) -> None:
 
 
 def build(site: Site, line: str) -> str:
-    """Build on n1, and copy the package to each host. Returns its path there."""
+    """Build the package on n1, and copy it to each host. Return its path on the hosts."""
     built = re.search(r"on a host: pkg install -I -g (\S+) sundog", run(site, "n1", f"cd {CHECKOUT}; {line}"))[1]
     path = f"/var/tmp/{Path(built).name}"
     for host in HOSTS:
@@ -103,7 +103,7 @@ def with_package(line: str, path: str) -> str:
 
 
 def install(site: Site, block: str) -> str:
-    """Returns the line that builds the package."""
+    """Run the installation commands. Return the command that builds the package."""
     (_, build_line), *rest = commands(block)
     package = build(site, build_line)
     code = ""
@@ -191,7 +191,7 @@ def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Sit
             WITHIN_S,
         )
     assert (site.lab.pid("n2"), run(site, "n2", "zoneadm list -p")) == running, site.told("n2")
-    site.until("timeouts are no longer stretched", lambda: site.status("n2").get("maintenance") == [])
+    site.until("the timeout multiplier has ended", lambda: site.status("n2").get("maintenance") == [])
     assert site.lab.exec("n2", ["pkg", "update"], check=False).returncode == 4, "the zone must not block pkg"
 
     site.until_fit("n1", "n2", WITHIN_S)

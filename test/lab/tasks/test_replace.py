@@ -1,4 +1,6 @@
-"""docs/disaster-recovery.md, "A reinstalled node": two nodes and a vote disk, and one host is installed anew twice."""
+"""Follows "A reinstalled node" in docs/disaster-recovery.md: of two nodes with a quorum disk, one is
+reinstalled twice.
+"""
 
 import json
 import shutil
@@ -52,7 +54,7 @@ def site(tmp_path: Path) -> Iterator[Site]:
 
 
 def reinstall(site: Site, hostid: int = 0) -> None:
-    """n2, which is off, loses all that Sundog has left there. `hostid`: a new one."""
+    """Erase all of Sundog's files on n2, which must be off, and boot it. `hostid` optionally gives it a new hostid."""
     for folder in ("/etc/sundog", "/var/sundog", "/etc/svc"):
         shutil.rmtree(site.lab.path("n2", folder))
     if hostid:
@@ -63,8 +65,8 @@ def reinstall(site: Site, hostid: int = 0) -> None:
 
 def voting_life(site: Site) -> str:
     quorum = site.control("n1").quorum()
-    holder = quorum["holders"]["n2"]
-    return holder["life"] if holder["votes"] and not quorum["changing"] else ""
+    voter = quorum["holders"]["n2"]
+    return voter["life"] if voter["votes"] and not quorum["changing"] else ""
 
 
 def refusal(site: Site, node: str) -> str:
@@ -74,9 +76,9 @@ def refusal(site: Site, node: str) -> str:
 
 
 def test_a_reinstalled_host_takes_the_place_of_its_node(site: Site) -> None:
-    confirm, replace, join, enable, look = commands("A reinstalled node", PAGE)
+    confirm, replace, join, enable, show_quorum = commands("A reinstalled node", PAGE)
     site.bring("n2", "n1", WITHIN_S)
-    lives = [site.until("n2 votes", lambda: voting_life(site), WITHIN_S)]
+    store_ids = [site.until("n2 votes", lambda: voting_life(site), WITHIN_S)]
     files = "cd /etc/sundog && cat key cluster.yaml zones/spare.cfg"
     before = site.sh("n2", files)
     assert "n2 is up" in refusal(site, "n2") and "there is no node n9" in refusal(site, "n9")
@@ -84,7 +86,7 @@ def test_a_reinstalled_host_takes_the_place_of_its_node(site: Site) -> None:
     site.lab.kill("n2")
     site.until("the group waits", lambda: "waits for fencing" in site.status("n1")["groups"]["tcp"]["why"], WITHIN_S)
     assert "sundog fence confirm n2" in refusal(site, "n2")
-    site.until("the operator is believed", lambda: site.sh("n1", f"{confirm} --yes", check=False), WITHIN_S)
+    site.until("the fence confirmation is accepted", lambda: site.sh("n1", f"{confirm} --yes", check=False), WITHIN_S)
     site.until("the group is on n1", lambda: site.owner("n1") == "n1", WITHIN_S)
     epoch = site.status("n1")["groups"]["tcp"]["epoch"]
 
@@ -98,9 +100,9 @@ def test_a_reinstalled_host_takes_the_place_of_its_node(site: Site) -> None:
     assert "n2 is replaced" in inviting.run().text and inviting.process.returncode == 0
     site.until("the old vote is revoked", lambda: not voting_life(site), WITHIN_S)
     site.sh("n2", enable)
-    lives.append(site.until("n2 votes again", lambda: voting_life(site), WITHIN_S))
+    store_ids.append(site.until("n2 votes again", lambda: voting_life(site), WITHIN_S))
     site.until("n2 has joined", lambda: site.status("n2").get("lease_s"), WITHIN_S)
-    assert lives[1] in site.sh("n1", look) and site.status("n1")["nodes"]["n2"]["hostid"] == "0badcafe"
+    assert store_ids[1] in site.sh("n1", show_quorum) and site.status("n1")["nodes"]["n2"]["hostid"] == "0badcafe"
     assert site.sh("n2", files) == site.sh("n1", files) == before
     assert site.status("n1")["groups"]["tcp"]["epoch"] == epoch
 
@@ -116,16 +118,16 @@ def test_a_reinstalled_host_takes_the_place_of_its_node(site: Site) -> None:
             input=site.sh("n1", f"cat /etc/sundog/{name}"),
         )
     site.sh("n2", enable)
-    site.until("n2 has a third vote file", lambda: voting_life(site) not in ("", *lives), WITHIN_S)
+    site.until("n2 has a third store ID", lambda: voting_life(site) not in ("", *store_ids), WITHIN_S)
     site.until_fit("n2", "n1", WITHIN_S)
-    assert lives[0] != lives[1] and "VOTE-DISTRUSTED" not in site.sh("n1", "cat /var/sundog/journal")
+    assert store_ids[0] != store_ids[1] and "VOTE-DISTRUSTED" not in site.sh("n1", "cat /var/sundog/journal")
     versions = json.loads(site.sh("n2", "sundog rollback --list --json"))["versions"]
     assert [(one["change"], one["comment"]) for one in versions[1:]] == [
         ("node replaced: n2", "new system disk"),
         ("node replaced: n2", ""),
     ]
 
-    # The new vote counts, and the fence devices are known: n2 goes on with the disk alone.
+    # The new vote counts, and n2 knows the fence devices, so it continues with only the quorum disk.
     site.lab.kill("n1")
     site.until("n1 is confirmed", lambda: site.sh("n2", "sundog fence confirm n1 --yes", check=False), WITHIN_S)
     site.until("the group is on n2", lambda: site.owner("n2") == "n2", WITHIN_S)

@@ -1,4 +1,4 @@
-"""The section on backups of docs/disaster-recovery.md, typed on hosts that have lost everything."""
+"""Follows the section on backups in docs/disaster-recovery.md, on hosts that have lost all their files."""
 
 import json
 from pathlib import Path
@@ -50,7 +50,9 @@ def refusal(site, node, line=f"sundog restore {BACKUP}"):
 
 
 def until_explained(site, words):
-    site.until(f"explain says '{words}'", lambda: words in " ".join(site.sh("n1", "sundog explain web", False).split()))
+    site.until(
+        f"explain shows '{words}'", lambda: words in " ".join(site.sh("n1", "sundog explain web", False).split())
+    )
     assert not any("tank" in site.sh(node, "zpool list", check=False) for node in site.nodes)
 
 
@@ -88,15 +90,15 @@ def test_a_cluster_is_restored_and_imports_its_pool_only_when_that_is_safe(tmp_p
             lambda: site.owner("n1") and "GUID" not in site.sh("n1", f"sundog backup {BACKUP} --dry-run"),
         )
         site.sh("n1", "sundog secret set bmc; sundog allow ann web --here", input="hunter2\n")
-        said = type_in(site, "n1", commands("Make a backup"))
-        assert "scripts: /opt/web/start" in said and "rights of: bob, ann" in said and "not included" not in said
+        output = type_in(site, "n1", commands("Make a backup"))
+        assert "scripts: /opt/web/start" in output and "rights of: bob, ann" in output and "not included" not in output
         assert site.inside("n1", BACKUP).stat().st_mode & 0o777 == 0o600
         assert "BACKUP-WRITTEN" in site.sh("n1", "sundog log --local")
         backup = site.inside("n1", BACKUP).read_bytes()
         assert "running member" in refusal(site, "n1")
-        old_life = site.control("n1").quorum()["holders"]["disk1"]["life"]
+        old_store_id = site.control("n1").quorum()["holders"]["disk1"]["life"]
 
-        # One host is lost, and the other runs on: the votes are not touched.
+        # One host is lost while the other keeps running, so the restore leaves the votes alone.
         reinstall(site, backup, "n2")
         site.lab.cut("n2")
         assert "disk1 is in use" in refusal(site, "n2")
@@ -114,10 +116,10 @@ def test_a_cluster_is_restored_and_imports_its_pool_only_when_that_is_safe(tmp_p
         assert f"to do: relabel the quorum disk {VOTES}" in type_in(site, "n1", [dry_run])
         assert site.sh("n1", "ls -A /etc/sundog") == ""
         assert f"done: relabel the quorum disk {VOTES}" in type_in(site, "n1", [restore, start])
-        said = type_in(site, "n2", [restore, start])
-        assert "relabel" not in said and "user ann does not exist" in said
+        output = type_in(site, "n2", [restore, start])
+        assert "relabel" not in output and "user ann does not exist" in output
         site.until("the cluster has formed", lambda: site.status("n1").get("lease_s"))
-        assert site.control("n1").quorum()["holders"]["disk1"]["life"] != old_life
+        assert site.control("n1").quorum()["holders"]["disk1"]["life"] != old_store_id
         assert site.sh("n2", "cat /etc/sundog/bmc /opt/web/start") == "hunter2\n" + SCRIPT
         assert site.inside("n2", "/opt/web/start").stat().st_mode & 0o777 == 0o750
         assert "solaris.smf.manage.sundog/web" in site.sh("n1", "auths ann")
@@ -125,7 +127,7 @@ def test_a_cluster_is_restored_and_imports_its_pool_only_when_that_is_safe(tmp_p
         assert "RESTORED" in site.sh("n2", "sundog log --local")
         until_explained(site, "pool tank was not exported")
 
-        # The operator exports it, and then half of the mirror is out of reach.
+        # The operator exports the pool, and then half of the mirror becomes unreachable.
         *export, clear = commands("A pool that was not exported")
         site.lab.disk("n2", "c0t2d0s0", "fail")
         site.sh("n1", "sundog group offline web")

@@ -38,7 +38,7 @@ for _ in range(800):
 
 
 def typed(site, node, heading):
-    """What the commands under that heading print."""
+    """Run the commands under a heading of docs/tasks.md, and return their output."""
     commands = re.search(rf"## {heading}\n+```\w*\n(.*?)```", TASKS, re.DOTALL)[1]
     return site.lab.exec(node, ["sh", "-ec", commands], timeout=PATIENCE_S).stdout
 
@@ -125,17 +125,21 @@ def test_without_settings_the_console_listens_on_localhost_and_not_as_root(site)
     listening = [row.split()[1] for row in site.sh("n3", "cat /proc/net/tcp").splitlines() if ":0C33 " in row]
     assert listening == ["0100007F:0C33"]
     site.until(
-        "it has a journal of its own user",
+        "the console's journal belongs to its own user",
         lambda: site.sh("n3", "stat -c %U /var/log/sundog-console/journal", check=False) == "sundogui\n",
     )
     site.sh("n3", "echo 'lisen: 1' > /etc/sundog/console.yaml; svcadm restart sundog/console")
-    site.until("a wrong file shows", lambda: site.state("n3", "sundog/console") == "maintenance", PATIENCE_S)
+    site.until(
+        "an invalid file puts the console in maintenance",
+        lambda: site.state("n3", "sundog/console") == "maintenance",
+        PATIENCE_S,
+    )
     assert "did you mean 'listen'" in site.sh("n3", "cat $(svcs -L sundog/console)")
 
 
 @pytest.mark.spoils_lab
 def test_a_console_outside_takes_passwords_by_pam_and_follows_a_power_cut(site):
-    def measured():
+    def scrape():
         found = text_string_to_metric_families(bob.get("/metrics").text)
         return {
             family.name[len("sundog_") :]: {tuple(sorted(one.labels.values())): one.value for one in family.samples}
@@ -165,13 +169,13 @@ def test_a_console_outside_takes_passwords_by_pam_and_follows_a_power_cut(site):
     assert "ann from 10.131.0.200 (console) by way of office at 10.131.0.9: hello" in noted, noted
     with ann.events() as events:
         lab.kill("n1")
-        groups = (told["status"]["groups"] for _, told in events if told["status"])
+        groups = (event["status"]["groups"] for _, event in events if event["status"])
         assert list(next(one for one in groups if one["web"]["state"] == "online" and one["web"]["owner"] != "n1")) == [
             "web"
         ]
     now = site.until(
-        "every metric is there, and the failover",
-        lambda: set(one := measured()) >= set(METRICS) and one["group_failovers"].get(("1d", "site", "web")) and one,
+        "all metrics are present and count the failover",
+        lambda: set(one := scrape()) >= set(METRICS) and one["group_failovers"].get(("1d", "site", "web")) and one,
         PATIENCE_S,
     )
     assert (

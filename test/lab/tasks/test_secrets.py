@@ -1,4 +1,4 @@
-"""A secret reaches every node, also one that was down or joins later, and shows nowhere else."""
+"""A secret reaches every node, including one that was down or joins later, and appears in no other file."""
 
 import json
 import subprocess
@@ -53,7 +53,7 @@ def test_secrets_reach_nodes_that_were_down_or_join_later(tmp_path):
         assert "n2: pending" in site.sh("n1", "sundog secret set mail", input=f"{FIRST}\r\n")
         assert "password file" not in site.run("n1", check).stdout
         site.start("n1", "n2")
-        site.until("n2 has what was set before the start", lambda: value(site, "n2", "mail") == f"{FIRST}\n")
+        site.until("n2 has the secret that was set before the start", lambda: value(site, "n2", "mail") == f"{FIRST}\n")
         site.until("the group is online", lambda: site.owner("n1") and site.owner("n2"))
 
         site.sh("n2", "sundog secret set old", input="to be removed")

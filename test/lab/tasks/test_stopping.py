@@ -1,4 +1,4 @@
-"""Coordinators that are disabled, a stopped cluster, a renamed host, other time-outs: no host that serves is reset."""
+"""No host is reset when coordinators are disabled, the cluster is stopped, a host is renamed or timeouts change."""
 
 import json
 import shlex
@@ -41,18 +41,18 @@ def test_all_are_disabled_at_once_and_any_two_can_begin(three: Served) -> None:
 
 
 def test_a_cluster_is_stopped_and_started_from_any_host_and_stays_stopped_while_hosts_boot(three: Served) -> None:
-    said = json.loads(three.sh("n3", "sundog cluster stop --yes --json"))
-    assert said["ok"] and said["elapsed_s"] < 15 and three.running() == []
+    result = json.loads(three.sh("n3", "sundog cluster stop --yes --json"))
+    assert result["ok"] and result["elapsed_s"] < 15 and three.running() == []
     three.lab.kill("n1")
     three.disabled("n2")
     three.start("n2")
     three.lab.boot("n1")
     three.lab.wait_booted("n1", 60)
-    three.until("all are back", lambda: all(three.status(node).get("lease_s") for node in three.nodes), 60)
+    three.until("all nodes have a lease", lambda: all(three.status(node).get("lease_s") for node in three.nodes), 60)
     assert three.status("n1")["groups"]["tcp"]["wanted"] == "stopped" and three.running() == []
     assert "the cluster was stopped" in three.sh("n1", "sundog status")
-    said = json.loads(three.sh("n2", "sundog cluster start --json"))
-    assert said["ok"] and said["elapsed_s"] < 15
+    result = json.loads(three.sh("n2", "sundog cluster start --json"))
+    assert result["ok"] and result["elapsed_s"] < 15
     (running,) = three.running()
     three.until_owner("n3", running)
 
@@ -60,10 +60,13 @@ def test_a_cluster_is_stopped_and_started_from_any_host_and_stays_stopped_while_
 def test_a_renamed_host_whose_key_file_is_spoilt_gets_its_coordinator_back_and_complains(three: Served) -> None:
     owner = three.owner("n1") or ""
     three.sh(owner, f"hostname web7 && chmod 644 /etc/sundog/key && svcadm restart {COORDINATOR}")
-    three.until("it complains", lambda: "web7" in three.status(owner).get("host", {}).get("identity", ""))
-    three.until("it has its lease", lambda: three.status(owner).get("lease_s"))
-    said = three.sh(owner, "sundog status")
-    assert "called web7" in said and "chmod 600" in said and three.owner(owner) == owner
+    three.until(
+        "the status reports the new host name",
+        lambda: "web7" in three.status(owner).get("host", {}).get("identity", ""),
+    )
+    three.until("the owner has its lease", lambda: three.status(owner).get("lease_s"))
+    status = three.sh(owner, "sundog status")
+    assert "called web7" in status and "chmod 600" in status and three.owner(owner) == owner
     three.sh(owner, f"hostname {owner} && chmod 600 /etc/sundog/key")
     assert three.lab.init_pids() == three.inits
 
@@ -73,9 +76,9 @@ def lines(heading: str) -> list[str]:
 
 
 def limits(site: Site) -> list[int]:
-    """SMF's, of the server's start and stop."""
-    said = site.sh("n1", f"for m in start stop; do svcprop -p $m/timeout_seconds {SERVER}; done")
-    return [int(word) for word in said.split()]
+    """Return SMF's timeouts for the start and stop methods of the server."""
+    output = site.sh("n1", f"for m in start stop; do svcprop -p $m/timeout_seconds {SERVER}; done")
+    return [int(word) for word in output.split()]
 
 
 def server(site: Site) -> str:
@@ -83,16 +86,20 @@ def server(site: Site) -> str:
 
 
 def test_a_group_runs_on_through_a_stretch_another_timeout_and_the_end_of_all_coordinators(three: Served) -> None:
-    """By the commands of docs/tasks.md."""
+    """The commands are those of docs/tasks.md."""
     stretch, show, reset = lines("Stretch time-outs for a while")
     suspend, disable, enable, resume = lines("Stop Sundog while the groups run on")
-    three.until("all know each other", lambda: all(one["version"] for one in three.status("n2")["nodes"].values()), 60)
+    three.until(
+        "the version of every node is known",
+        lambda: all(one["version"] for one in three.status("n2")["nodes"].values()),
+        60,
+    )
     three.bring("n1", "n2", 60)
     pid = server(three)
     plain = limits(three)
 
     assert f"after {3 * RESTARTS_WITHIN_S} s" in three.sh("n2", stretch) and "storage firmware" in three.sh("n2", show)
-    three.until("SMF has the longer limits", lambda: limits(three) == [3 * limit_s for limit_s in plain])
+    three.until("SMF has the longer timeouts", lambda: limits(three) == [3 * limit_s for limit_s in plain])
     longer_s = RESTARTS_WITHIN_S + 1
     three.sh(
         "n2",
@@ -102,7 +109,7 @@ def test_a_group_runs_on_through_a_stretch_another_timeout_and_the_end_of_all_co
         three.sh("n2", f"cd /tmp && {line}")
 
     three.sh("n2", suspend)
-    three.sh("n1", f"{disable} && svcadm disable -s {FAILFAST}")  # that ends only when it is disarmed
+    three.sh("n1", f"{disable} && svcadm disable -s {FAILFAST}")  # failfast exits only once it is disarmed
     assert "n1 runs its groups without a coordinator" in three.sh("n2", "sundog status || true")
     for node in three.nodes[1:]:
         three.sh(node, disable.replace(" -s", ""))
@@ -110,11 +117,11 @@ def test_a_group_runs_on_through_a_stretch_another_timeout_and_the_end_of_all_co
     for node in three.nodes:
         three.sh(node, enable)
     three.until(
-        "n1 is guarded again",
+        "n1 is no longer detached",
         lambda: three.status("n1").get("lease_s") and not three.status("n1")["nodes"]["n1"]["detached"],
         60,
     )
     three.sh("n1", f"{resume} && {reset}")
-    three.until("SMF has its limits back", lambda: limits(three) == plain)
-    three.until("the new timeout is in force", lambda: three.status("n1")["timeouts"]["timeout_s"] == longer_s, 90)
+    three.until("SMF has the original timeouts", lambda: limits(three) == plain)
+    three.until("the new timeout is active", lambda: three.status("n1")["timeouts"]["timeout_s"] == longer_s, 90)
     assert (three.owner("n1"), server(three)) == ("n1", pid)

@@ -1,4 +1,4 @@
-"""The coordinators of two hosts are disabled, with each kind of third vote: no host that serves is reset."""
+"""No host is reset when both coordinators of a two-node cluster are disabled, with each kind of tie-breaker."""
 
 import json
 import subprocess
@@ -42,7 +42,7 @@ def two(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
 
 @pytest.mark.parametrize("third", list(QUORUM))
 def test_two_hosts_and_the_third_vote(two: Served, third: str) -> None:
-    """Also where they have none: the last host then goes on by itself."""
+    """Without a tie-breaker, the last node continues alone."""
     for node in two.nodes:
         two.sh(node, "rm -rf /var/sundog /var/run/sundog/incarnation")
         two.sh(
@@ -61,11 +61,14 @@ def test_a_coordinator_waits_for_a_group_that_somebody_uses_unless_it_is_enabled
     try:
         assert user.stdout.readline() == b"inside\n"
         two.sh(owner, f"svcadm disable {COORDINATOR}")
-        two.until("it says who", lambda: "/tank" in two.status(owner).get("host", {}).get("coordinator", ""))
+        two.until(
+            "the status names the blocking process",
+            lambda: "/tank" in two.status(owner).get("host", {}).get("coordinator", ""),
+        )
         ending = two.pid(owner)
         two.sh(owner, f"svcadm enable {COORDINATOR}")
         two.until(
-            "another goes on",
+            "a new coordinator has a lease",
             lambda: (
                 (now := two.status(owner)).get("lease_s")
                 and "/tank" not in now["host"].get("coordinator", "")
@@ -74,12 +77,14 @@ def test_a_coordinator_waits_for_a_group_that_somebody_uses_unless_it_is_enabled
         )
         assert two.owner(owner) == owner
         two.sh(owner, f"svcadm disable {COORDINATOR}")
-        two.until("it waits again", lambda: "/tank" in two.status(owner).get("host", {}).get("coordinator", ""))
+        two.until(
+            "the shutdown waits again", lambda: "/tank" in two.status(owner).get("host", {}).get("coordinator", "")
+        )
     finally:
         user.kill()
         user.wait()
         user.stdout.close()
-    two.until("it has ended", lambda: two.has_ended(owner))
+    two.until("the coordinator has ended", lambda: two.has_ended(owner))
     other = next(node for node in two.nodes if node != owner)
     two.until("the other host has the group", lambda: two.owner(other) == other)
     assert two.lab.init_pids() == two.inits

@@ -1,4 +1,4 @@
-"""`sundog trial` on one host and between two: it passes on both platforms, and nothing is left however it ends."""
+"""`sundog trial`, on one host and between two, passes on both platforms and leaves nothing behind, however it ends."""
 
 import json
 import os
@@ -19,7 +19,7 @@ TRACES = (
 )
 
 
-#: In the place of sshd and ssh.
+#: Stand-ins for sshd and ssh.
 SERVER = """
 import socket, subprocess
 server = socket.create_server(("10.89.0.3", 7000))
@@ -80,19 +80,19 @@ def trial(lab: Lab, node: str, *words: str) -> "subprocess.Popen[bytes]":
 
 def read_until(output: "IO[bytes] | None", words: str) -> None:
     assert output is not None
-    assert any(words in line.decode() for line in output), f"it ended before it said: {words}"
+    assert any(words in line.decode() for line in output), f"the command ended before it printed: {words}"
 
 
 def test_a_trial_passes_on_both_platforms_tells_no_names_and_takes_all_away(lab: Lab) -> None:
     before = {node: traces(lab, node) for node in lab.spec.nodes}
     words = {"n1": (), "n2": ("--with", "10.89.0.3", "--ssh", "/opt/reach", "--address", "10.89.0.99/24")}
     running = {node: trial(lab, node, "--json", *more) for node, more in words.items()}
-    for node, one in running.items():
-        out, err = one.communicate(timeout=240)
-        said = json.loads(out)
-        assert one.returncode == 0 and said["ok"], (node, [step for step in said["steps"] if step["said"]], err)
-        laid_out = [step["said"] for step in said["steps"] if "SMF instances" in step["step"]]
-        assert laid_out == ["5 SMF instances are online"] * (2 if words[node] else 1) and not said["not_tried"]
+    for node, process in running.items():
+        out, err = process.communicate(timeout=240)
+        result = json.loads(out)
+        assert process.returncode == 0 and result["ok"], (node, [step for step in result["steps"] if step["said"]], err)
+        laid_out = [step["said"] for step in result["steps"] if "SMF instances" in step["step"]]
+        assert laid_out == ["5 SMF instances are online"] * (2 if words[node] else 1) and not result["not_tried"]
         report = lab.exec(node, ["cat", "/tmp/report"]).stdout
         assert "zpool import" in report and "10.89." not in report and not {"n1", "n2", "n3"} & set(report.split())
     for node in lab.spec.nodes:
@@ -102,15 +102,15 @@ def test_a_trial_passes_on_both_platforms_tells_no_names_and_takes_all_away(lab:
 
 def test_a_trial_that_is_interrupted_takes_all_away_and_one_that_is_killed_is_cleaned_up(lab: Lab) -> None:
     before = traces(lab, "n1")
-    with trial(lab, "n1") as one:
-        read_until(one.stdout, "create a pool")  # so it is amid the installation of the zone
+    with trial(lab, "n1") as process:
+        read_until(process.stdout, "create a pool")  # the zone is now being installed
         lab.exec("n1", ["/bin/sh", "-c", "kill -INT `cat /var/sundog/trial/lock`"])
-        assert one.wait(60) == 1
+        assert process.wait(60) == 1
     assert traces(lab, "n1") == before
-    with trial(lab, "n1") as one:
-        read_until(one.stdout, "see its SMF instances come online")
+    with trial(lab, "n1") as process:
+        read_until(process.stdout, "see its SMF instances come online")
         lab.exec("n1", ["/bin/sh", "-c", "kill -KILL `cat /var/sundog/trial/lock`"])
-        assert one.wait(60) in (-signal.SIGKILL, 128 + signal.SIGKILL)
+        assert process.wait(60) in (-signal.SIGKILL, 128 + signal.SIGKILL)
     again = lab.exec("n1", ["sundog", "trial"], check=False)
     assert again.returncode == 1 and "sundog trial --clean" in again.stderr
     assert json.loads(lab.exec("n1", ["sundog", "trial", "--clean", "--json"]).stdout)["ok"]

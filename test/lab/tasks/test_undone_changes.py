@@ -1,4 +1,4 @@
-"""A change either works or is undone, and stops no more than it concerns: typed on three lab hosts."""
+"""On three lab hosts, a change either succeeds or is rolled back, and stops only the resources that it affects."""
 
 import json
 import shlex
@@ -24,7 +24,7 @@ MONITOR = (
 
 
 class Operator:
-    """Types on n2, while the group runs on n1."""
+    """Runs commands on n2, while the group runs on n1."""
 
     def __init__(self, site):
         self.site = site
@@ -59,7 +59,7 @@ class Operator:
         return self.site.status("n2")["config_version"]
 
     def sees_the_group_as_before(self):
-        def is_well():
+        def is_healthy():
             group = self.group()
             return (group["state"], group["owner"], group["ill"], group["failures"]) == (
                 "online",
@@ -68,7 +68,7 @@ class Operator:
                 [],
             ) and group["resources"] == {"server": "online", "ip": "online"}
 
-        self.site.until("the group is healthy on n1", is_well, 60)
+        self.site.until("the group is healthy on n1", is_healthy, 60)
         assert self.site.sh("n1", "cat /etc/sundog/cluster.yaml") == self.text
         assert f"10.{NET}.0.100" in self.addresses()
 
@@ -122,8 +122,8 @@ def test_an_address_of_another_machine_is_refused_and_without_the_check_rolled_b
     assert f"another machine uses 10.{NET}.0.77" in ann.types(f"sundog check {FILE}", 2)
     assert f"another machine uses 10.{NET}.0.77" in ann.types(f"sundog apply {FILE} --yes", 1)
     assert ann.version() == version
-    said = ann.types(f"sundog apply {FILE} --yes --no-check --rollback", 1)
-    assert "was rolled back" in said and "in use by another machine" in said
+    output = ann.types(f"sundog apply {FILE} --yes --no-check --rollback", 1)
+    assert "was rolled back" in output and "in use by another machine" in output
     ann.sees_the_group_as_before()
     assert ann.server() == server
 
@@ -152,7 +152,7 @@ def test_a_group_that_does_not_start_is_rolled_back_on_its_node_though_the_termi
     ann.types(f"python3 -c {shlex.quote(hangs_up)} {shlex.quote(request)}")
     undone = f"configuration {version + 1} was rolled back: group tcp: failed on n1: server"
     journal = ann.site.lab.path("n2", "/var/sundog/journal")
-    ann.site.until("it is rolled back", lambda: undone in journal.read_text(), 150)
+    ann.site.until("the configuration is rolled back", lambda: undone in journal.read_text(), 150)
     ann.sees_the_group_as_before()
     assert [ann.site.lab.path(node, STARTS).exists() for node in NODES] == [True, False, False]
 
@@ -163,9 +163,9 @@ def test_a_server_that_starts_and_fails_its_monitor_is_rolled_back(ann):
     ann.edits(
         (SERVER, "exec, start: '/usr/bin/touch /var/tmp/ill; /usr/bin/sleep 100000 &', stop: /usr/bin/rm /var/tmp/ill")
     )
-    told = json.loads(ann.types(f"sundog apply {FILE} --yes --rollback --json 2>/dev/null", 1))
-    assert told["rolled_back"] == {"version": version + 1, "restored": version, "failed": {}}
-    assert "monitor flag fails" in told["failed"]["tcp"]
+    result = json.loads(ann.types(f"sundog apply {FILE} --yes --rollback --json 2>/dev/null", 1))
+    assert result["rolled_back"] == {"version": version + 1, "restored": version, "failed": {}}
+    assert "monitor flag fails" in result["failed"]["tcp"]
     ann.sees_the_group_as_before()
     assert (ann.group()["epoch"], ann.group()["monitors"]["flag"]["state"]) == (epoch, "good")
 
@@ -173,7 +173,7 @@ def test_a_server_that_starts_and_fails_its_monitor_is_rolled_back(ann):
 def test_a_server_that_ends_soon_after_its_start_is_rolled_back(ann):
     epoch = ann.group()["epoch"]
     ann.edits((SERVER, "exec, start: /usr/bin/sleep 0.2 &"))
-    said = ann.types(f"sundog apply {FILE} --yes --rollback", 1)
-    assert "was rolled back: group tcp:" in said and "has not helped" not in said
+    output = ann.types(f"sundog apply {FILE} --yes --rollback", 1)
+    assert "was rolled back: group tcp:" in output and "has not helped" not in output
     ann.sees_the_group_as_before()
     assert ann.group()["epoch"] == epoch

@@ -1,4 +1,4 @@
-"""Solaris hosts of an earlier release, each upgraded to what is here while groups run and a client asks them."""
+"""Upgrades Solaris hosts from an earlier release to this tree one by one, while groups run and a client polls."""
 
 import subprocess
 from functools import partial
@@ -22,15 +22,15 @@ FIRST = "686187b5c8fc1bf045db36af34c12ee2aba9879b"
 SECOND = "f176ad1b9b17b8b1fc03bf9baee842e5ba656a73"
 NET = 99
 NODES = ("n1", "n2", "n3")
-#: As the package has them restarted when it is upgraded (pkg/build).
+#: The services that the package restarts at an upgrade (pkg/build).
 RESTARTED = "sundog/failfast sundog/coordinator"
-#: The two nodes with a group, and so with a deadline, run for a while with only one of the two restarted.
+#: The two nodes that run a group, and so have a deadline, run for a while with only this service restarted.
 RESTARTED_FIRST = {"n1": "sundog/coordinator", "n2": "sundog/failfast"}
 SECOND_GROUP = "  other: {nodes: [n2], resources: {server: {type: exec, start: /usr/bin/sleep 100000 &}}}"
 
 
 def released(folder: Path, commit: str) -> Path:
-    """The tree of a release, from git."""
+    """Extract the tree of a release from git into `folder`."""
 
     def git(*words: str) -> "subprocess.CompletedProcess[bytes]":
         return subprocess.run(
@@ -42,7 +42,7 @@ def released(folder: Path, commit: str) -> Path:
         shallow = git("rev-parse", "--is-shallow-repository").stdout.strip() == b"true"
         if shallow:
             pytest.skip(f"this clone is shallow and lacks the release {commit[:7]}: git fetch --unshallow")
-        pytest.fail(f"the release {commit[:7]} cannot be had from git: {tree.stderr.decode()}")
+        pytest.fail(f"the release {commit[:7]} cannot be read from git: {tree.stderr.decode()}")
     folder.mkdir()
     subprocess.run(["tar", "-x", "-C", str(folder)], input=tree.stdout, check=True)
     return folder
@@ -50,7 +50,7 @@ def released(folder: Path, commit: str) -> Path:
 
 @pytest.fixture
 def old(commit: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
-    """Three hosts with the package of that release, and a group on n1. Its instances have dots."""
+    """Yield three hosts with the package of that release, and a group on n1. Its SMF instance names contain dots."""
     tree = released(tmp_path / "released", commit)
     install = image.install_product
 
@@ -85,7 +85,7 @@ def old(commit: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
 
 
 def upgrade(site: Site, node: str, package: Path) -> None:
-    """As pkg(1) does it: the files, their manifests, and the services that the package names."""
+    """Upgrade the node as pkg(1) does: replace the files, import the manifests, and restart the listed services."""
     tree = subprocess.run(["tar", "-c", "-C", str(package), "."], capture_output=True, check=True).stdout
     line = "rm -rf /usr/lib/sundog/lib && tar -x --no-same-owner --keep-directory-symlink -C /"
     unpack = site.lab.popen(node, ["/bin/sh", "-c", line], stdin=subprocess.PIPE)
@@ -100,7 +100,7 @@ def upgrade(site: Site, node: str, package: Path) -> None:
 
 
 def await_mixed_releases(site: Site, node: str) -> None:
-    """Wait until no user can reach either socket, and the coordinator moves failfast's deadline all the same."""
+    """Wait until users can reach neither private socket, and the coordinator still extends failfast's deadline."""
 
     def deadline() -> str:
         return site.sh(node, "od -An -N8 -tx1 /var/run/sundog/deadline")
@@ -116,7 +116,7 @@ def await_mixed_releases(site: Site, node: str) -> None:
 
 
 def is_new(site: Site, node: str, pid: str) -> bool:
-    """Does another run of the coordinator have a lease there?"""
+    """Return whether a coordinator other than `pid` has a lease on the node."""
     return site.pid(node) not in ("", pid) and bool(site.status(node).get("lease_s"))
 
 
@@ -126,7 +126,7 @@ def has_new_methods(site: Site, node: str) -> bool:
 
 
 def missing_reports(site: Site) -> set:
-    """The nodes of which n3 has no health report, each with whether that is planned."""
+    """Return the nodes for which n3 has no health report, each with whether that is planned."""
     return {
         (one["node"], one["planned"])
         for one in site.status("n3").get("problems", ())
@@ -148,12 +148,14 @@ def test_hosts_are_upgraded_one_by_one_and_no_answer_is_missed(old: Site, commit
         old.until(f"{node} is back", partial(is_new, old, node, pid))
         assert old.owner(node) == "n1"
         if node == "n3":
-            old.until("it knows why reports are missing", lambda: missing_reports(old) == {("n1", True), ("n2", True)})
+            old.until(
+                "n3 shows the missing reports as planned", lambda: missing_reports(old) == {("n1", True), ("n2", True)}
+            )
         if node == "n3" and commit == FIRST:
-            said = old.sh(node, f"sundog node add n4 --address 10.{NET}.0.4 2>&1 || true")
-            assert "earlier version" in said, said
+            output = old.sh(node, f"sundog node add n4 --address 10.{NET}.0.4 2>&1 || true")
+            assert "earlier version" in output, output
     old.until(
-        "all use the new format",
+        "all nodes use the new format",
         lambda: any("FORMAT" in old.lab.path(node, "/var/sundog/journal").read_text() for node in NODES),
     )
     old.until("all nodes report", lambda: missing_reports(old) == set())
@@ -169,7 +171,10 @@ def test_hosts_are_upgraded_one_by_one_and_no_answer_is_missed(old: Site, commit
 
 
 def added_groups_are_named_as_each_host_names_its_instances(site: Site) -> None:
-    """n1 loses its instances and the record of their form, as a host that is installed anew; the others keep dots."""
+    """Check that each host names the instances of a new group in its own form.
+
+    n1 loses its instances and the record of their form, like a reinstalled host. The other hosts keep the dots.
+    """
     site.sh(
         "n1",
         f"svcadm disable -s {COORDINATOR} && rm /var/sundog/dotted-instances /var/run/sundog/laid_out "

@@ -1,4 +1,4 @@
-"""Two hosts whose ping arbiter's target is a lab client (rule 9): a dead peer, an isolated host, a cut between them."""
+"""Two hosts with a lab client as their ping target (rule 9): a dead peer, an isolated host, and a split brain."""
 
 import json
 from pathlib import Path
@@ -29,7 +29,7 @@ def laid_out(folder: Path) -> Path:
 
 
 def with_one_link(folder: Path) -> Path:
-    """The network of the clients carries no heartbeat."""
+    """Write the files of a lab whose public network carries no heartbeat."""
     place = laid_out(folder)
     cluster = folder / "cluster.yaml"
     public = "  public:  {type: lan, network: 10.93.0.0/24}\n"
@@ -44,7 +44,7 @@ def arbiter(site: Kept, node: str) -> str:
 
 
 def test_the_survivor_of_two_takes_over_by_its_target_and_takes_the_other_in_again(site: Kept) -> None:
-    site.until("the arbiter stands by", lambda: arbiter(site, "n2").startswith("stands by:"), 60)
+    site.until("the tie-breaker stands by", lambda: arbiter(site, "n2").startswith("stands by:"), 60)
     holders = json.loads(site.sh("n2", "sundog quorum status --json"))["holders"]
     assert set(holders) == {"arbiter", *NODES} and holders["arbiter"]["state"] == f"stands by: {GATEWAY} answers"
     assert f"ping tie-breaker: {GATEWAY} answers; 1 must answer" in site.sh("n2", "sundog status")
@@ -53,7 +53,7 @@ def test_the_survivor_of_two_takes_over_by_its_target_and_takes_the_other_in_aga
     assert arbiter(site, "n2") == "votes in place of n1"
     site.lab.boot("n1")
     site.lab.wait_booted("n1", 60)
-    site.until("the arbiter stands by again", lambda: arbiter(site, "n2").startswith("stands by"), 60)
+    site.until("the tie-breaker stands by again", lambda: arbiter(site, "n2").startswith("stands by"), 60)
     site.until_owner("n1", "n2")
 
 
@@ -74,15 +74,15 @@ def test_the_host_that_is_cut_off_resets_itself_and_the_other_takes_over(site: K
 
 
 def test_two_hosts_cut_from_each_other_alone_come_to_one_owner_after_healing(site: Kept) -> None:
-    """Over the network where both reach the gateway they do not hear each other: both carry on, and one gives way."""
+    """Both nodes reach the gateway but not each other, so both continue. Afterwards one of them loses."""
     site.lab.cut("n1", None, "n2")
     site.until("n2 leads alone", lambda: site.status("n2").get("leader") == "n2", 60)
     site.until("n1 leads alone", lambda: "votes in place of n2" in arbiter(site, "n1"), 60)
     site.until("n2 has decided about the group", lambda: site.said("NODE-DOWN", "n2"), 60)
     site.lab.heal()
-    site.until("n2 gives way", lambda: site.said("GAVE-WAY", "n2"), 60)
+    site.until("n2 loses the split brain", lambda: site.said("GAVE-WAY", "n2"), 60)
     site.until(
-        "both agree",
+        "both nodes agree on the leader",
         lambda: (
             site.all_vote("n1")
             and site.status("n1").get("leader") == site.status("n2").get("leader") == "n1"
@@ -93,7 +93,7 @@ def test_two_hosts_cut_from_each_other_alone_come_to_one_owner_after_healing(sit
     if site.said("DOUBLE-OWNER", "n1"):
         site.until("the group waits for an operator", lambda: site.status("n2")["groups"]["tcp"]["wanted"] == "offline")
         site.sh("n2", "sundog group online tcp")
-    site.until("one owner", lambda: site.owner("n1") == site.owner("n2") is not None, 60)
+    site.until("both nodes agree on the owner", lambda: site.owner("n1") == site.owner("n2") is not None, 60)
     assert site.sh("n2", "ls /var/sundog/ledger.forked").strip()
 
 
@@ -101,13 +101,13 @@ def test_what_still_answers_is_not_taken_over(keeper: Keeper) -> None:
     site = keeper.site(with_one_link, Kept)
     site.lab.cut("n1", "private")
     waits = "10.93.0.100 of tcp still answers on the LAN: n1 may be alive"
-    site.until("n2 waits for what answers", lambda: waits in site.explained("n2"), 60)
+    site.until("n2 waits because the address answers", lambda: waits in site.explained("n2"), 60)
     assert waits in site.sh("n2", "sundog explain tcp", check=False)
-    site.until("n1 carries on as well", lambda: arbiter(site, "n1") == "votes in place of n2", 60)
-    site.until("n2 has taken n1 for dead", lambda: site.said("NODE-DOWN", "n2"), 60)
+    site.until("n1 continues too", lambda: arbiter(site, "n1") == "votes in place of n2", 60)
+    site.until("n2 has declared n1 down", lambda: site.said("NODE-DOWN", "n2"), 60)
     assert site.state("n1", "svc:/system/sundog/group:tcp") == "online"
     assert site.state("n2", "svc:/system/sundog/group:tcp") == "disabled"
     site.lab.heal()
-    site.until("n2 gives way", lambda: site.said("GAVE-WAY", "n2"), 60)
-    site.until("one owner", lambda: site.owner("n1") == site.owner("n2") == "n1", 90)
+    site.until("n2 loses the split brain", lambda: site.said("GAVE-WAY", "n2"), 60)
+    site.until("both nodes agree on the owner", lambda: site.owner("n1") == site.owner("n2") == "n1", 90)
     assert not site.said("DOUBLE-OWNER", "n1") and not site.said("GROUP-STARTING", "n2")

@@ -1,4 +1,4 @@
-"""A short storm of random faults; the long one is test/lab/chaos.py."""
+"""A short storm of random faults. test/lab/chaos.py runs the long test."""
 
 from pathlib import Path
 

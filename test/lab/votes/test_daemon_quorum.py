@@ -1,6 +1,6 @@
-"""Two hosts and a shared raw partition as the third vote: a host that wakes up after its lease, and other keys.
+"""Two hosts and a quorum disk: a host that resumes after its lease has expired, and mismatched keys.
 
-What the death of either and a cut between them do is in test_fault_matrix.py.
+test_fault_matrix.py covers the loss of either host and a partition between them.
 """
 
 import time
@@ -35,7 +35,7 @@ def test_a_paused_host_is_reset_when_it_wakes_up_after_its_lease(site: Kept) -> 
     site.lab.thaw("n1")
     site.until("n1 was reset", lambda: site.was_reset("n1"))
     site.lab.wait_booted("n1", 60)
-    site.until("n1 is back clean", lambda: site.owner("n1") == "n2")
+    site.until("n1 has rejoined without the group", lambda: site.owner("n1") == "n2")
     assert "10.82.0.100" not in site.sh("n1", "ipadm show-addr")
 
 
@@ -46,18 +46,18 @@ AS_NEW = "rm -rf /var/sundog/* /var/run/sundog/incarnation"
 @pytest.mark.timeout(360)
 @pytest.mark.parametrize("begun", ["true", AS_NEW], ids=["knows-the-ledger", "installed-anew"])
 def test_a_host_with_another_key_gets_no_vote_of_the_partition_and_the_other_goes_on(site: Kept, begun: str) -> None:
-    """Else the partition would be the second vote of either, and both would have the majority."""
+    """Otherwise the disk would give each node its second vote, and both would have quorum."""
     site.sh("n2", f"svcadm disable -s {COORDINATOR}; {ANOTHER_KEY}; {begun}; svcadm enable {COORDINATOR}")
-    site.until("the partition refuses n2", lambda: site.said("HOLDER-REFUSED", "n2"))
-    told = [line for line in site.sh("n2", "sundog log --local -n 50").splitlines() if "HOLDER-REFUSED" in line][-1]
-    assert "another key" in told and "same key_file" in told and "sundog quorum init-disk" in told
+    site.until("the quorum disk refuses n2", lambda: site.said("HOLDER-REFUSED", "n2"))
+    entry = [line for line in site.sh("n2", "sundog log --local -n 50").splitlines() if "HOLDER-REFUSED" in line][-1]
+    assert "another key" in entry and "same key_file" in entry and "sundog quorum init-disk" in entry
     stays_out(site, "n2")
     assert site.owner("n1") == "n1" and site.status("n1")["lease_s"]
     site.lab.kill("n1")
     stays_out(site, "n2")
     site.lab.boot("n1")
     site.lab.wait_booted("n1", 60)
-    site.until("n1 has its group again by its own vote and the partition's", lambda: site.owner("n1") == "n1")
+    site.until("n1 has its group again by its own vote and the quorum disk's", lambda: site.owner("n1") == "n1")
     stays_out(site, "n2")
     site.sh("n2", f"svcadm disable -s {COORDINATOR}; cp -p /root/key /etc/sundog/key; svcadm enable {COORDINATOR}")
     site.until("n2 is in the cluster", lambda: site.owner("n2") == "n1" and site.status("n2").get("lease_s"))
@@ -66,16 +66,16 @@ def test_a_host_with_another_key_gets_no_vote_of_the_partition_and_the_other_goe
 def test_the_key_is_changed_while_all_coordinators_are_disabled(site: Kept) -> None:
     for node in NODES:
         site.sh(node, f"svcadm disable -s {COORDINATOR}; yes new | head -c 32 | base64 > /etc/sundog/key")
-    # The votes of another key are watched before they are given up.
+    # Votes under another key are first monitored for activity, and only then overwritten.
     site.lab.exec("n2", ["sundog", "quorum", "init-disk", "/dev/rdsk/c0t5d0s6", "--force", "sundog"], timeout=60)
     site.start()
     site.until("the group is online again", lambda: site.owner("n1") and site.owner("n1") == site.owner("n2"))
-    site.until("the partition votes again", lambda: site.holder("n1", "disk1").get("state") == "answers")
+    site.until("the quorum disk votes again", lambda: site.holder("n1", "disk1").get("state") == "answers")
     assert "disk1 disk answers" in site.sh("n1", "sundog quorum status | awk '{print $1, $2, $NF}'")
 
 
 def stays_out(site: Kept, node: str) -> None:
-    """For three timeouts it neither leads nor has a lease, and nothing runs there."""
+    """Check for three timeouts that the node has no leader, no lease and not the group's address."""
     until = time.monotonic() + 9
     answers = 0
     while time.monotonic() < until or answers < 3:

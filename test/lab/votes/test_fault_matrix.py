@@ -1,6 +1,6 @@
-"""Two hosts and a shared partition as the third vote: after any single fault every group is online on exactly one.
+"""Two hosts and a quorum disk: after any single fault, every group is online on exactly one host.
 
-Once with no more than that, and once with a serial line, heartbeats on the partition, and controllers that fence.
+The first lab has nothing else. The second adds a serial line, disk heartbeats, and BMCs for fencing.
 """
 
 import json
@@ -38,7 +38,7 @@ def disk_of_both(lab: Lab, fault: str = "fail") -> None:
         lab.disk(node, DISK, fault)
 
 
-#: Name -> what breaks; no owner needs to feel it. A fault concerns the owner, n1, or what both share.
+#: Faults, by name, that must not disturb the group on its owner n1.
 HARMLESS: dict[str, Callable[[Lab], None]] = {
     "other node": lambda lab: lab.kill("n2"),
     "private LAN": lambda lab: lab.cut("n1", "private"),
@@ -50,12 +50,12 @@ HARMLESS: dict[str, Callable[[Lab], None]] = {
 
 
 def holders(site: Kept) -> list[str]:
-    """The nodes whose kernel has the group's address."""
+    """Return the nodes whose kernel has the group's address."""
     return [node for node in NODES if site.has_address(node)]
 
 
 def carrier(site: Kept) -> Optional[str]:
-    """The node that has a lease and the group online, by its own ledger."""
+    """Return the node that has a lease and, by its own ledger, runs the group."""
     return next(
         (
             node
@@ -81,13 +81,13 @@ def epoch(site: Kept, ask: str = "n1") -> int:
 
 
 def stays_online(site: Kept, ask: str, before: int) -> None:
-    time.sleep(2 * TIMEOUT_S)  # nothing is to happen, so nothing can be awaited
+    time.sleep(2 * TIMEOUT_S)  # no event is expected, so there is none to wait for
     assert (carried(site), epoch(site, ask)) == ("n1", before)
 
 
 def felt(site: Kept) -> None:
-    """Whoever is cut off, or dead, has no lease any more; the other may well be the owner already."""
-    site.until("the fault is felt", lambda: sum(bool(site.status(node).get("lease_s")) for node in NODES) == 1)
+    """Wait until the isolated or dead node has no lease. The other node may already be the owner."""
+    site.until("only one node has a lease", lambda: sum(bool(site.status(node).get("lease_s")) for node in NODES) == 1)
 
 
 @pytest.mark.parametrize("fault", HARMLESS)
@@ -107,7 +107,7 @@ def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_shared_partitio
         assert carried(site) == alive
         site.lab.boot(dead)
         site.until(
-            "the dead host is back",
+            "the failed node has rejoined",
             lambda dead=dead, alive=alive: (
                 site.owner(dead) == alive
                 and site.status(alive)["nodes"][dead]["state"] == "up"
@@ -124,12 +124,12 @@ def test_a_host_cut_off_from_its_peer_and_without_the_majority_stops_before_the_
     owner = carried(site)
     site.lab.heal()
     other = next(node for node in NODES if node != owner)
-    site.until("the other is back clean", lambda: site.owner(other) == owner, 60)
+    site.until("the other node has rejoined without the group", lambda: site.owner(other) == owner, 60)
     assert ADDRESS not in site.sh(other, "ipadm show-addr")
     assert owner == "n1" or site.was_reset("n1")
 
 
-# ---- with everything that two hosts can have
+# ---- two hosts with every kind of heartbeat link, and fencing
 
 SERIAL = "a"
 PASSWORD = "/etc/sundog/bmc"
@@ -140,7 +140,7 @@ LINKS = (
 
 
 def equipped(folder: Path) -> Path:
-    """A lab of two such hosts, their controllers on a network of their own."""
+    """Write the files of a lab with all heartbeat links, and with BMCs on a separate network."""
     file = layout(
         folder,
         "mxe",
@@ -184,7 +184,7 @@ def whole(keeper: Keeper) -> Kept:
     return site
 
 
-#: Name -> what breaks, and how it is mended.
+#: For each fault by name, the functions that inject it and undo it.
 EQUIPPED: dict[str, tuple[Callable[[Lab], None], Callable[[Lab], None]]] = {
     "private LAN": (lambda lab: lab.cut("n1", "private"), Lab.heal),
     "public LAN": (lambda lab: lab.cut("n1", "public"), Lab.heal),
@@ -199,14 +199,14 @@ EQUIPPED: dict[str, tuple[Callable[[Lab], None], Callable[[Lab], None]]] = {
 
 @pytest.mark.parametrize("fault", EQUIPPED)
 def test_with_every_path_no_single_one_of_them_is_missed(whole: Kept, fault: str) -> None:
-    breaks, mends = EQUIPPED[fault]
+    inject, undo = EQUIPPED[fault]
     before = epoch(whole)
-    breaks(whole.lab)
+    inject(whole.lab)
     try:
         stays_online(whole, "n1", before)
         assert whole.lab.init_pids() == whole.inits
     finally:
-        mends(whole.lab)
+        undo(whole.lab)
 
 
 @pytest.mark.parametrize("dead, alive", [("n2", "n1"), ("n1", "n2")])
@@ -214,5 +214,5 @@ def test_with_every_path_the_power_of_either_is_cut(whole: Kept, dead: str, aliv
     before = epoch(whole)
     whole.lab.kill(dead)
     whole.until(f"{alive} alone has the group", lambda: whole.owner(alive) == alive and holders(whole) == [alive], 60.0)
-    whole.until(f"{alive} has missed {dead}", lambda: whole.said("NODE-DOWN", alive), 60.0)
+    whole.until(f"{alive} has declared {dead} down", lambda: whole.said("NODE-DOWN", alive), 60.0)
     assert epoch(whole, alive) == before + (dead == "n1")

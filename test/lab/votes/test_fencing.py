@@ -1,4 +1,4 @@
-"""Nodes are switched off by real controllers: ipmitool, Redfish, a ClusterLabs agent and an operator's word."""
+"""Power fencing through the lab's BMCs with ipmitool, Redfish and a ClusterLabs agent, and manual confirmation."""
 
 import json
 from pathlib import Path
@@ -20,7 +20,7 @@ NET = 87
 PASSWORD = "/etc/sundog/bmc"
 INTERFACES = ("net0", "net1", "net2")
 DEBIAN_LIBRARIES = Path("/usr/lib/python3/dist-packages")
-#: Takes connections and says nothing, until its input ends.
+#: A server that accepts connections and never responds, until its input ends.
 MUTE = "import socket, sys; door = socket.create_server(('', 8443)); print(flush=True); sys.stdin.read()"
 
 
@@ -59,12 +59,12 @@ def manual(_: str) -> dict[str, Any]:
 
 
 def each(*levels: Any) -> dict[str, list[dict[str, Any]]]:
-    """The section `fence`: these levels for every node."""
+    """Return the section `fence`, with these levels for every node."""
     return {node: [level(node) for level in levels] for node in NODES}
 
 
 def fenced(folder: Path) -> Path:
-    """A lab of three nodes with controllers on a network of their own, and a second group."""
+    """Write the files of a lab of three nodes with BMCs on a separate network, and a second group."""
     file = layout(folder, "fen", NET, NODES)
     lab = json.loads(file.read_text())
     lab["networks"]["admin"] = {"subnet": f"172.31.{NET}.0/24"}
@@ -73,7 +73,7 @@ def fenced(folder: Path) -> Path:
         lab["nodes"][node]["bmc"] = {"address": {"admin": f"{bmc(node)}/24"}, "password": "s3cret"}
     (folder / "bmc").write_text("s3cret\n")
     lab["files"][PASSWORD] = {"from": "bmc", "mode": "0600"}
-    # Nodes do not have Debian's Python libraries. The agents get those that they import, in their own folder.
+    # Nodes do not have Debian's Python libraries, so the agents get the ones they import in their own directory.
     for pattern in ("pexpect/*.py", "ptyprocess/*.py", "pycurl.*.so"):
         for path in DEBIAN_LIBRARIES.glob(pattern):
             lab["files"][f"/usr/share/fence/{path.relative_to(DEBIAN_LIBRARIES)}"] = str(path)
@@ -95,7 +95,7 @@ def site(keeper: Keeper) -> Kept:
 
 
 def group(site: Kept, name: str) -> dict[str, Any]:
-    """What n2 knows of a group; nothing while it does not answer."""
+    """Return the group's status according to n2, or {} if n2 does not answer."""
     return dict(site.status("n2").get("groups", {}).get(name, {}))
 
 
@@ -118,8 +118,8 @@ def test_a_password_file_that_others_can_read_is_not_used_and_syslog_says_so(sit
     site.configure(fence=each(ipmi, manual))
     site.sh("n2", f"chmod 644 {PASSWORD}")
     assert f"chmod 600 {PASSWORD}" in site.sh("n2", "sundog fence test n1; true")
-    told = r"grep 'sundog: \[ID 702911 daemon\.warning\] FENCE-UNREACHABLE .*chmod 600' /var/adm/messages"
-    site.until("syslog has it", lambda: site.sh("n2", told, check=False))
+    find_warning = r"grep 'sundog: \[ID 702911 daemon\.warning\] FENCE-UNREACHABLE .*chmod 600' /var/adm/messages"
+    site.until("syslog has the warning", lambda: site.sh("n2", find_warning, check=False))
     assert f"chmod 600 {PASSWORD}" in site.sh("n2", "sundog check /etc/sundog/cluster.yaml --here; true")
     site.sh("n2", f"chmod 600 {PASSWORD}")
     assert states(site) == ["on", "operator"]
@@ -129,20 +129,23 @@ def test_a_password_file_that_others_can_read_is_not_used_and_syslog_says_so(sit
 def test_a_node_that_hangs_is_switched_off_by_its_peer_and_its_groups_come_up(site: Kept, level: Any) -> None:
     site.configure(fence=each(level, manual))
     assert states(site) == ["on", "operator"]
-    # Paused, it cannot reset itself: only its controller can end it.
+    # A frozen host cannot reset itself, so only its BMC can stop it.
     site.lab.freeze("n1")
     is_switched_off_and_on(site)
 
 
 def test_a_controller_that_hangs_delays_nobody_else_and_then_ipmi_switches_off_the_node_that_hangs(site: Kept) -> None:
-    """n1's controller takes connections and says nothing; the group of a hanging n1 waits, others move meanwhile."""
+    """n1's BMC accepts connections and never responds.
+
+    The group of the frozen n1 waits, while other groups can move.
+    """
     hangs = {**redfish("n1"), "address": f"172.31.{NET}.103", "port": 8443, "timeout": "5m"}
     site.configure(fence={**each(ipmi), "n1": [hangs, ipmi("n1")]})
     with site.lab.popen("n3", ["/usr/bin/python3", "-IS", "-c", MUTE], stdin=PIPE, stdout=PIPE) as mute:
         assert mute.stdout is not None and mute.stdout.readline()
         site.until("the other group is online", lambda: group(site, "other").get("state") == "online", PATIENCE_S)
         site.lab.freeze("n1")
-        site.until("its fencing has begun", lambda: site.said("FENCING", "n2", "n3"), PATIENCE_S)
+        site.until("the fencing of n1 has begun", lambda: site.said("FENCING", "n2", "n3"), PATIENCE_S)
         before = group(site, "other")["owner"]
         for _ in range(3):
             site.sh("n3", "sundog group move other")
@@ -156,7 +159,7 @@ def test_a_node_without_networks_is_off_before_its_groups_start(site: Kept) -> N
     site.configure(fence=each(ipmi))
     for interface in INTERFACES:
         site.lab.unplug("n1", interface)
-    # The node also resets itself. A controller that is asked during the reset finds it off.
+    # The node also resets itself. If the BMC is queried during the reset, it reports that the power is off.
     is_switched_off_and_on(site, (Device.done, Device.found))
     for interface in INTERFACES:
         site.lab.plug("n1", interface)
@@ -178,10 +181,12 @@ def test_without_its_plug_a_node_holds_its_groups_until_an_operator_confirms(sit
     assert "still sending heartbeats" in site.sh("n2", f"{confirm} --yes 2>&1; true")
     site.lab.kill("n1", plug=True)
     waits = "waits for fencing of n1: ipmi"
-    site.until("it is said why", lambda: waits in group(site, "tcp").get("why", ""), PATIENCE_S)
+    site.until(
+        "the status gives the reason for the wait", lambda: waits in group(site, "tcp").get("why", ""), PATIENCE_S
+    )
     assert confirm in site.sh("n2", "sundog explain tcp")
     assert group(site, "tcp")["owner"] == "n1"
-    # The others go on meanwhile.
+    # Other groups can still move meanwhile.
     site.sh("n3", "sundog group move other")
     site.sh("n2", f"{confirm} --yes")
     goes_elsewhere(site)
@@ -190,7 +195,7 @@ def test_without_its_plug_a_node_holds_its_groups_until_an_operator_confirms(sit
     assert " not answer " in site.status("n2")["fence"]["n1"][0]["error"]
     assert "nodes removed: n1" in site.lab.exec("n2", remove.split(), timeout=PATIENCE_S).stdout
     site.until(
-        "its devices and its place in groups are gone",
+        "n1 is gone from the fence section and from all groups",
         lambda: '"n1"' not in site.sh("n2", "cat /etc/sundog/cluster.yaml"),
         PATIENCE_S,
     )

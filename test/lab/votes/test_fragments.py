@@ -1,4 +1,4 @@
-"""Three hosts whose switches drop the fragments of large datagrams, and a ledger that is larger than one."""
+"""Three hosts whose switches drop IP fragments, and a ledger that does not fit in one packet."""
 
 import random
 import string
@@ -15,7 +15,7 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
 
 NODES = ("n1", "n2", "n3")
-GROUPS = 60  # of a node that is not there, with names that do not compress
+GROUPS = 60  # groups of an absent node, with names that do not compress
 AWAY = "nodes:\n  away: {votes: 0, addresses: [10.94.0.9]}\n"
 
 

@@ -1,4 +1,4 @@
-"""Two hosts with two LANs, one of them IPv6, a serial line and two shared partitions, one of which votes."""
+"""Heartbeat links of two hosts: an IPv4 and an IPv6 LAN, a serial line, and two disks, one of which also votes."""
 
 import os
 from pathlib import Path
@@ -53,7 +53,7 @@ def whole(keeper: Keeper) -> Kept:
 
 
 def listed(site: Kept, ask: str) -> dict[str, str]:
-    """ "TO FROM LINK" -> state, as `sundog link list` says it there."""
+    """Return the states that `sundog link list` prints on `ask`, under the key "TO FROM LINK"."""
     rows: list[list[str]] = [line.split() for line in site.sh(ask, "sundog link list").splitlines()[1:]]
     return {" ".join(row[:3]): row[3] for row in rows if len(row) > 3 and row[0] in NODES}
 
@@ -61,7 +61,7 @@ def listed(site: Kept, ask: str) -> dict[str, str]:
 def test_a_serial_line_alone_keeps_both_hosts_in_the_cluster(whole: Kept) -> None:
     whole.lab.cut("n1")
     whole.until(
-        "both know that only the line works",
+        "both nodes show the LANs as lost",
         lambda: all(
             [
                 whole.links(ask).get(f"{to} {frm} {lan}")
@@ -86,21 +86,21 @@ def test_noise_on_the_line_does_no_harm(whole: Kept) -> None:
     before = whole.status("n1")["counters"]["damaged"]
     bursts = [os.urandom(300).hex() + "7e7d7e" for _ in range(20)]
     whole.lab.exec("n2", ["/usr/bin/python3", "-IS", "-c", NOISE, *bursts])
-    whole.until("n1 has counted it", lambda: whole.status("n1")["counters"]["damaged"] > before)
-    whole.until("the line works on", lambda: whole.links("n1").get("n1 n2 com1") == "up")
+    whole.until("n1 has counted damaged frames", lambda: whole.status("n1")["counters"]["damaged"] > before)
+    whole.until("the serial line still works", lambda: whole.links("n1").get("n1 n2 com1") == "up")
     assert whole.owner("n2") == "n1"
 
 
 def test_a_pulled_cable_is_told_on_both_sides_and_told_again_when_it_is_back(whole: Kept) -> None:
     whole.lab.unplug("n1", "term/a")
-    whole.until("the loss is told", lambda: all(whole.said("LINK-LOST", node) for node in NODES))
+    whole.until("the loss is reported", lambda: all(whole.said("LINK-LOST", node) for node in NODES))
     whole.until(
-        "the leader knows it of both",
+        "the line is lost in both directions",
         lambda: {state for way, state in whole.links("n2").items() if way.endswith("com1")} == {"lost"},
     )
     whole.remember()
     whole.lab.plug("n1", "term/a")
-    whole.until("the return is told", lambda: all(whole.said("LINK-BACK", node) for node in NODES))
+    whole.until("the return is reported", lambda: all(whole.said("LINK-BACK", node) for node in NODES))
     assert whole.owner("n2") == "n1"
 
 
@@ -109,17 +109,17 @@ def test_a_host_that_loses_a_disk_is_told_of_by_the_other_once_and_told_of_again
     whole: Kept, disk: str
 ) -> None:
     whole.lab.disk("n1", DISKS[disk], "fail")
-    whole.until("n2 tells of it", lambda: whole.said("LINK-LOST", "n2"))
+    whole.until("n2 logs the loss", lambda: whole.said("LINK-LOST", "n2"))
     whole.until(
-        "it is in the matrix on both",
+        "both nodes list the disk link as lost",
         lambda: all(
             [whole.links(ask).get(f"{to} {frm} disk:{disk}") for to, frm in (NODES, NODES[::-1])] == ["lost"] * 2
             for ask in NODES
         ),
     )
     whole.lab.disk("n1", DISKS[disk], "ok")
-    whole.until("n2 tells of the return", lambda: whole.said("LINK-BACK", "n2"))
-    whole.until("n1 sees n2 there", lambda: whole.links("n1").get(f"n1 n2 disk:{disk}") == "up")
+    whole.until("n2 logs the return", lambda: whole.said("LINK-BACK", "n2"))
+    whole.until("n1 receives the disk heartbeat of n2", lambda: whole.links("n1").get(f"n1 n2 disk:{disk}") == "up")
     assert not whole.said("LINK-LOST", "n1") and whole.said("DISK-FAILED", "n1")
     assert len(whole.said("LINK-LOST", "n2")) == 1
     assert whole.owner("n2") == "n1"
@@ -128,7 +128,7 @@ def test_a_host_that_loses_a_disk_is_told_of_by_the_other_once_and_told_of_again
 def test_an_address_that_goes_and_comes_back_is_used_again(whole: Kept) -> None:
     address = whole.sh("n2", "ipadm show-addr -p -o addrobj,addr | grep fd00").split(":")[0]
     whole.sh("n2", f"ipadm delete-addr {address}")
-    whole.until("the loss is told", lambda: whole.links("n1").get("n1 n2 private") == "lost")
+    whole.until("the loss is reported", lambda: whole.links("n1").get("n1 n2 private") == "lost")
     assert whole.owner("n2") == "n1"
     whole.sh("n2", f"ipadm create-addr -T static -a fd00:89::2/64 {address}")
     whole.until("the link works again", lambda: whole.links("n1").get("n1 n2 private") == "up")
@@ -141,4 +141,4 @@ def test_a_configuration_travels_over_the_network_of_ipv6(whole: Kept) -> None:
         "sed 's/^groups:/recovery: {window: 30m}\\ngroups:/' /etc/sundog/cluster.yaml > /tmp/new.yaml"
         " && sundog apply /tmp/new.yaml",
     )
-    whole.until("n2 has it", lambda: "window: 30m" in whole.sh("n2", "cat /etc/sundog/cluster.yaml"))
+    whole.until("n2 has the new configuration", lambda: "window: 30m" in whole.sh("n2", "cat /etc/sundog/cluster.yaml"))

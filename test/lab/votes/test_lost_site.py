@@ -1,4 +1,4 @@
-"""The sections of docs/disaster-recovery.md on a lost vote disk and a lost site, typed as they stand."""
+"""Runs verbatim the sections of docs/disaster-recovery.md on a lost quorum disk and a lost site."""
 
 import re
 from pathlib import Path
@@ -30,13 +30,13 @@ def two_and_a_disk(folder: Path) -> Path:
 
 
 def steps(heading: str) -> list[Step]:
-    """The commands of the first example under a heading, each with what the page shows of it."""
+    """Return the commands of the first example under a heading, each with the output that the page shows."""
     block = PAGE.read_text(encoding="utf-8").partition(f"## {heading}\n")[2].split("```")[1]
     return [Step(*found) for found in re.findall(r"^(n\d)# ([^\n]*)\n(.*?)(?=^n\d# |\Z)", block, re.M | re.S)]
 
 
 def words(text: str) -> str:
-    """Without colours, progress lines, line breaks and the ledger's version."""
+    """Return the text without colours, progress lines, line breaks and the ledger's version."""
     text = re.sub(r"[^\n]*\r\x1b\[K|\x1b\[\d*m", "", text)
     return " ".join(re.sub(r"(version|ledger) \d+", r"\1 N", text).split())
 
@@ -61,7 +61,7 @@ def test_a_vote_disk_is_replaced_and_then_one_node_outlives_the_other_and_the_di
     type_section(site, "A lost vote disk")
     site.until("the new disk votes", lambda: site.all_vote("n2"), PATIENCE_S)
 
-    # n1 goes on with the disk for a while, so that it has the higher ballot and the newer ledger when it is lost.
+    # n1 continues with the disk for a while, so that it has the higher ballot and the newer ledger when it is lost.
     site.sh("n2", f"svcadm disable -s {COORDINATOR}")
     site.lab.disk("n2", NEW_DISK, "fail")
     site.until("n1 leads", lambda: site.status("n1").get("leader") == "n1", PATIENCE_S)
@@ -77,6 +77,6 @@ def test_a_vote_disk_is_replaced_and_then_one_node_outlives_the_other_and_the_di
     site.lab.wait_booted("n1", PATIENCE_S)
     site.until("n1 has its vote back", lambda: site.holder("n2", "n1").get("votes"), PATIENCE_S)
     site.lab.disk("n2", NEW_DISK, "ok")
-    site.until("all vote", lambda: site.all_vote("n2") and site.owner("n1") == "n2", PATIENCE_S)
+    site.until("all voters vote", lambda: site.all_vote("n2") and site.owner("n1") == "n2", PATIENCE_S)
     assert not site.was_reset("n2") and server_pid(site) == pid
     assert site.said("QUORUM-FORCED", "n2") and site.said("QUORUM-SUPERSEDED", "n1")

@@ -1,4 +1,4 @@
-"""A disk that pauses holds up only the threads that use it, though a fork on illumos would wait for them."""
+"""A disk that pauses blocks only the threads that use it, although a fork on illumos would wait for them."""
 
 import contextlib
 import time
@@ -44,13 +44,13 @@ def two_hosts(folder: Path) -> Path:
 
 
 class Pausing(Kept):
-    """/var/sundog of n1 is on a disk that can hang."""
+    """A site where /var/sundog of n1 is on a disk that can hang."""
 
     def prepare(self) -> None:
         self.lab.exec("n1", ["zpool", "create", "-f", "-m", "/var/sundog", "vartank", f"/dev/dsk/{VAR_DISK}"])
 
     def waits_for_disk(self, node: str, module: str) -> bool:
-        """Is a thread of that daemon in disk I/O now?"""
+        """Return whether a thread of that daemon is blocked in disk I/O."""
         with contextlib.suppress(OSError):  # a process or thread has just ended
             return any(
                 wait.read_text() == "request_wait_answer"
@@ -71,7 +71,7 @@ def test_no_host_is_reset_when_the_vote_disk_pauses_for_20_s(site: Pausing) -> N
     try:
         for node in NODES:
             site.lab.disk(node, VOTE_DISK, "hang")
-        time.sleep(PAUSE_S)  # nothing is to happen, so nothing can be awaited
+        time.sleep(PAUSE_S)  # no event is expected, so there is none to wait for
         assert site.lab.init_pids() == site.inits
         assert all(site.status(node).get("lease_s") for node in NODES)
     finally:
@@ -105,5 +105,5 @@ def test_a_root_disk_may_hang_for_longer_than_a_lease_within_its_own_limit(site:
         assert "no answer" in site.status("n1")["host"]["root_disk"]
     finally:
         site.lab.disk("n1", VAR_DISK, "ok")
-    site.until("the disk is well again", lambda: site.status("n1")["host"]["root_disk"] == "well")
+    site.until("the disk is healthy again", lambda: site.status("n1")["host"]["root_disk"] == "well")
     assert (site.owner("n2"), site.lab.init_pids()) == ("n1", site.inits)

@@ -1,6 +1,7 @@
-"""A host that is sick resets itself or says so: a full process table, no memory, a root disk or an end that hangs.
+"""An unhealthy host resets itself or reports the problem.
 
-And a user space that stands still, and a failfast that is told to end.
+The faults are a full process table, exhausted memory, a hanging root disk, a hanging shutdown, a frozen user space, and
+requests to stop failfast.
 """
 
 import json
@@ -22,11 +23,11 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(240), pytest.mark.xdist_group
 
 NODES = ("n1", "n2", "n3")
 PASSWORD = "s3cret"
-#: A busy machine may hold up a daemon for seconds, and this is about what does not come back by itself.
+#: A busy machine may delay a daemon for seconds, and these tests are about faults that do not pass.
 TIMEOUT_S = 6
 COUNTDOWN_S = 15
 VAR_DISK = "c0t2d0s0"
-#: While that file is there, which no boot outlives, the server does not stop.
+#: The server's stop hangs while this file exists. A reboot removes it.
 ENDLESS = "/tmp/endless"
 SERVER = (
     "exec, start: '/usr/bin/sleep 100000 & echo $! > /tmp/server', timeout: 9m, "
@@ -38,10 +39,10 @@ FILL = "head -c 4194304 /dev/urandom >> /var/sundog/filler; echo x >> /var/sundo
 
 
 class Sick(Kept):
-    """A cluster whose group runs on n1, and what may befall n1."""
+    """A cluster whose group runs on n1, with helpers for the host faults of n1."""
 
     def sh(self, node: str, line: str, check: bool = True) -> str:
-        """As the Site's, with the patience that a host without processes or memory takes."""
+        """Like `Site.sh`, but without `check` a timeout is tolerated too, as on a host without processes or memory."""
         try:
             return str(self.lab.exec(node, ["/bin/sh", "-c", line], check=check, timeout=60).stdout)
         except (LabError, subprocess.TimeoutExpired):
@@ -51,10 +52,10 @@ class Sick(Kept):
 
     def mend(self) -> None:
         super().mend()
-        self.until("failfast is told how this host ends", self.failfast_is_known)
+        self.until("the status shows the running failfast", self.failfast_is_known)
 
     def failfast_is_known(self) -> bool:
-        """The status names one that has ended until its successor has answered."""
+        """Return whether the status names a live failfast. It names the old one until the successor has answered."""
         pid = self.host("n1").get("failfast", {}).get("pid")
         return bool(pid) and Path(f"/proc/{self.lab.pid('n1')}/root/proc/{pid}").exists()
 
@@ -62,14 +63,17 @@ class Sick(Kept):
         self.until(f"{node} is reset", lambda: self.was_reset(node), 60)
 
     def back(self) -> None:
-        """A host of the lab boots faster than it is missed: the group may come back to it."""
+        """Wait until the group is online on any node.
+
+        A lab host can reboot before its absence is detected, so the group may return to it.
+        """
         self.until("the group is online again", lambda: self.owner("n2") is not None, 90)
 
     def counts(self) -> None:
         self.until("the watchdog counts", lambda: self.host("n1").get("failfast", {}).get("watchdog") == "counting", 60)
 
     def pids(self, node: str, words: str) -> list[int]:
-        """Pids on this machine, parents first."""
+        """Return the lab machine's pids of the node's processes with `words` in their command line, parents first."""
         return sorted(pid for pid in processes(self.lab, node) if words in command_line(pid))
 
     def host(self, node: str) -> dict[str, Any]:
@@ -77,7 +81,9 @@ class Sick(Kept):
 
 
 def probed(folder: Path) -> Path:
-    """Probes that act after the shortest time. For a group that does not stop the cluster itself fences nobody."""
+    """Write the files of a lab whose host checks act after the shortest time, and where a failed stop
+    fences no node.
+    """
     sections = (
         "protection:\n  processes: {action: reset, within: 5s}\n  memory: {action: report, within: 5s}\n"
         "  shutdown: 10s\nrecovery: {on_stop_failed: block}\n"
@@ -114,9 +120,9 @@ def test_an_owner_whose_process_table_is_full_resets_itself_without_a_new_proces
 def test_a_standby_whose_process_table_is_full_is_unfit_and_stays_up(quick: Sick) -> None:
     with Limited(quick.lab, "n2", "pids") as limit:
         limit.set("pids.max", "1")
-        quick.until("n2 says so", lambda: "no process" in quick.host("n2").get("processes", ""))
+        quick.until("n2 reports its full process table", lambda: "no process" in quick.host("n2").get("processes", ""))
         quick.until(
-            "nothing is placed there",
+            "n2 is excluded from placement",
             lambda: any(
                 one["node"] == "n2" and "no process can be started" in one["verdict"]
                 for one in quick.answer("n1", "explain", group="tcp").get("candidates", ())
@@ -124,9 +130,9 @@ def test_a_standby_whose_process_table_is_full_is_unfit_and_stays_up(quick: Sick
         )
         assert "n2 is not well: no process can be started" in quick.sh("n2", "sundog status")
         quick.sh("n1", "sundog group move tcp")
-        quick.until("it goes past n2", lambda: quick.owner("n1") == "n3")
+        quick.until("the group skips n2", lambda: quick.owner("n1") == "n3")
         limit.set("pids.max", "max")
-        quick.until("n2 is well again", lambda: quick.host("n2").get("processes") == "well", 30)
+        quick.until("n2 is healthy again", lambda: quick.host("n2").get("processes") == "well", 30)
     assert quick.lab.init_pids() == quick.inits
 
 
@@ -135,15 +141,20 @@ def test_memory_that_cannot_be_had_is_reported(quick: Sick) -> None:
     status = Path(f"/proc/{pid}/status").read_text()
     size = next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmSize")) << 10
     quick.sh("n1", f"prlimit --pid {quick.pid('n1')} --as={size + (4 << 20)}:")
-    quick.until("it is told", lambda: "16 MiB of memory cannot be allocated" in quick.host("n1").get("memory", ""))
+    quick.until(
+        "the problem is reported", lambda: "16 MiB of memory cannot be allocated" in quick.host("n1").get("memory", "")
+    )
     assert quick.said("HOST-SICK", "n1")
     quick.sh("n1", f"prlimit --pid {quick.pid('n1')} --as=unlimited:")
-    quick.until("it is well again", lambda: quick.host("n1").get("memory") == "well")
+    quick.until("memory is healthy again", lambda: quick.host("n1").get("memory") == "well")
     assert quick.lab.init_pids() == quick.inits
 
 
 def test_a_host_without_memory_is_reset_by_failfast(quick: Sick) -> None:
-    """Who asks for a page waits for ever. In the lab uadmin(2) is a process, which is left outside as the kernel is."""
+    """Every request for a page blocks forever.
+
+    The lab's uadmin(2) is a process, exempt from the limit like a kernel.
+    """
     failfast = quick.pids("n1", "sundog.failfast.main")
     kernel = [pid for pid in processes(quick.lab, "n1") if "zfs-fuse" in command_line(pid)]
     ready = child_of(failfast[0], processes(quick.lab, "n1"))
@@ -159,29 +170,33 @@ def test_a_failfast_that_is_restarted_holds_on_and_one_that_is_disabled_waits_un
 ) -> None:
     first = quick.host("n1")["failfast"]["pid"]
     quick.sh("n1", f"svcadm restart {FAILFAST}")
-    quick.until("another one is told", lambda: quick.host("n1").get("failfast", {}).get("pid") not in (None, first))
+    quick.until(
+        "the status shows a new failfast", lambda: quick.host("n1").get("failfast", {}).get("pid") not in (None, first)
+    )
     quick.sh("n1", f"svcadm disable {FAILFAST}")
-    quick.until("SMF waits for it", lambda: quick.state("n1", FAILFAST) == "online*")
+    quick.until("SMF waits for failfast", lambda: quick.state("n1", FAILFAST) == "online*")
     assert quick.owner("n2") == "n1"
     quick.sh("n1", "sundog group offline tcp")
-    quick.until("it has ended", lambda: quick.state("n1", FAILFAST) == "disabled")
+    quick.until("failfast has ended", lambda: quick.state("n1", FAILFAST) == "disabled")
     assert quick.lab.init_pids() == quick.inits
 
 
 def test_a_second_failfast_is_refused_and_the_group_and_its_host_live_on(quick: Sick) -> None:
     first = quick.host("n1")["failfast"]["pid"]
-    for arguments, status, said in (
+    for arguments, status, expected in (
         ("--help", 0, "usage: sundog-failfast"),
         ("--version", 2, "takes no arguments"),
         ("", 1, "another sundog-failfast is already running on this host"),
     ):
         text = quick.sh("n1", f"/usr/lib/sundog/sundog-failfast {arguments} 2>&1; echo status $?")
-        assert said in text and text.endswith(f"status {status}\n"), text
+        assert expected in text and text.endswith(f"status {status}\n"), text
     time.sleep(2 * TIMEOUT_S + 1)  # more than twice as long as a lease
     assert quick.lab.init_pids() == quick.inits and quick.owner("n2") == "n1"
     assert quick.host("n1")["failfast"]["pid"] == first and not quick.said("FAILFAST-SILENT", "n1")
     quick.sh("n1", f"kill -9 {first}")
-    quick.until("SMF starts another one", lambda: quick.host("n1").get("failfast", {}).get("pid") not in (None, first))
+    quick.until(
+        "SMF starts another failfast", lambda: quick.host("n1").get("failfast", {}).get("pid") not in (None, first)
+    )
     assert quick.lab.init_pids() == quick.inits and quick.owner("n2") == "n1"
 
 
@@ -194,9 +209,9 @@ def test_a_host_that_hangs_while_it_stops_is_reset_and_its_group_starts_elsewher
 
 
 def with_controllers(folder: Path) -> Path:
-    """Two hosts with watchdogs, a partition that votes, and a disk that can hang."""
+    """Write the files of a lab of two hosts with watchdogs, a quorum disk, and a disk that can hang."""
     addresses = {node: f"192.168.87.10{number}" for number, node in enumerate(NODES[:2], 1)}
-    # ipmi_sim moves the end of a countdown only in its interrupt: without one it resets a host that strokes, too.
+    # ipmi_sim extends a countdown only in its interrupt. Without one, it resets a host despite its keepalives.
     watchdog = {
         "type": "ipmi",
         "interface": "lanplus",
@@ -228,7 +243,7 @@ def with_controllers(folder: Path) -> Path:
 
 
 class Watched(Sick):
-    """/var/sundog of n1 is on the disk that can hang; what hangs would hold up the machine if it were ext4."""
+    """A site where /var/sundog of n1 is on the disk that can hang. With ext4, a hang would block the lab machine."""
 
     def prepare(self) -> None:
         self.lab.exec("n1", ["zpool", "create", "-f", "-m", "/var/sundog", "vartank", f"/dev/dsk/{VAR_DISK}"])
@@ -237,11 +252,11 @@ class Watched(Sick):
         self.lab.disk("n1", VAR_DISK, "ok")
 
     def starts(self) -> int:
-        """How often the coordinator of n1 has got through its start."""
+        """Return how often the coordinator of n1 has completed its start."""
         return self.sh("n1", f"cat $(svcs -L {COORDINATOR})", check=False).count("node n1 of cluster")
 
     def bites(self) -> int:
-        """How often the controller of n1 says that its watchdog has run out."""
+        """Return the number of watchdog resets in the event log of n1's BMC."""
         line = f"ipmitool -I lanplus -C 3 -U admin -P {PASSWORD} -H 192.168.87.101 sel list"
         return sum("Watchdog2" in row and "reset" in row.lower() for row in self.sh("n2", line).splitlines())
 
@@ -262,13 +277,13 @@ def test_a_daemon_that_is_restarted_keeps_the_watchdog_and_a_host_that_runs_noth
     watched.counts()
     time.sleep(COUNTDOWN_S + 5)
     watched.sh("n1", "sundog group offline tcp")
-    watched.until("it is stopped", lambda: watched.host("n1")["failfast"]["watchdog"] == "stopped", 60)
+    watched.until("the watchdog is stopped", lambda: watched.host("n1")["failfast"]["watchdog"] == "stopped", 60)
     assert watched.lab.init_pids() == watched.inits, [watched.told(node) for node in watched.nodes]
 
 
 def test_a_full_var_sundog_stops_no_coordinator_and_its_restart_resets_no_host(watched: Watched) -> None:
     watched.until(
-        "space is held back", lambda: int(watched.sh("n1", "cat /var/sundog/reserve.* | wc -c")) == 4 << 20, 120
+        "space is reserved", lambda: int(watched.sh("n1", "cat /var/sundog/reserve.* | wc -c")) == 4 << 20, 120
     )
     first = watched.pid("n1")
     watched.sh("n1", f"{NO_OVERWRITING}; zfs set quota=8M vartank")
@@ -298,7 +313,7 @@ def test_the_controller_resets_a_host_whose_user_space_stands_still(watched: Wat
     before = watched.bites()
     stop(watched.pids("n1", "sundog.daemon.start") + watched.pids("n1", "sundog.failfast.main"))
     watched.reset("n1")
-    watched.until("the controller says that it was its watchdog", lambda: watched.bites() > before)
+    watched.until("the BMC has logged the watchdog reset", lambda: watched.bites() > before)
     watched.back()
 
 
@@ -309,4 +324,4 @@ def test_an_owner_whose_root_disk_hangs_resets_itself(watched: Watched) -> None:
     watched.lab.disk("n1", VAR_DISK, "hang")
     watched.reset("n1")
     watched.back()
-    assert watched.bites() == before, "it did not leave that to its controller"
+    assert watched.bites() == before, "the host must reset itself before the watchdog expires"

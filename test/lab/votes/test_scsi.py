@@ -1,6 +1,6 @@
-"""Nodes are kept from real disks: sg_persist of sg3-utils, iSCSI, and the persistent reservations of tgtd.
+"""SCSI fencing with real tools: sg_persist of sg3-utils, iSCSI, and the persistent reservations of tgtd.
 
-tgtd knows no PREEMPT AND ABORT, so these tests fence by `method: preempt`.
+tgtd does not support PREEMPT AND ABORT, so these tests fence with `method: preempt`.
 """
 
 import json
@@ -45,12 +45,12 @@ def ipmi(node: str) -> dict[str, Any]:
 
 
 def each(**more: Any) -> dict[str, list[dict[str, Any]]]:
-    """The section `fence`: the disks, then an operator."""
+    """Return the section `fence`: SCSI fencing first, then manual confirmation."""
     return {node: [scsi(**more), MANUAL] for node in NODES}
 
 
 def described(folder: Path) -> Path:
-    """A lab of three nodes with controllers, an array with two disks, and a pool on one of them."""
+    """Write the files of a lab of three nodes with BMCs, an array with two disks, and a pool on one of the disks."""
     disks = {disk: {"size": "64M", "array": "san"} for disk in (POOL, OTHER)}
     file = layout(folder, "scs", NET, NODES, disks=disks)
     lab = json.loads(file.read_text())
@@ -104,7 +104,7 @@ def has_its_keys_again(site: Kept) -> None:
 
 
 def other_disk(site: Site, fault: str) -> None:
-    """As n1's peers see it."""
+    """Set a fault of the second disk on n1's peers."""
     for node in ("n2", "n3"):
         site.lab.disk(node, OTHER, fault)
 
@@ -118,7 +118,7 @@ def elsewhere(site: Site) -> bool:
 
 
 def refusal(site: Site, line: str) -> str:
-    """What n1 says when it does not do it."""
+    """Run a command on n1 that must fail, and return its output."""
     with pytest.raises(CommandFailed) as raised:
         site.lab.exec("n1", ["/bin/sh", "-c", line], timeout=30)
     return str(raised.value.stderr) + str(raised.value.stdout)
@@ -127,13 +127,15 @@ def refusal(site: Site, line: str) -> str:
 def test_a_dead_owner_loses_its_keys_on_every_disk_before_its_pool_is_taken_and_gets_them_back_when_it_boots(
     site: Kept,
 ) -> None:
-    """The group waits as long as the array does not know the method, and while one of the disks is out of reach."""
+    """The group waits while the array does not support the method, and while one of the disks is unreachable."""
     tested = json.loads(site.sh("n2", "sundog fence test n1 --json"))
     assert [one["state"] for one in tested["n1"]] == ["on", "operator"]
     write_fsynced(site.lab, "n1", "/tank/order", "paid")
     site.configure(fence=each(method="preempt-abort"))
     site.lab.kill("n1")
-    site.until("it is said why", lambda: "does not support preempt-abort" in why(site), PATIENCE_S)
+    site.until(
+        "the status gives the reason for the wait", lambda: "does not support preempt-abort" in why(site), PATIENCE_S
+    )
     assert all(KEYS["n1"] in keys(site, disk) for disk in DISKS)
     other_disk(site, "fail")
     site.configure(fence=each())
@@ -157,10 +159,10 @@ def test_an_idle_node_whose_power_is_cut_writes_again_after_its_next_boot(site: 
     idle = "n3" if site.status("n1").get("leader") == "n2" else "n2"
     ask = "n2" if idle == "n3" else "n3"
     site.lab.kill(idle)
-    site.until("it is out", lambda: site.status(ask)["nodes"][idle]["state"] == "out", PATIENCE_S)
+    site.until("the node is out", lambda: site.status(ask)["nodes"][idle]["state"] == "out", PATIENCE_S)
     site.lab.boot(idle)
     site.lab.wait_booted(idle, PATIENCE_S)
-    site.until("it is back", lambda: site.status(idle).get("lease_s"), PATIENCE_S)
+    site.until("the node has rejoined", lambda: site.status(idle).get("lease_s"), PATIENCE_S)
     site.bring(idle, ask, PATIENCE_S)
     write_fsynced(site.lab, idle, "/tank/idle", "paid")
 
@@ -193,7 +195,7 @@ def test_where_the_disks_fail_the_next_level_is_tried(site: Kept) -> None:
 
 
 def test_an_owner_that_nothing_can_reset_is_refused_by_the_disks_when_it_goes_on(site: Kept) -> None:
-    # What would reset it is stalled: only the disks are left.
+    # Pause the daemons that would reset the host, so that only the disks protect the data.
     stalled = (
         "svcs -Hp svc:/system/sundog/failfast:default svc:/system/sundog/coordinator:default | "
         "awk '$2 ~ /^[0-9]+$/ {print $2}'"
@@ -209,7 +211,8 @@ def test_an_owner_that_nothing_can_reset_is_refused_by_the_disks_when_it_goes_on
     command = (
         f"head -c 512 /dev/zero > /tmp/zero; sg_raw -s 512 -i /tmp/zero /dev/rdsk/{OTHER} 2a 00 00 00 00 40 00 00 01 00"
     )
-    # What has happened to it is told once, in place of an answer: of the pool's disk ZFS may have heard it already.
+    # A disk reports the preemption only once, in place of a result. On the pool's disk, ZFS may have consumed that
+    # report.
     assert "Reservations preempted" in refusal(site, command)
     assert "Reservation Conflict" in refusal(site, command)
     assert "Permission denied" in refusal(site, write)
@@ -223,7 +226,7 @@ def test_an_owner_that_nothing_can_reset_is_refused_by_the_disks_when_it_goes_on
         )
         site.lab.kill("n1")
     assert site.sh(owner, "cat /tank/stock; zpool scrub tank") == "new"
-    site.until("it is scrubbed", lambda: "with 0 errors" in site.sh(owner, "zpool status tank"), PATIENCE_S)
+    site.until("the pool is scrubbed", lambda: "with 0 errors" in site.sh(owner, "zpool status tank"), PATIENCE_S)
 
 
 def test_a_node_is_not_fit_for_a_pool_on_a_disk_that_its_fence_does_not_name(site: Kept) -> None:
@@ -231,7 +234,7 @@ def test_a_node_is_not_fit_for_a_pool_on_a_disk_that_its_fence_does_not_name(sit
     site.request("n2", "offline")
     site.until("the pool is free", lambda: site.status("n2")["groups"]["tcp"]["state"] == "offline", PATIENCE_S)
     site.configure(fence=each(disks=DISKS[1:]))
-    site.sh("n3", f"svcadm restart {COORDINATOR}")  # it looks at its start, and then only now and then
-    said = f"pool tank is on {POOL}, which the scsi fence of n3 does not list"
-    site.until("it is known", lambda: said in site.explained("n2"), PATIENCE_S)
-    assert said in site.sh("n2", "sundog explain tcp", check=False)
+    site.sh("n3", f"svcadm restart {COORDINATOR}")  # the preflight runs at the start, and then only periodically
+    expected = f"pool tank is on {POOL}, which the scsi fence of n3 does not list"
+    site.until("explain reports the unlisted disk", lambda: expected in site.explained("n2"), PATIENCE_S)
+    assert expected in site.sh("n2", "sundog explain tcp", check=False)

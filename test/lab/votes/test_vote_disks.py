@@ -1,4 +1,4 @@
-"""Vote partitions on disks as real hosts have them: other controller numbers, a volatile cache, a pool beside them."""
+"""Quorum disks as real hosts have them: with different controller numbers, a volatile cache, or a pool beside them."""
 
 import json
 from typing import Iterator
@@ -36,15 +36,15 @@ def test_a_label_outlives_a_power_failure_of_the_disk(site: Site) -> None:
     site.lab.disk("n1", "c0t4d0s6", "volatile")
     assert "is labelled for cluster site" in site.sh("n1", "sundog quorum init-disk /dev/rdsk/c0t4d0s6")
     site.lab.disk("n1", "c0t4d0s6", "lose")
-    said = site.sh("n2", "sundog quorum init-disk /dev/rdsk/c3t4d0s6 2>&1 || :")
-    assert "the votes of the Sundog cluster site" in said
+    output = site.sh("n2", "sundog quorum init-disk /dev/rdsk/c3t4d0s6 2>&1 || :")
+    assert "the votes of the Sundog cluster site" in output
 
 
 def test_a_disk_that_a_pool_has_whole_takes_no_votes(site: Site) -> None:
     site.sh("n1", "zpool create -o cachefile=none whole c0t6d0")
     for node, device in (("n1", "/dev/rdsk/c0t6d0s6"), ("n2", "/dev/rdsk/c3t6d0s6")):
-        said = site.sh(node, f"sundog quorum init-disk {device} 2>&1 || :")
-        assert f"{device}: the whole disk belongs to the ZFS pool whole" in said
+        output = site.sh(node, f"sundog quorum init-disk {device} 2>&1 || :")
+        assert f"{device}: the whole disk belongs to the ZFS pool whole" in output
 
 
 @pytest.mark.spoils_lab
@@ -59,4 +59,4 @@ def test_a_partition_votes_whose_path_is_another_on_each_host(site: Site) -> Non
     old = str(site.owner("n1"))
     new = next(node for node in NODES if node != old)
     site.lab.kill(old)
-    site.until(f"{new} goes on with the disk's vote", lambda: site.owner(new) == new, 30)
+    site.until(f"{new} continues with the disk's vote", lambda: site.owner(new) == new, 30)

@@ -1,4 +1,4 @@
-"""Who votes, changed while a group runs; and hosts whose vote file is lost, or put back from an older copy."""
+"""Changes of voters while a group runs, and nodes whose vote file is lost or restored from an older copy."""
 
 from pathlib import Path
 
@@ -15,7 +15,7 @@ DISKS = {"c0t5d0s6": {"size": "8M"}, "c0t6d0s6": {"size": "8M"}, "c0t7d0s6": {"s
 
 
 def change(site: Kept, node: str, words: str) -> str:
-    """`sundog quorum add` or `remove`, which wait for the change longer than other commands take; all that it says."""
+    """Run `sundog quorum add` or `remove`, and return all output. These commands need a longer timeout than others."""
     done = site.lab.exec(node, ["/bin/sh", "-c", f"sundog quorum {words} 2>&1"], check=False, timeout=90)
     return str(done.stdout)
 
@@ -42,16 +42,16 @@ def three(keeper: Keeper) -> Kept:
     return keeper.site(three_without, Kept)
 
 
-def new_life(site: Kept, name: str, life: str) -> str:
-    """Wait until a holder answers with another life than that."""
+def new_life(site: Kept, name: str, store_id: str) -> str:
+    """Wait until the voter answers with a store ID other than `store_id`, and return the new one."""
     return str(
         site.until(
-            f"{name} is taken in with a new life",
+            f"{name} is accepted with a new store ID",
             lambda: next(
                 (
                     one["life"]
                     for one in [site.holder("n1", name)]
-                    if one.get("life") not in (None, "", life) and one["state"] == "answers"
+                    if one.get("life") not in (None, "", store_id) and one["state"] == "answers"
                 ),
                 None,
             ),
@@ -61,8 +61,8 @@ def new_life(site: Kept, name: str, life: str) -> str:
 
 def test_a_disk_is_added_replaced_and_removed_while_the_group_runs_and_breaks_the_tie_meanwhile(pair: Kept) -> None:
     server = pid_of_server(pair, "n1")
-    said = change(pair, "n2", "add disk1 --disk /dev/rdsk/c0t5d0s6")
-    assert "the voters are disk1, n1, n2" in said
+    output = change(pair, "n2", "add disk1 --disk /dev/rdsk/c0t5d0s6")
+    assert "the voters are disk1, n1, n2" in output
     pair.until("the disk answers", lambda: pair.holder("n1", "disk1").get("state") == "answers")
     assert "disk1" in pair.sh("n1", "cat /etc/sundog/cluster.yaml")
     add, remove = (line.removeprefix("sundog quorum ") for line in commands("Replace a disk that votes"))
@@ -90,22 +90,22 @@ def test_a_partition_is_labelled_only_when_it_holds_nothing_or_what_it_holds_is_
     assert "the ZFS pool scratch" in refused and "--force zfs" in refused
     assert "labelled" in pair.sh("n1", f"sundog quorum init-disk {device} --force zfs")
     assert "the voters are disk3, n1, n2" in change(pair, "n1", f"add disk3 --disk {device}")
-    life = pair.holder("n1", "disk3")["life"]
+    store_id = pair.holder("n1", "disk3")["life"]
     pair.sh("n1", f"sundog quorum init-disk {device} --force sundog")
-    new_life(pair, "disk3", life)
+    new_life(pair, "disk3", store_id)
 
 
 def test_a_node_that_lost_its_vote_file_votes_again_with_a_new_life(three: Kept) -> None:
     server = pid_of_server(three, "n1")
-    life = three.holder("n1", "n3")["life"]
+    store_id = three.holder("n1", "n3")["life"]
     three.sh("n3", f"svcadm disable -s {COORDINATOR}; rm /var/sundog/ledger; svcadm enable {COORDINATOR}")
-    assert new_life(three, "n3", life).endswith("+")
+    assert new_life(three, "n3", store_id).endswith("+")
     assert three.owner("n2") == "n1" and pid_of_server(three, "n1") == server
 
 
 def test_an_older_vote_file_never_votes_until_it_is_removed(three: Kept) -> None:
     server = pid_of_server(three, "n1")
-    life = three.holder("n1", "n3")["life"]
+    store_id = three.holder("n1", "n3")["life"]
     three.sh(
         "n3", f"svcadm disable -s {COORDINATOR}; cp /var/sundog/ledger /var/sundog/copy; svcadm enable {COORDINATOR}"
     )
@@ -113,11 +113,11 @@ def test_an_older_vote_file_never_votes_until_it_is_removed(three: Kept) -> None
     three.sh(
         "n3", f"svcadm disable -s {COORDINATOR}; cp /var/sundog/copy /var/sundog/ledger; svcadm enable {COORDINATOR}"
     )
-    three.until("n3 says that it is not to be trusted", lambda: three.said("VOTE-DISTRUSTED", "n3"))
+    three.until("n3 distrusts its vote file", lambda: three.said("VOTE-DISTRUSTED", "n3"))
     three.until(
         "n3 is silent as a voter", lambda: three.holder("n1", "n3").get("state") in ("silent", "has not answered yet")
     )
     assert three.quorum("n3")["this_node"]["votes"] is False
     three.sh("n3", f"svcadm disable -s {COORDINATOR}; rm /var/sundog/ledger; svcadm enable {COORDINATOR}")
-    assert new_life(three, "n3", life).endswith("+")
+    assert new_life(three, "n3", store_id).endswith("+")
     assert three.owner("n2") == "n1" and pid_of_server(three, "n1") == server

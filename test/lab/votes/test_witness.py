@@ -1,4 +1,4 @@
-"""Two hosts and a witness on a third site as the third vote."""
+"""Two hosts, with a witness on a third site as their tie-breaker."""
 
 import json
 from pathlib import Path
@@ -45,9 +45,9 @@ def test_a_witness_that_restarts_goes_on_voting_and_one_that_lost_its_files_is_t
     site: Kept, witness: WitnessProcess
 ) -> None:
     witness.stop()
-    site.until("it is missed", lambda: site.said("HOLDER-FAILED"))
+    site.until("the witness is reported unreachable", lambda: site.said("HOLDER-FAILED"))
     witness.start()
-    site.until("it is used again", lambda: site.said("HOLDER-BACK"))
+    site.until("the witness is reachable again", lambda: site.said("HOLDER-BACK"))
     assert not site.said("HOLDER-FORGOT")
     witness.stop()
     witness.wipe()
@@ -59,8 +59,8 @@ def test_a_witness_that_restarts_goes_on_voting_and_one_that_lost_its_files_is_t
 def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_key_has_changed_meanwhile(
     site: Kept, witness: WitnessProcess
 ) -> None:
-    holders = json.loads(site.sh("n1", "sundog quorum status --json"))["holders"]
-    assert {name: one["kind"] for name, one in holders.items()} == {"n1": "node", "n2": "node", "w1": "witness"}
+    voters = json.loads(site.sh("n1", "sundog quorum status --json"))["holders"]
+    assert {name: one["kind"] for name, one in voters.items()} == {"n1": "node", "n2": "node", "w1": "witness"}
     assert [line.split()[:2] for line in site.sh("n2", "sundog quorum status").splitlines()[1:4]] == [
         ["n1", "node"],
         ["n2", "node"],
@@ -70,17 +70,17 @@ def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_k
     make, change = commands("Change the cluster's key")
     new = site.sh("n1", f"{make}; cat /root/new-key").strip()
     site.sh("n2", f"umask 077; echo {new} > /root/new-key")
-    for said in ("accepts the new key as well as", "sends with the new key", "uses only the new key"):
-        if "only" in said:
+    for expected in ("accepts the new key as well as", "sends with the new key", "uses only the new key"):
+        if "only" in expected:
             refused = site.sh("n1", f"{change} 2>&1 || :")
             assert "witness w1 does not have the new key: " in refused
             witness.stop()
             witness.wipe()
             witness.given(site.sh("n1", "sundog key witness w1 /root/w1-key >&2 && cat /root/w1-key"))
             witness.start()
-            site.until("it votes", lambda: site.all_vote("n1"))
+            site.until("the witness votes", lambda: site.all_vote("n1"))
         for node in NODES:
-            assert f"{node} {said}" in site.sh(node, change)
+            assert f"{node} {expected}" in site.sh(node, change)
     assert site.owner("n2") == "n1" and site.sh("n1", "pgrep -x sleep") == server
     site.take_over("n1", by="n2")
     site.take_over("n2", by="n1")
@@ -89,11 +89,11 @@ def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_k
 def test_a_host_without_its_peer_and_without_the_witness_stops(site: Kept, witness: WitnessProcess) -> None:
     assert witness.stop() == 0
     site.until("the loss is in the journal", lambda: site.said("HOLDER-FAILED"))
-    assert site.owner("n2") == "n1", "the hosts carry on without the witness"
+    assert site.owner("n2") == "n1", "the nodes continue without the witness"
     site.lab.kill("n1")
     site.until("n2 has no lease", lambda: not site.status("n2").get("lease_s"))
     assert site.owner("n2") != "n2" and "10.85.0.100" not in site.sh("n2", "ipadm show-addr", check=False)
     witness.start()
     site.until("the group is online on n2", lambda: site.owner("n2") == "n2", 60)
-    # It ran nothing, so it had no cause to reset itself.
+    # n2 ran no group, so it had no reason to reset itself.
     assert site.lab.init_pids()["n2"] == site.inits["n2"]

@@ -60,10 +60,10 @@ def test_the_owners_death_and_a_servers_death_cost_the_group_no_more_than_a_take
     assert {name: one["kind"] for name, one in holders.items()} == {"zookeeper": "zookeeper"}
     dead = ensemble.leader()
     ensemble.kill(dead)
-    # A busy ensemble may have cost the owner its lease and its host: what both say is true of hosts that are up.
+    # A busy ensemble may have caused the owner to lose its lease and reset, so wait until both nodes are up and agree.
     owner = str(
         site.until(
-            "both say where the group is online", lambda: site.owner("n1") == site.owner("n2") and site.owner("n2"), 60
+            "both nodes agree on the owner", lambda: site.owner("n1") == site.owner("n2") and site.owner("n2"), 60
         )
     )
     other = next(node for node in NODES if node != owner)
@@ -73,6 +73,6 @@ def test_the_owners_death_and_a_servers_death_cost_the_group_no_more_than_a_take
     site.lab.boot(owner)
     site.lab.wait_booted(owner, 60)
     site.until(
-        "the dead host is back",
+        "the failed node has rejoined",
         lambda: site.status(other)["nodes"][owner]["state"] == "up" and site.owner(owner) == other,
     )
