@@ -1,1 +1,1 @@
-"""Why a group is in its state, as data: the codes, their sentences, and the text form of earlier formats."""
+"""The causes of a group's state: their codes, their sentences, and the text form that earlier formats store."""

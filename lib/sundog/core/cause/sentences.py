@@ -2,15 +2,71 @@
 
 from typing import Mapping
 
-from sundog.core.cause import legacy
+from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause, Causes
 
-#: Code -> template, with the placeholders of legacy.py. To reword a cause, add its code here after the legacy ones.
-TEMPLATES: Mapping[str, str] = {**legacy.ENCODING}
+#: Code -> template. {finding} is "RESOURCE: monitor MONITOR: DETAIL" without the empty parts, and {note} is ": DETAIL"
+#: or nothing. A ledger of format 1 or 2 stores the wording of legacy.py instead, so the catalogues translate both.
+TEMPLATES: Mapping[str, str] = {
+    codes.NONE: "",
+    codes.OTHER: "{detail}",
+    # Placement.
+    codes.FIRST_START: "first start",
+    codes.NODE_AVAILABLE: "{node} can run it now",
+    codes.NO_NODE: "no node can run it: {detail}",
+    codes.SUSPENDED: "no node can run it: it is suspended: {detail}",
+    codes.FAILBACK: "failback to its preferred node {node}",
+    codes.DISPLACED: "displaced by {group}, which has a higher priority",
+    codes.FOLLOWS_PARTNER: "it moves together with {group}",
+    codes.DEPENDENCY_OFFLINE: "stopped with {group}, which it depends on",
+    codes.CANNOT_START: "it cannot start on {node}: {detail}",
+    codes.MANUAL_START: "manual start only; run 'sundog group online'",
+    codes.REMOVED: "it is not in the configuration",
+    codes.NODE_REMOVED: "{node} is no longer among its nodes",
+    # Requests of operators.
+    codes.ONLINE_REQUESTED: "started by an operator",
+    codes.NODE_REQUESTED: "started on {node} by an operator",
+    codes.OFFLINE_REQUESTED: "an operator took it offline",
+    codes.RESTART_REQUESTED: "restart by an operator",
+    codes.MOVE_REQUESTED: "switchover to {node} by an operator",
+    codes.MOVED: "switchover from {node} by an operator",
+    codes.STOP_RETRIED: "an operator retried the stop",
+    codes.CLUSTER_STOPPED: "the cluster was stopped; 'sundog cluster start' starts it",
+    codes.CLUSTER_STARTED: "an operator started the cluster",
+    # Support bundles find the operator's text by this wording (support/anonymous/sources.py).
+    codes.DRAINED: "an operator drained {node}: {detail}",
+    codes.SHUTDOWN: "coordinator shutdown on {node}",
+    codes.SHUTDOWN_NO_NODE: "coordinator shutdown on {node}, and no other node can run it",
+    # Failures, recovery and stops.
+    codes.UNHEALTHY: "health check failed on {node}: {finding}",
+    codes.FAILOVER: "health check failed on {node}: {finding}",
+    codes.FINAL_STOP: "health check failed on {node}: {finding}; final action: stop the group",
+    codes.FINAL_RESET: "health check failed on {node}: {finding}; final action: reset the host",
+    codes.FAILED: "failed on {node}: {finding}",
+    codes.NO_FAILOVER: "no failover: {detail}",
+    codes.RECOVERED: "recovered after a failed health check",
+    codes.RETRIED: "retried after it failed on all its nodes",
+    codes.STOP_ABORTED: "stop aborted: {detail}",
+    codes.STOP_FAILED: "stop failed on {node}: {detail}",
+    codes.STOP_FAILED_RESET: "stop failed on {node}, which resets itself: {detail}",
+    codes.STOPPED_LATE: "stopped on {node} after a failed stop",
+    # Loss of the owner.
+    codes.WAITS_FOR_FENCE: "waits for fencing of {node}{note}",
+    codes.NODE_RETURNED: "{node} came back before it was fenced",
+    codes.NODE_SILENT: "no heartbeat from {node} for {detail}: its lease has expired",
+    codes.NODE_OFF: "{node} is off: {detail}",
+    codes.NODE_BARRED: "{node} is fenced from its disks: {detail}",
+    codes.NODE_REBOOTED: "{node} has rebooted",
+    codes.SPLIT_BRAIN: "split brain: it was active on two nodes; check its data, then run 'sundog group online "
+    "{group}'",
+    # Reports of an owner.
+    codes.RESOURCE_FAILED: "{finding}",
+    codes.ADOPTED: "found in this state when the coordinator started",
+}
 
 
 def sentence(cause: Cause) -> str:
-    """Render one cause. A code of a later version is shown as it is, with its detail."""
+    """Render one cause. An unknown code, which a later version may send, is shown as it is, with its detail."""
     note = f": {cause.detail}" if cause.detail else ""
     template = TEMPLATES.get(cause.code)
     if template is None:
@@ -21,9 +77,9 @@ def sentence(cause: Cause) -> str:
 
 def reason(causes: Causes) -> str:
     """Render all causes of a group's state as one line."""
-    return "; ".join(sentence(one) for one in causes)
+    return "; ".join(sentence(cause) for cause in causes)
 
 
 def check_result(cause: Cause) -> str:
-    """Render what was found, for a sentence that names the resource already."""
+    """Render the monitor and the detail of a cause, for a sentence that already names the resource."""
     return f"monitor {cause.monitor}: {cause.detail}" if cause.monitor else cause.detail

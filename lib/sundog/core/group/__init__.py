@@ -1,1 +1,1 @@
-"""Groups: where they run, how they move, and what their owner does."""
+"""The owner's side of a group: starts and stops, permits, the failfast deadline, and exclusive resources."""

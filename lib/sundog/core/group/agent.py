@@ -1,7 +1,13 @@
-"""What this node does with its own groups: starts and stops what the ledger says, and reports how it went.
+"""Starts and stops this node's groups as the ledger prescribes, and reports their state to the leader.
 
-A record is kept for every group that is, or may be, active here, and for one that has stopped until the ledger knows.
-What of an online group is ill is restarted here, and told to the leader where that does not help (ills.py).
+The agent keeps a local record for every group that is, or may be, active on this node. It keeps the record of a stopped
+group until the ledger has registered the stop. `reconcile` compares these records with the ledger and returns the
+effects that close the gap. The records also go to the leader in every heartbeat, and the leader advances the ledger on
+their evidence (core/group/moves.py).
+
+A coordinator that restarts adopts the groups that are already running (rule 8). If a resource of an online group
+becomes unhealthy, the agent restarts it locally, and reports the failure to the leader when restarts do not help
+(core/group/ills.py).
 """
 
 from dataclasses import dataclass, field, replace
@@ -32,28 +38,30 @@ from sundog.core.ledger.ledger import NEW, ONLINE, STARTING, STOP_FAILED, STOPPI
 from sundog.core.ledger.upkeep import parts, suspended
 from sundog.kinds import RESET
 
-#: Adopted, not started by this daemon: part of it runs.
+#: The group was adopted, not started by this coordinator, and only part of it is running.
 PARTIAL: Final = "partial"
-#: As in GroupReport, until the ledger has it online again.
+#: A graceful stop was aborted, as in GroupReport. The state lasts until the ledger shows the group online again.
 KEPT: Final = "kept"
 LocalState = Union[ReportedState, Literal["partial"]]
 _UP = ("starting", "online", PARTIAL, KEPT)
 _ADOPTED = ("online", PARTIAL, "stop-failed")
-_FOUND = Cause(codes.ADOPTED, detail="found so when the daemon started")
+_FOUND = Cause(codes.ADOPTED, detail="found in this state when the coordinator started")
 _OTHERWISE = Cause(
-    codes.RESOURCE_FAILED, detail="the configuration of this node gives it other pools, zones, addresses or services"
+    codes.RESOURCE_FAILED, detail="this node's configuration lists different pools, zones, addresses or services for it"
 )
 
 
 @dataclass(frozen=True)
 class Local:
+    """The state of one group on this node."""
+
     epoch: int
     state: LocalState
     finding: Cause = NO_CAUSE  # as in GroupReport
-    blocked: bool = False  # stop-failed, and the ledger knows
+    blocked: bool = False  # the stop has failed, and the ledger has recorded that
     cure: str = ""  # as in GroupReport
-    gentle: bool = False  # stopping: what has stopped may start again
-    known: Mapping[str, str] = field(default_factory=dict)  # what tells the things that it has here from others
+    gentle: bool = False  # while stopping: the stop may be aborted, so stopped resources may start again
+    known: Mapping[str, str] = field(default_factory=dict)  # the identities of the group's resources on this node
     cause: str = ""  # as in GroupReport
 
     def report(self, group: str) -> GroupReport:
@@ -62,58 +70,68 @@ class Local:
         return GroupReport(group, self.epoch, state, "", self.cure, self.known, finding, self.cause).with_sentence()
 
 
-def adopted_state(found: str) -> LocalState:
-    """Rule 8: what SMF says runs here already is kept; what does not stop is stopped again."""
+def adopted_state(smf_state: str) -> LocalState:
+    """Return the local state of a group found at startup (rule 8).
+
+    A running group is kept, and a failed stop is retried.
+    """
     states: dict[str, LocalState] = {"online": "online", "partial": PARTIAL}
-    return states.get(found, "stop-failed")
+    return states.get(smf_state, "stop-failed")
 
 
 def _lacks(entry: Optional[GroupEntry], known: Mapping[str, str]) -> bool:
-    """Is something of it news to the ledger?"""
+    """Return whether any of these identities is missing from the ledger's entry, or has changed."""
     return entry is not None and bool(moves.news(entry, known))
 
 
 class Agent:
+    """Manages the groups of one node during one run of its coordinator."""
+
     def __init__(self, name: str, boot_id: str, cluster: Cluster, sure: bool) -> None:
-        """`sure`: what earlier runs of the daemon may have left here is known."""
+        """`sure` says whether all groups that earlier runs of the coordinator may have left active are known."""
         self.name = name
         self.boot_id = boot_id
         self._cluster = cluster
         self.local: dict[str, Local] = {}
-        self.active = False  # something is, or may be, active here
-        self.reports: tuple[GroupReport, ...] = ()  # what a heartbeat says of it
-        self.known = False  # whether the daemon has said what runs here
-        self.unsure = not sure  # a newer ledger may have more with this boot than ours
+        self.active = False  # some group is, or may be, active on this node
+        self.reports: tuple[GroupReport, ...] = ()  # the group reports for the next heartbeat
+        self.known = False  # the coordinator has reported which groups were running at startup
+        self.unsure = not sure  # a newer ledger may assign more groups to this boot than the local one
         self._reconciled: Optional[tuple[Ledger, tuple[GroupReport, ...], bool, bool]] = None
-        self.fenced = False  # rule 10: this host is to reset itself
+        self.fenced = False  # rule 10: this host must reset itself
         self._ills = Ills(cluster.timing.timeout_s)
-        self._explained: set[str] = set()  # ill groups: this host has a fault, or a group that they need
+        # groups whose failures are explained by a host fault or by a failing dependency
+        self._explained: set[str] = set()
         self._devices = mirrors.Observations()
 
-    def _set(self, group: str, one: Optional[Local]) -> None:
-        if one is None:
+    def _set(self, group: str, record: Optional[Local]) -> None:
+        """Replace or delete the record of a group, and update `active` and `reports`."""
+        if record is None:
             del self.local[group]
             self._devices.forget(group)
         else:
-            self.local[group] = one
-        self.active = any(one.state != "stopped" for one in self.local.values())
-        kept = {report.group: report for report in self.reports if report.group != group}
+            self.local[group] = record
+        self.active = any(other.state != "stopped" for other in self.local.values())
+        unchanged = {report.group: report for report in self.reports if report.group != group}
         self.reports = tuple(
-            kept.get(name) or self._devices.attach(one.report(name)) for name, one in sorted(self.local.items())
+            unchanged.get(name) or self._devices.attach(other.report(name))
+            for name, other in sorted(self.local.items())
         )
 
     def said(self, ledger: Ledger) -> tuple[GroupReport, ...]:
-        """The reports as they travel: what the leader can read, and without what the ledger has already."""
-        reports = tuple(mirrors.without_recorded(one, ledger) for one in self.reports)
+        """Return the reports as they are sent: in the ledger's format, and without data that the ledger already has."""
+        reports = tuple(mirrors.without_recorded(report, ledger) for report in self.reports)
         if ledger.format < formats.NEWEST:
-            reports = tuple(one.reduced(ledger.format) for one in reports)
+            reports = tuple(report.reduced(ledger.format) for report in reports)
         return tuple(
-            one if not one.known or _lacks(ledger.groups.get(one.group), one.known) else replace(one, known={})
-            for one in reports
+            report
+            if not report.known or _lacks(ledger.groups.get(report.group), report.known)
+            else replace(report, known={})
+            for report in reports
         )
 
     def configured(self, cluster: Cluster) -> None:
-        """Another configuration is in force on this node. A group that it restarts in part is judged afresh."""
+        """Switch to a new configuration. A group that the change partly restarts begins with a clean health state."""
         old = self._cluster
         self._cluster = cluster
         self._reconciled = None
@@ -122,31 +140,36 @@ class Agent:
             return affected(old, cluster, name) if name in old.groups and name in cluster.groups else []
 
         self._ills.forget_restarts(lambda name, resource: resource in replaced(name))
-        for name, one in list(self.local.items()):
-            if one.state == "online" and replaced(name):
-                gone = set(old.groups[name].holds) - set(cluster.groups[name].holds)
-                known = {thing: told for thing, told in one.known.items() if thing not in gone}
+        for name, record in list(self.local.items()):
+            if record.state == "online" and replaced(name):
+                removed = set(old.groups[name].holds) - set(cluster.groups[name].holds)
+                identities = {key: identity for key, identity in record.known.items() if key not in removed}
                 self._ills.forget(name)
-                self._set(name, replace(one, finding=NO_CAUSE, cure="", known=known, cause=""))
+                self._set(name, replace(record, finding=NO_CAUSE, cure="", known=identities, cause=""))
 
     def stopping(self, group: str) -> bool:
-        one = self.local.get(group)
-        return one is None or one.state not in _UP and not one.gentle
+        """Return whether the group is stopped or stopping for good, so that none of its resources may start."""
+        record = self.local.get(group)
+        return record is None or record.state not in _UP and not record.gentle
 
-    def deadline(self, now: float, lease_until: Optional[float], standing: Optional[float]) -> Optional[float]:
-        """What failfast must hold: the end of the lease, or this very instant when the host must reset itself."""
+    def deadline(self, now: float, lease_until: Optional[float], current_deadline: Optional[float]) -> Optional[float]:
+        """Return the deadline for failfast: the expiry of the lease, or the current time if the host must
+        reset itself.
+        """
         if self.fenced:
-            return now if standing is None else min(now, standing)
+            return now if current_deadline is None else min(now, current_deadline)
         if self._cluster.single and self.active:
-            return float("inf")  # no other host waits for the end of a lease
-        return lease.deadline(self.active, lease_until, standing)
+            return float("inf")  # in a single-node cluster, no other host waits for the lease to expire
+        return lease.deadline(self.active, lease_until, current_deadline)
 
-    # ---- what happened here
+    # ---- local events
 
     def assigned(self, ledger: Ledger) -> dict[str, str]:
-        """What the ledger has with this boot is taken to be here, whatever SMF says, as `adopt` takes it.
+        """Return the states to assume for the groups that the ledger assigns to this boot, in the form that `adopt`
+        takes.
 
-        SMF stops nothing whose start has failed: it may be disabled and be there, and the daemon that knew is dead.
+        These groups count as active whatever SMF reports. SMF does not stop an instance whose start has failed, so a
+        resource can be disabled and still active, and the coordinator that knew of it has exited.
         """
         return {
             group: "stop-failed" if entry.state == STOP_FAILED else PARTIAL
@@ -154,93 +177,108 @@ class Agent:
         }
 
     def adopt(self, groups: Mapping[str, str], ledger: Ledger) -> None:
+        """Record the groups that SMF is running at startup, and those that the ledger assigns to this boot (rule 8)."""
         self.known = True
-        for group, found in {**self.assigned(ledger), **groups}.items():
-            self._found(group, found, ledger)
+        for group, smf_state in {**self.assigned(ledger), **groups}.items():
+            self._found(group, smf_state, ledger)
 
     def learned(self, ledger: Ledger) -> None:
-        """A newer ledger tells what may be here besides: the vote file may be lost, or an older copy."""
-        if self.unsure and self.known:
-            for group, found in self.assigned(ledger).items():
-                if group not in self.local:
-                    self._found(group, found, ledger)
+        """Adopt further groups that a newer ledger assigns to this boot.
 
-    def _found(self, group: str, found: str, ledger: Ledger) -> None:
+        The local vote file may be lost or out of date.
+        """
+        if self.unsure and self.known:
+            for group, smf_state in self.assigned(ledger).items():
+                if group not in self.local:
+                    self._found(group, smf_state, ledger)
+
+    def _found(self, group: str, smf_state: str, ledger: Ledger) -> None:
         entry = ledger.groups.get(group, NEW)
-        state = adopted_state(found)
+        state = adopted_state(smf_state)
         self._set(group, Local(entry.epoch, state, NO_CAUSE if state == "online" else _FOUND, known=entry.known))
 
     def activated(self, event: Activated) -> list[Effect]:
-        one = self.local.get(event.group)
-        if one is None or one.epoch != event.epoch or one.state != "starting":
+        """Record the result of a group's start."""
+        record = self.local.get(event.group)
+        if record is None or record.epoch != event.epoch or record.state != "starting":
             return []
         if event.ok:
-            self._set(event.group, replace(one, state="online"))
-            return [
-                Journal(
-                    "GROUP-ONLINE", "notice", f"group {event.group} is online on {self.name}", event.group, self.name
-                )
-            ]
-        return self._failed(event.group, one, legacy.start_failure_of(event.resource, event.reason))
+            self._set(event.group, replace(record, state="online"))
+            text = f"group {event.group} is online on {self.name}"
+            return [Journal("GROUP-ONLINE", "notice", text, event.group, self.name)]
+        return self._failed(event.group, record, legacy.start_failure_of(event.resource, event.reason))
 
     def failed(self, now: float, event: GroupFailed, ledger: Ledger) -> list[Effect]:
-        """Where every leader knows what it means, the group stays up until there is a better place for it."""
-        one = self.local.get(event.group)
-        if one is None or one.state not in _UP:
+        """Record that SMF has given up on a resource.
+
+        From format 2 on, every leader understands a report of an unhealthy group, so an online group stays up until a
+        better node is found. Otherwise the group is stopped at once.
+        """
+        record = self.local.get(event.group)
+        if record is None or record.state not in _UP:
             return []
         finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.reason)
-        if one.state in ("online", KEPT) and ledger.format >= formats.SECOND and self._has(event.group, event.resource):
+        if (
+            record.state in ("online", KEPT)
+            and ledger.format >= formats.SECOND
+            and self._has(event.group, event.resource)
+        ):
             self._ills.gave_up(now, event)
             return [self._ill(event.group, finding)]
-        return self._failed(event.group, one, finding)
+        return self._failed(event.group, record, finding)
 
     def identified(self, event: Identified) -> list[Effect]:
-        one = self.local.get(event.group)
-        if one is None or one.state not in _UP or event.known.items() <= one.known.items():
+        """Record the identities of a group's resources, and log each pool whose GUID has changed."""
+        record = self.local.get(event.group)
+        if record is None or record.state not in _UP or event.known.items() <= record.known.items():
             return []
-        self._set(event.group, replace(one, known={**one.known, **event.known}))
+        self._set(event.group, replace(record, known={**record.known, **event.known}))
         return [
             Journal(
                 "POOL-REGUID",
                 "notice",
-                f"{thing} of group {event.group} has another GUID now, {guid} and not "
-                f"{one.known[thing]} (zpool reguid): it is known by that",
+                f"{key} of group {event.group} has a new GUID, {guid} instead of {record.known[key]} (zpool reguid); "
+                "the new GUID now identifies it",
                 event.group,
                 self.name,
             )
-            for thing, guid in event.known.items()
-            if thing.startswith("pool ") and one.known.get(thing, guid) != guid
+            for key, guid in event.known.items()
+            if key.startswith("pool ") and record.known.get(key, guid) != guid
         ]
 
     def devices_checked(self, event: DevicesChecked) -> None:
-        one = self.local.get(event.group)
-        if one is not None and one.epoch == event.epoch and self._devices.add(event):
-            self._set(event.group, one)
+        """Record the current devices of a pool for the group's reports."""
+        record = self.local.get(event.group)
+        if record is not None and record.epoch == event.epoch and self._devices.add(event):
+            self._set(event.group, record)
 
-    # ---- what is ill
+    # ---- unhealthy resources
 
     def _has(self, group: str, resource: str) -> bool:
         return group in self._cluster.groups and any(
-            one.name == resource for one in self._cluster.groups[group].resources
+            configured.name == resource for configured in self._cluster.groups[group].resources
         )
 
     def _ill(self, group: str, finding: Cause) -> Journal:
-        said = f"{finding.resource} of group {group} is ill on {self.name}: {sentences.check_result(finding)}"
-        return Journal("RESOURCE-ILL", "warning", said, group, self.name, finding)
+        text = f"{finding.resource} of group {group} is unhealthy on {self.name}: {sentences.check_result(finding)}"
+        return Journal("RESOURCE-ILL", "warning", text, group, self.name, finding)
 
     def fell_ill(self, event: ResourceIll) -> list[Effect]:
-        known = event.group in self.local and self._has(event.group, event.resource)
+        """Record a failed health check, and log it if the resource was healthy before."""
+        is_local = event.group in self.local and self._has(event.group, event.resource)
         finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, monitor=event.monitor, detail=event.result.said)
-        return [self._ill(event.group, finding)] if known and self._ills.fell_ill(event) else []
+        return [self._ill(event.group, finding)] if is_local and self._ills.fell_ill(event) else []
 
     def well(self, event: ResourceWell) -> list[Effect]:
+        """Record a good health check, and log it if the resource was unhealthy before."""
         if not self._ills.well(event):
             return []
-        said = f"{event.resource} of group {event.group} serves again on {self.name}"
+        text = f"{event.resource} of group {event.group} is healthy again on {self.name}"
         cause = Cause(codes.RECOVERED, resource=event.resource)
-        return [Journal("RESOURCE-WELL", "notice", said, event.group, self.name, cause)]
+        return [Journal("RESOURCE-WELL", "notice", text, event.group, self.name, cause)]
 
     def restarted(self, now: float, event: Restarted) -> list[Effect]:
+        """Record the result of a local restart, and log a failure."""
         if not self._ills.restarted(now, event, self._cluster.groups.get(event.group)) or event.ok:
             return []
         finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.reason)
@@ -256,7 +294,10 @@ class Agent:
         ]
 
     def restart_asked(self, now: float, event: RestartAsked, ledger: Ledger) -> AnswerRestart:
-        """SMF's own restarts follow the rules of ours. In a group that stops the permit is refused anyhow."""
+        """Decide whether SMF may restart a resource on its own, by the same rules as Sundog's restarts.
+
+        A restart in a stopping group is not counted, because its permit is refused anyway.
+        """
         group = event.group
         resource = event.resource
         refusal = ""
@@ -272,28 +313,30 @@ class Agent:
 
     @property
     def tends(self) -> bool:
-        """Is something ill, or was it when it was looked at last?"""
+        """Whether a resource is unhealthy, or was at the last call of `tend`."""
         return self._ills.any or bool(self._explained)
 
     def tend(self, now: float, ledger: Ledger, may_start: bool) -> list[Effect]:
-        """Restart what is ill, if start methods would get their permits; and have the leader told."""
+        """Restart unhealthy resources if their start methods would get permits, and update the reports for
+        the leader.
+        """
         groups = dict.fromkeys([*self._ills.groups, *sorted(self._explained)])
         return [effect for group in groups for effect in self._tend(now, group, ledger, may_start)]
 
     def _tend(self, now: float, group: str, ledger: Ledger, may_start: bool) -> list[Effect]:
-        one = self.local.get(group)
+        record = self.local.get(group)
         entry = ledger.groups.get(group, NEW)
-        if one is not None and one.state == KEPT:
-            return []  # what is heard of it now counts when it is online again
-        if one is None or one.state != "online" or group not in self._cluster.groups:
+        if record is not None and record.state == KEPT:
+            return []  # check results that arrive now count when the group is online again
+        if record is None or record.state != "online" or group not in self._cluster.groups:
             self._note_explanation(now, group, False)
             self._ills.forget(group)
             return []
         configured = self._cluster.groups[group]
         host_faults = self._ills.host_faults(group)
-        needed = dependencies.first_failing(configured, ledger)
-        self._note_explanation(now, group, bool(host_faults or needed))
-        right = (
+        failing_dependency = dependencies.first_failing(configured, ledger)
+        self._note_explanation(now, group, bool(host_faults or failing_dependency))
+        may_restart = (
             may_start
             and entry.state == ONLINE
             and entry.is_with(self.name, self.boot_id)
@@ -301,25 +344,37 @@ class Agent:
             and not entry.probation
             and dependencies.first_down(configured, ledger) is None
         )
-        care = self._ills.care(now, configured, right, entry.is_unhealthy, parts(ledger.upkeep, group))
-        # Earlier versions would take it for something that a stop can end.
-        silent = care.cure == RESET and ledger.format < formats.SECOND
-        subject = care.finding.resource
-        cause = causes.HOST_FAULT if subject in host_faults else causes.DEPENDENCY if subject and needed else ""
-        told = replace(one, finding=NO_CAUSE if silent else care.finding, cure="" if silent else care.cure, cause=cause)
-        if told != one:
-            self._set(group, told)
-        if not care.restart:
+        decision = self._ills.care(now, configured, may_restart, entry.is_unhealthy, parts(ledger.upkeep, group))
+        # Earlier versions would treat a request for a reset as a failure that a stop can resolve.
+        withhold = decision.cure == RESET and ledger.format < formats.SECOND
+        subject = decision.finding.resource
+        cause = ""
+        if subject in host_faults:
+            cause = causes.HOST_FAULT
+        elif subject and failing_dependency:
+            cause = causes.DEPENDENCY
+        updated = replace(
+            record,
+            finding=NO_CAUSE if withhold else decision.finding,
+            cure="" if withhold else decision.cure,
+            cause=cause,
+        )
+        if updated != record:
+            self._set(group, updated)
+        if not decision.restart:
             return []
-        why = sentences.check_result(care.restart_cause)
-        said = f"{care.restart} of group {group} is restarted on {self.name}: {why}"
+        reason = sentences.check_result(decision.restart_cause)
+        text = f"{decision.restart} of group {group} is restarted on {self.name}: {reason}"
         return [
-            Journal("RESTARTING", "notice", said, group, self.name, care.restart_cause),
-            Restart(group, one.epoch, care.restart, why, care.restart_cause.monitor),
+            Journal("RESTARTING", "notice", text, group, self.name, decision.restart_cause),
+            Restart(group, record.epoch, decision.restart, reason, decision.restart_cause.monitor),
         ]
 
     def _note_explanation(self, now: float, group: str, explained: bool) -> None:
-        """When a fault outside the group ends, or the group leaves it behind, its restart budget begins anew."""
+        """Track whether a fault outside the group explains its failures.
+
+        Reset the restart limit when the fault ends or the group leaves.
+        """
         if explained:
             self._explained.add(group)
         elif group in self._explained:
@@ -327,9 +382,12 @@ class Agent:
             if group in self._cluster.groups:
                 self._ills.excuse(now, self._cluster.groups[group])
 
-    def _failed(self, group: str, one: Local, finding: Cause) -> list[Effect]:
-        """Stop what is left of it at once; the leader learns of the failure, then of the stop."""
-        self._set(group, Local(one.epoch, "failed", finding))
+    def _failed(self, group: str, record: Local, finding: Cause) -> list[Effect]:
+        """Mark a group as failed, and stop the rest of it at once.
+
+        The leader learns of the failure first, then of the stop.
+        """
+        self._set(group, Local(record.epoch, "failed", finding))
         reason = sentences.sentence(finding)
         return [
             Journal(
@@ -340,76 +398,84 @@ class Agent:
                 self.name,
                 finding.recoded(codes.FAILED, self.name),
             ),
-            Deactivate(group, one.epoch, f"it failed: {reason}"),
+            Deactivate(group, record.epoch, f"it failed: {reason}"),
         ]
 
     def deactivated(self, event: Deactivated) -> list[Effect]:
-        one = self.local.get(event.group)
-        if one is None or one.epoch != event.epoch or one.state not in ("stopping", "failed"):
+        """Record the result of a group's stop: completed, aborted or failed."""
+        record = self.local.get(event.group)
+        if record is None or record.epoch != event.epoch or record.state not in ("stopping", "failed"):
             return []
-        if event.kept and not one.gentle:
-            return []  # of the order before this one, which nobody may give up
+        if event.kept and not record.gentle:
+            return []  # this result belongs to an earlier, graceful stop; the current stop cannot be aborted
         finding = Cause(codes.OTHER, detail=event.reason)
         if event.kept:
-            self._set(event.group, replace(one, state=KEPT, finding=finding, gentle=False))
+            self._set(event.group, replace(record, state=KEPT, finding=finding, gentle=False))
             return [
                 Journal(
                     "GROUP-KEPT",
                     "warning",
-                    f"group {event.group} goes on on {self.name}: {event.reason}",
+                    f"stop of group {event.group} aborted on {self.name}: {event.reason}",
                     event.group,
                     self.name,
                     finding.recoded(codes.STOP_ABORTED),
                 )
             ]
         if event.ok:
-            self._set(event.group, replace(one, state="stopped", gentle=False))
+            self._set(event.group, replace(record, state="stopped", gentle=False))
             return [
                 Journal(
                     "GROUP-STOPPED", "notice", f"group {event.group} has stopped on {self.name}", event.group, self.name
                 )
             ]
-        self._set(event.group, Local(one.epoch, "stop-failed", finding))
+        self._set(event.group, Local(record.epoch, "stop-failed", finding))
         return [
             Journal(
                 "STOP-FAILED",
                 "error",
-                f"group {event.group} does not stop on {self.name}: {event.reason}",
+                f"group {event.group} failed to stop on {self.name}: {event.reason}",
                 event.group,
                 self.name,
                 finding.recoded(codes.STOP_FAILED, self.name),
             )
         ]
 
-    # ---- what the ledger wants
+    # ---- following the ledger
 
-    def depose(self, why: str) -> list[Effect]:
-        """This host is to reset itself at once: others may have what is active here, and a stop would write."""
+    def depose(self, reason: str) -> list[Effect]:
+        """Reset this host at once if a group is active.
+
+        Another node may already run the group, and an orderly stop would write.
+        """
         if self.fenced or not self.active:
             return []
         self.fenced = True
-        return [Journal("SELF-FENCING", "error", f"{self.name} resets itself: {why}", "", self.name)]
+        return [Journal("SELF-FENCING", "error", f"{self.name} resets itself: {reason}", "", self.name)]
 
-    def stop_all(self, why: str, doubtful: bool) -> list[Effect]:
-        """The cluster does not admit this node: it must not run anything. `doubtful`: it may have been paused."""
-        if doubtful and self.active:
-            return self.depose(f"it was paused, and the cluster does not admit it: {why}")
+    def stop_all(self, reason: str, may_have_paused: bool) -> list[Effect]:
+        """Stop all groups, because the cluster does not admit this node.
+
+        If the host may have been paused, reset it instead.
+        """
+        if may_have_paused and self.active:
+            return self.depose(f"it was paused, and the cluster does not admit it: {reason}")
         return [
             effect
-            for group, one in list(self.local.items())
-            if one.state in (*_UP, "stop-failed")
-            for effect in self._stop(group, one.epoch, why)
+            for group, record in list(self.local.items())
+            if record.state in (*_UP, "stop-failed")
+            for effect in self._stop(group, record.epoch, reason)
         ]
 
     def reconcile(self, ledger: Ledger, may_start: bool, lags: bool = False) -> list[Effect]:
-        """Bring what is here to what the ledger says. `may_start`: a lease is in hand and the ledger is up to date.
+        """Return the effects that bring the local groups in line with the ledger.
 
-        `lags`: another configuration is in force than ours, and on its way. What it changes waits for it: started by
-        the one before, it would keep it out.
+        `may_start` means that the node holds a lease and its ledger is up to date. `lags` means that the active
+        configuration has not reached this node yet. Groups that the new configuration changes wait for it, because a
+        group that was started with the old one would block its installation.
         """
         self.unsure = self.unsure and not may_start
-        done = self._reconciled
-        if done is not None and done[0] is ledger and done[1] is self.reports and done[2:] == (may_start, lags):
+        last = self._reconciled
+        if last is not None and last[0] is ledger and last[1] is self.reports and last[2:] == (may_start, lags):
             return []
         self._reconciled = (ledger, self.reports, may_start, lags)
         effects: list[Effect] = []
@@ -420,52 +486,58 @@ class Agent:
         return effects
 
     def _reconcile(self, group: str, entry: GroupEntry, may_start: bool, lags: bool) -> list[Effect]:
-        one = self.local.get(group)
+        record = self.local.get(group)
         if not entry.is_with(self.name, self.boot_id):
-            return self._not_mine(group, one, may_start)
-        if may_start and one is not None and one.state in _ADOPTED and one.epoch < entry.epoch:
-            # It was adopted without the ledger: what runs here is what the ledger means.
-            one = replace(one, epoch=entry.epoch)
-            self._set(group, one)
+            return self._not_mine(group, record, may_start)
+        if may_start and record is not None and record.state in _ADOPTED and record.epoch < entry.epoch:
+            # The group was adopted without an up-to-date ledger, so the running instance is the one that the ledger
+            # refers to.
+            record = replace(record, epoch=entry.epoch)
+            self._set(group, record)
         if entry.state in (STARTING, ONLINE):
-            # A group that is new in the configuration waits until this node has that configuration.
-            return self._up(group, entry, one, lags) if may_start and group in self._cluster.groups else []
-        if one is None or (one.state == "stopped" and one.epoch < entry.epoch):
-            # Nothing runs here, and of this epoch nothing has: it was taken back before it was heard of.
+            # A newly configured group waits until this node has that configuration.
+            return self._up(group, entry, record, lags) if may_start and group in self._cluster.groups else []
+        if record is None or (record.state == "stopped" and record.epoch < entry.epoch):
+            # Nothing runs here, and nothing ran in this epoch: the assignment was withdrawn before this node learned of
+            # it.
             self._set(group, Local(entry.epoch, "stopped"))
             return []
-        if entry.state == STOPPING and entry.resets and one.state in _UP:
+        if entry.state == STOPPING and entry.resets and record.state in _UP:
             return self.depose(entry.why) if may_start else []
         if entry.state == STOPPING:
-            retried = (one.state == "stop-failed" and one.blocked) or (one.gentle and not entry.gentle)
-            due = one.state in _UP and not (one.state == KEPT and entry.gentle) and not entry.waits_for
+            retried = (record.state == "stop-failed" and record.blocked) or (record.gentle and not entry.gentle)
+            due = record.state in _UP and not (record.state == KEPT and entry.gentle) and not entry.waits_for
             return self._stop(group, entry.epoch, entry.why, entry.gentle, entry.cause) if due or retried else []
-        return self._stop_failed(group, entry, one)
+        return self._stop_failed(group, entry, record)
 
-    def _not_mine(self, group: str, one: Optional[Local], may_start: bool) -> list[Effect]:
-        if one is None:
+    def _not_mine(self, group: str, record: Optional[Local], may_start: bool) -> list[Effect]:
+        """Handle a group that the ledger does not assign to this boot: drop its record, stop it, or self-fence."""
+        if record is None:
             return []
-        if one.state == "stopped":
+        if record.state == "stopped":
             self._set(group, None)
-        elif may_start and (one.state in _UP or (one.state == "stop-failed" and one.finding == _FOUND)):
-            return self._stop(group, one.epoch, f"the cluster has not assigned it to {self.name}")
-        elif one.state == "stop-failed" and one.finding != _FOUND and not self.fenced:
+        elif may_start and (record.state in _UP or (record.state == "stop-failed" and record.finding == _FOUND)):
+            return self._stop(group, record.epoch, f"the cluster has not assigned it to {self.name}")
+        elif record.state == "stop-failed" and record.finding != _FOUND and not self.fenced:
             return self._fence(group)
         return []
 
-    def _up(self, group: str, entry: GroupEntry, one: Optional[Local], lags: bool) -> list[Effect]:
-        if one is not None and one.epoch == entry.epoch and one.state == "stop-failed":
-            self._set(group, Local(entry.epoch, "failed", one.finding))
-            return [Deactivate(group, entry.epoch, "it was found failed")]
-        if one is not None and one.state == KEPT:
-            self._set(group, replace(one, state="online", finding=NO_CAUSE))
+    def _up(self, group: str, entry: GroupEntry, record: Optional[Local], lags: bool) -> list[Effect]:
+        """Handle a group that the ledger has as starting or online on this node."""
+        if record is not None and record.epoch == entry.epoch and record.state == "stop-failed":
+            self._set(group, Local(entry.epoch, "failed", record.finding))
+            return [Deactivate(group, entry.epoch, "it was found in a failed state")]
+        if record is not None and record.state == KEPT:
+            self._set(group, replace(record, state="online", finding=NO_CAUSE))
             return []
-        if one is not None and not (one.state == PARTIAL or (one.state == "stopped" and one.epoch != entry.epoch)):
+        if record is not None and not (
+            record.state == PARTIAL or (record.state == "stopped" and record.epoch != entry.epoch)
+        ):
             return []
         if (lags and entry.changed) or self._cluster.groups[group].holds != entry.holds:
-            # The configuration in force means something else by that name. What is only taken to be here would keep it
-            # out as well.
-            return self._failed(group, one, _OTHERWISE) if one is not None and one.state == PARTIAL else []
+            # The active configuration defines this group differently. A group that is only assumed to be active would
+            # also block the installation of that configuration, so it is failed and stopped.
+            return self._failed(group, record, _OTHERWISE) if record is not None and record.state == PARTIAL else []
         self._set(group, Local(entry.epoch, "starting", known=entry.known))
         force = " by force" if entry.force else ""
         return [
@@ -480,28 +552,29 @@ class Agent:
             Activate(group, permits.permit(group, self.name, entry)),
         ]
 
-    def _stop(self, group: str, epoch: int, why: str, gentle: bool = False, cause: Cause = NO_CAUSE) -> list[Effect]:
-        known = self.local[group].known if gentle else {}
-        self._set(group, Local(epoch, "stopping", gentle=gentle, known=known))
-        said = f"group {group} stops on {self.name}: {why}"
+    def _stop(self, group: str, epoch: int, reason: str, gentle: bool = False, cause: Cause = NO_CAUSE) -> list[Effect]:
+        identities = self.local[group].known if gentle else {}
+        self._set(group, Local(epoch, "stopping", gentle=gentle, known=identities))
+        text = f"group {group} stops on {self.name}: {reason}"
         return [
-            Journal("GROUP-STOPPING", "notice", said, group, self.name, cause),
-            Deactivate(group, epoch, why, gentle, cause),
+            Journal("GROUP-STOPPING", "notice", text, group, self.name, cause),
+            Deactivate(group, epoch, reason, gentle, cause),
         ]
 
-    def _stop_failed(self, group: str, entry: GroupEntry, one: Local) -> list[Effect]:
-        if entry.state != STOP_FAILED or one.state != "stop-failed" or one.blocked:
+    def _stop_failed(self, group: str, entry: GroupEntry, record: Local) -> list[Effect]:
+        """Apply rule 10 once the ledger has recorded the failed stop."""
+        if entry.state != STOP_FAILED or record.state != "stop-failed" or record.blocked:
             return []
-        self._set(group, replace(one, blocked=True))
+        self._set(group, replace(record, blocked=True))
         return self._fence(group)
 
     def _fence(self, group: str) -> list[Effect]:
-        """Rule 10: what does not stop ends with this host, if that is wanted."""
+        """Reset this host to end a group that failed to stop, if `recovery.on_stop_failed` says so (rule 10)."""
         if not moves.fences(self._cluster.recovery.on_stop_failed):
             return []
         self.fenced = True
         return [
             Journal(
-                "SELF-FENCING", "error", f"group {group} does not stop: {self.name} resets itself", group, self.name
+                "SELF-FENCING", "error", f"group {group} failed to stop: {self.name} resets itself", group, self.name
             )
         ]

@@ -1,4 +1,11 @@
-"""Which of the possible nodes a group gets, and which groups make room for it. Pure."""
+"""Chooses the best node for a group, and the groups that must make room for it there.
+
+The group's nodes are ranked by its `place` policy, and the target of a pending move goes first. The group gets the
+first node that passes all constraints (core/group/objections.py). An offline group with affinity goes to the node of
+its running partners, or else takes them along. If no node has room, the group may displace groups of lower priority, on
+the node where that costs least. If no node passes at all, the last resort is a node where the group was online before
+it failed.
+"""
 
 from dataclasses import dataclass, replace
 from typing import Optional, Sequence
@@ -20,14 +27,16 @@ _BY_POLICY = {
 
 @dataclass(frozen=True)
 class Choice:
+    """The node chosen for a group, with the reason and the effects on other groups."""
+
     node: str
     reason: str
-    partners: tuple[str, ...] = ()  # go there too
-    victims: tuple[str, ...] = ()  # leave it first
+    partners: tuple[str, ...] = ()  # the affinity partners that also go to the node
+    victims: tuple[str, ...] = ()  # the groups that must leave the node first
 
 
 def ranked(group: Group, nodes: Nodes, ledger: Ledger) -> Sequence[str]:
-    """The group's nodes, the best first according to its `place`. Equals keep the order of `nodes`."""
+    """Return the group's nodes, best first according to its `place` policy. Ties keep the configured order."""
     if group.rules.place == "order" or nodes.load is None:
         return group.nodes
     load = nodes.load.follow(ledger.groups)
@@ -35,21 +44,24 @@ def ranked(group: Group, nodes: Nodes, ledger: Ledger) -> Sequence[str]:
     if group.rules.uses:
         order.sort(key=load.shares.__getitem__)
     if group.rules.place == "ready":
-        faults = {node: len(unfit.keys() & load.groups.keys()) for node, unfit in nodes.unfit.items()}
+        faults = {node: len(not_ready.keys() & load.groups.keys()) for node, not_ready in nodes.unfit.items()}
         order.sort(key=lambda node: (load.failures[node] + faults.get(node, 0), load.starting[node]))
     return order
 
 
 def choose(group: Group, nodes: Nodes, ledger: Ledger) -> Optional[Choice]:
-    """The target of its move if that still fits, else the best node; None if no node can take it."""
+    """Choose the target of a pending move if it can still run the group, or else the best node.
+
+    Return None if no node can.
+    """
     entry = ledger.groups.get(group.name, NEW)
     order = ranked(group, nodes, ledger)
     if entry.target is not None and entry.target in order:
         order = [entry.target, *order]
     if entry.state == OFFLINE and nodes.load is not None and not group.rules.independent:
-        found = _among_others(group, order, nodes, nodes.load.follow(ledger.groups), ledger)
+        chosen = _among_others(group, order, nodes, nodes.load.follow(ledger.groups), ledger)
     else:
-        found = next(
+        chosen = next(
             (
                 Choice(node, _BY_POLICY[group.rules.place])
                 for node in order
@@ -57,8 +69,9 @@ def choose(group: Group, nodes: Nodes, ledger: Ledger) -> Optional[Choice]:
             ),
             None,
         )
-    if found is None and entry.state == OFFLINE and group.name not in nodes.held:
-        # What it lacks there it may have lacked before: a start tells.
+    if chosen is None and entry.state == OFFLINE and group.name not in nodes.held:
+        # The node may have lacked the same prerequisite when the group last ran there. Only a start can show whether it
+        # matters.
         return next(
             (
                 Choice(node, "the last node where it ran")
@@ -69,18 +82,19 @@ def choose(group: Group, nodes: Nodes, ledger: Ledger) -> Optional[Choice]:
             ),
             None,
         )
-    return found
+    return chosen
 
 
-def is_early(group: Group, found: Optional[Choice], nodes: Nodes, ledger: Ledger) -> bool:
-    """Should its first start wait, because a better node may still join a new cluster?"""
+def is_early(group: Group, chosen: Optional[Choice], nodes: Nodes, ledger: Ledger) -> bool:
+    """Return whether the group's first start should wait, because a better node may still join a new cluster."""
     if not nodes.awaited or ledger.groups.get(group.name, NEW).epoch:
         return False
-    better = group.nodes[: group.nodes.index(found.node)] if found and group.rules.place == "order" else group.nodes
+    better = group.nodes[: group.nodes.index(chosen.node)] if chosen and group.rules.place == "order" else group.nodes
     return any(node in nodes.down for node in better)
 
 
 def _among_others(group: Group, order: Sequence[str], nodes: Nodes, load: Load, ledger: Ledger) -> Optional[Choice]:
+    """Choose a node for an offline group that has ordering, affinity, anti-affinity or capacity constraints."""
     if objections.lacking(group, ledger):
         return None
     reason = _BY_POLICY[group.rules.place]
@@ -88,47 +102,52 @@ def _among_others(group: Group, order: Sequence[str], nodes: Nodes, load: Load, 
         return _fit([group], order, reason, nodes, load, ledger)
     placed = objections.placed_partners(group, load, ledger)
     if placed:
-        hosts = {load.entries[one.name].owner for one in placed}
+        owners = {load.entries[partner.name].owner for partner in placed}
         if load.entries[group.name].cause.code == codes.DRAINED:
-            # A drain must not force the stop of a partner that is in use: the group returns to it.
-            used = {
-                load.entries[one.name].owner
-                for one in placed
-                if load.entries[one.name].cause.code == codes.STOP_ABORTED
+            # A drain must not force the stop of a partner that is in use, so the group returns to that partner's node.
+            in_use = {
+                load.entries[partner.name].owner
+                for partner in placed
+                if load.entries[partner.name].cause.code == codes.STOP_ABORTED
             }
-            nodes = replace(nodes, down={node: why for node, why in nodes.down.items() if node not in used})
-        beside = _fit(
-            [group], [node for node in order if node in hosts], f"together with {placed[0].name}", nodes, load, ledger
+            nodes = replace(
+                nodes, down={node: down_reason for node, down_reason in nodes.down.items() if node not in in_use}
+            )
+        with_partners = _fit(
+            [group], [node for node in order if node in owners], f"together with {placed[0].name}", nodes, load, ledger
         )
-        if beside is not None or not _may_disturb(group, load):
-            return beside
-        return _fit([group, *placed], [node for node in order if node not in hosts], reason, nodes, load, ledger)
+        if with_partners is not None or not _may_disturb(group, load):
+            return with_partners
+        return _fit([group, *placed], [node for node in order if node not in owners], reason, nodes, load, ledger)
     partners = [load.groups[name] for name in group.rules.together if load.entries[name].wanted == ONLINE]
     for_all = _fit([group, *partners], order, reason, nodes, load, ledger) if partners else None
     return for_all or _fit([group], order, reason, nodes, load, ledger)
 
 
 def _may_disturb(group: Group, load: Load) -> bool:
-    """May running groups be stopped for it? Not for a change of the configuration, nor when it keeps failing."""
+    """Return whether running groups may be stopped for this one.
+
+    They may not after a configuration change or repeated failures.
+    """
     entry = load.entries[group.name]
     return not entry.reconfigured and len(recovery.blamed(entry)) < 2
 
 
 def _fit(
-    party: list[Group], order: Sequence[str], reason: str, nodes: Nodes, load: Load, ledger: Ledger
+    groups: list[Group], order: Sequence[str], reason: str, nodes: Nodes, load: Load, ledger: Ledger
 ) -> Optional[Choice]:
-    """The first node with room for all of the party; else the one where making room costs least."""
-    group = party[0]
-    partners = tuple(one.name for one in party[1:])
+    """Choose the first node with room for all the groups, or else the node where making room costs least."""
+    group = groups[0]
+    partners = tuple(partner.name for partner in groups[1:])
     full = []
     for node in order:
         if (
             node in nodes.down
             or objections.unable(group, node, nodes, ledger)
-            or (partners and objections.cannot_follow(party[1:], node, nodes, ledger))
+            or (partners and objections.cannot_follow(groups[1:], node, nodes, ledger))
         ):
             continue
-        if load.objection(party, node) is None:
+        if load.objection(groups, node) is None:
             return Choice(node, reason, partners)
         full.append(node)
     below = group.rules.priority if _may_disturb(group, load) else 0
@@ -137,19 +156,22 @@ def _fit(
         may_stop = load.yielding(node, below)
         if partners or ledger.upkeep:
             may_stop = [name for name in may_stop if name not in partners and suspended(ledger.upkeep, name) is None]
-        victims = load.victims(party, node, may_stop) if may_stop else None
-        if victims:
-            options.append(Choice(node, f"in place of {', '.join(victims)}", partners, tuple(victims)))
+        displaced = load.victims(groups, node, may_stop) if may_stop else None
+        if displaced:
+            options.append(Choice(node, f"in place of {', '.join(displaced)}", partners, tuple(displaced)))
             cost = _cost(options[-1], load)
             if not cost:
                 break
-            # Only lower priorities can cost less, or fewer groups of this one.
+            # Another node can be cheaper only by displacing lower priorities, or fewer groups of this priority.
             below = cost[0] + (len(cost) > 1)
-    return min(options, key=lambda one: _cost(one, load)) if options else None
+    return min(options, key=lambda option: _cost(option, load)) if options else None
 
 
 def _cost(option: Choice, load: Load) -> list[int]:
-    """Compared as lists: the highest priority that suffers decides, then the next."""
+    """Return the priorities of the displaced groups, highest first.
+
+    Costs compare as lists, so the highest priority decides.
+    """
     return sorted(
         (load.groups[name].rules.priority for name in option.victims if not load.leaves(name, option.node)),
         reverse=True,

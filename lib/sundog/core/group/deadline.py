@@ -1,4 +1,4 @@
-"""The deadline that failfast holds for this host (rule 4). Instants: this node's clock, seconds."""
+"""Tracks the deadline that failfast enforces on this host (rule 4). Times are seconds on this node's clock."""
 
 from typing import Optional
 
@@ -7,15 +7,20 @@ from sundog.core.ledger.effects import Effect, SetDeadline
 
 
 class Standing:
+    """Remembers the deadline that was last sent to failfast, and sends a new one when it changes."""
+
     def __init__(self) -> None:
-        self.at: Optional[float] = None  # what failfast was told last; None: nothing is armed
+        self.at: Optional[float] = None  # the deadline last sent to failfast; None if it is not armed
         self._told = False
 
     def follow(self, now: float, agent: Agent, lease_until: Optional[float], detached: bool = False) -> list[Effect]:
-        """Move the deadline with the lease."""
+        """Extend or disarm the deadline to match the lease and the active groups.
+
+        Return the effect if it has changed.
+        """
         at = None if detached and not agent.fenced else agent.deadline(now, lease_until, self.at)
-        # A daemon that has just started first learns what runs, then gets its lease: until then failfast holds the
-        # deadline that its predecessor set.
+        # A coordinator that has just started first learns which groups run, and then gets its lease. Until then,
+        # failfast keeps the deadline that the previous run has set.
         first = not self._told and agent.known and not agent.active and not agent.unsure
         if at == self.at and not first:
             return []

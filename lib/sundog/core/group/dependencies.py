@@ -1,4 +1,7 @@
-"""The groups that a group needs (`after`): while one of them does not serve, that explains its failures. Pure."""
+"""Checks the groups that a group depends on (`after`).
+
+A dependency that is down or unhealthy explains the group's failures.
+"""
 
 from typing import Optional
 
@@ -8,7 +11,7 @@ from sundog.core.ledger.ledger import NEW, ONLINE, Ledger
 
 
 def first_down(group: Group, ledger: Ledger) -> Optional[str]:
-    """A group that it needs and that is not online, or whose node is out of the cluster."""
+    """Return the first dependency that is not online, or whose owner has left the cluster, or None."""
     for name in group.rules.after:
         entry = ledger.groups.get(name, NEW)
         if entry.state != ONLINE or is_lost(entry, ledger):
@@ -17,7 +20,7 @@ def first_down(group: Group, ledger: Ledger) -> Optional[str]:
 
 
 def first_failing(group: Group, ledger: Ledger) -> Optional[str]:
-    """A group that it needs and that is down, or stays online with a failed health check."""
+    """Return the first dependency that is down, or else the first that is online but unhealthy, or None."""
     return first_down(group, ledger) or next(
         (name for name in group.rules.after if ledger.groups[name].is_unhealthy), None
     )

@@ -1,9 +1,11 @@
-"""What groups are made of, their pools, zones and addresses, while another configuration changes that (rule 6). Pure.
+"""Tracks which group holds each exclusive resource (pool, zone or address) across configuration changes (rule 6).
 
-A leader may not have got the configuration yet that is in force: it starts nothing that has changed since its own.
+The leader may not have received the active configuration yet. In that case it starts no group that has changed since
+its own configuration.
 
-A running group whose resources change holds both the old and the new things, until its owner has shown that it runs
-the new configuration. An owner takes a configuration only after it has stopped what that changes or removes.
+A running group whose resources change holds both the old and the new ones until its owner has shown that it runs the
+new configuration. An owner adopts a configuration only after it has stopped the resources that the configuration
+changes or removes.
 """
 
 from dataclasses import replace
@@ -17,20 +19,22 @@ from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.member.membership import Beat
 
 _DIFFERS = (
-    "what it is made of differs between the configuration in force and the leader's: the first is on its way, "
-    "or cluster.yaml was changed by hand and has to be applied"
+    "its resources differ between the active configuration and the leader's: either a rollout is in progress, "
+    "or cluster.yaml was edited by hand and must be applied"
 )
 
 
 def changes(groups: Iterable[str], ledger: Ledger) -> Ledger:
-    """The ledger of a configuration that changes these groups, each offline or among `live`."""
+    """Mark these groups as changed by a new configuration. Each must be offline or among the `live` groups."""
     for name in groups:
         ledger = ledger.with_group(name, replace(ledger.groups.get(name, GroupEntry()), changed=True))
     return ledger
 
 
 def live(change: Diff, new: Cluster, ledger: Ledger) -> dict[str, tuple[str, ...]]:
-    """The groups that stay online during the change, each with all that it holds afterwards: `live_groups`."""
+    """Return the groups that stay online during a change, each with the exclusive resources that it holds
+    afterwards.
+    """
     partial = [
         name
         for name in change.partial
@@ -40,13 +44,14 @@ def live(change: Diff, new: Cluster, ledger: Ledger) -> dict[str, tuple[str, ...
 
 
 def extensible(wanted: Mapping[str, tuple[str, ...]], ledger: Ledger) -> dict[str, tuple[str, ...]]:
-    """Those of the groups that may come to hold these things while they run.
+    """Return the groups in `wanted` that may switch to the given exclusive resources while they run.
 
-    The ledger must know no added thing with another group: only an offline group inherits its GUID and its force.
+    The ledger must not list an added resource under another group, because only an offline group inherits a resource's
+    GUID and the right to import it by force.
     """
     if ledger.format < formats.SECOND:
         return {}
-    held = {thing for entry in ledger.groups.values() for thing in entry.holds}
+    held = {key for entry in ledger.groups.values() for key in entry.holds}
     online = {name: set(entry.holds) for name, entry in ledger.groups.items() if entry.state == ONLINE}
     may_release = ledger.format >= formats.THIRD
     return {
@@ -57,7 +62,7 @@ def extensible(wanted: Mapping[str, tuple[str, ...]], ledger: Ledger) -> dict[st
 
 
 def extended(groups: Mapping[str, tuple[str, ...]], ledger: Ledger) -> Ledger:
-    """The ledger names what is added before any owner starts it, so that no other group gets it."""
+    """Record the added resources in the ledger before any owner starts them, so that no other group can get them."""
     for name, holds in groups.items():
         entry = ledger.groups[name]
         ledger = ledger.with_group(name, replace(entry, holds=tuple(sorted({*entry.holds, *holds}))))
@@ -65,80 +70,88 @@ def extended(groups: Mapping[str, tuple[str, ...]], ledger: Ledger) -> Ledger:
 
 
 def has_released(beat: Beat, ledger: Ledger) -> bool:
-    """Has the sender stopped everything that the configuration in force has taken from its groups?
+    """Return whether the heartbeat's sender has stopped all resources that the active configuration removed from its
+    groups.
 
-    The version rules out a heartbeat from before a change that was rolled back since: it has the same digest.
+    The ledger version rules out a heartbeat from before a change that has since been rolled back, which has the same
+    digest.
     """
     return (beat.config, beat.version) == (ledger.config_digest, ledger.version)
 
 
 def released(name: str, beat: Beat, cluster: Cluster, ledger: Ledger) -> GroupEntry:
-    """The entry of a running group without the things that its owner, the sender of `beat`, has given up.
+    """Return the entry of a running group without the resources that its owner, the sender of `beat`, has released.
 
-    It keeps the records of those that another group gets, until `followed` has passed them on.
+    The entry keeps the identity and device records of resources that move to another group, until `followed` has passed
+    them on.
     """
     entry = ledger.groups[name]
     group = cluster.groups.get(name)
     if group is None or entry.holds == group.holds or cluster.digest != ledger.config_digest:
         return entry
-    gone = set(entry.holds) - set(group.holds)
-    if not gone or not covers(ledger, group) or not has_released(beat, ledger):
+    removed = set(entry.holds) - set(group.holds)
+    if not removed or not covers(ledger, group) or not has_released(beat, ledger):
         return entry
-    return _without_records(replace(entry, holds=group.holds), gone - _configured(cluster))
+    return _without_records(replace(entry, holds=group.holds), removed - _configured(cluster))
 
 
 def _configured(cluster: Cluster) -> set[str]:
-    return {thing for group in cluster.groups.values() for thing in group.holds}
+    return {key for group in cluster.groups.values() for key in group.holds}
 
 
-def _without_records(entry: GroupEntry, things: set[str]) -> GroupEntry:
+def _without_records(entry: GroupEntry, keys: set[str]) -> GroupEntry:
     return replace(
         entry,
-        known={thing: told for thing, told in entry.known.items() if thing not in things},
-        devices={thing: record for thing, record in entry.devices.items() if thing not in things},
+        known={key: identity for key, identity in entry.known.items() if key not in keys},
+        devices={key: record for key, record in entry.devices.items() if key not in keys},
     )
 
 
 def covers(ledger: Ledger, group: Group) -> bool:
-    """May a node on which the group is active start the resources that were added or changed?"""
+    """Return whether the ledger gives an active group all its configured resources, so that its owner may start new
+    ones.
+    """
     entry = ledger.groups.get(group.name, NEW)
     return entry.state != OFFLINE and set(group.holds) <= set(entry.holds)
 
 
 def objection(group: Group, entry: GroupEntry, cluster: Cluster, ledger: Ledger) -> Optional[str]:
-    """Why the group cannot be started with what our configuration names; None: it can."""
+    """Return the reason why the group cannot start with the resources in this node's configuration, or None
+    if it can.
+    """
     lags = entry.changed and cluster.digest != ledger.config_digest
     differs = lags or ((entry.epoch or entry.holds) and entry.holds != group.holds)
     return _DIFFERS if differs else moves.taken(group, ledger)
 
 
 def followed(cluster: Cluster, ledger: Ledger, agreed: bool) -> Ledger:
-    """The ledger in which groups that are offline hold what the configuration in force says; the same one if they do.
+    """Give the offline groups the resources that the active configuration assigns. Return the same ledger if nothing
+    changes.
 
-    All of them in one step, so that a pool which died with its host can still be imported by force, whichever group has
-    it now. With no group it is the operator's, who may have imported it anywhere. `agreed`: every node has that
-    configuration.
+    All groups change in one step, so that a pool whose host failed can still be imported by force, whichever group now
+    has it. A pool that no group has any more belongs to the operator, who may have imported it anywhere. `agreed` means
+    that every node has the active configuration.
     """
     if cluster.digest != ledger.config_digest:
         return ledger
     groups = dict(ledger.groups)
-    # The record of a group that runs comes last and wins: that of the group which is to get the thing is a copy.
+    # A running group's record comes last and takes precedence, because the receiving group has only a copy.
     sources = sorted(groups.values(), key=lambda entry: entry.state != OFFLINE)
-    known = {thing: told for entry in sources for thing, told in entry.known.items()}
+    identities = {thing: identity for entry in sources for thing, identity in entry.known.items()}
     devices = {thing: record for entry in sources for thing, record in entry.devices.items()}
     configured = _configured(cluster)
-    died = {thing for entry in groups.values() if entry.state == OFFLINE and entry.force for thing in entry.holds}
+    orphaned = {thing for entry in groups.values() if entry.state == OFFLINE and entry.force for thing in entry.holds}
     for name in {**groups, **cluster.groups}:
         holds = cluster.groups[name].holds if name in cluster.groups else ()
         entry = groups.get(name, NEW)
-        force = bool(died.intersection(holds)) or (entry.force and not entry.holds)
+        force = bool(orphaned.intersection(holds)) or (entry.force and not entry.holds)
         if entry.state == OFFLINE and (entry.changed or entry.epoch or force):
             entry = replace(
                 entry,
                 holds=holds,
                 force=force,
-                known={one: known[one] for one in holds if one in known},
-                devices={one: devices[one] for one in holds if one in devices},
+                known={key: identities[key] for key in holds if key in identities},
+                devices={key: devices[key] for key in holds if key in devices},
             )
         elif entry.known or entry.devices:
             passed_on = {*entry.known, *entry.devices}.intersection(configured).difference(entry.holds)

@@ -1,8 +1,12 @@
-"""What an owner does about ill resources of a group that is online here (docs/developer/architecture.md, Recovery).
+"""Local recovery of the unhealthy resources of a group that is online on this node.
 
-A resource is restarted, with what needs it, as often as its `steps` allow within their window; each restart ages by
-itself. What that does not help, or not any more, the leader is told (GroupReport.finding), which may move the group.
-While it stays the restarts go on as they age. Instants: this node's clock, seconds; each run of the daemon begins anew.
+The owner restarts an unhealthy resource together with its dependents, as often as its restart limit allows within the
+window. When the limit is reached, or a restart cannot help, the owner reports the failure in `GroupReport.finding`, and
+the leader may fail the group over. If the group stays, restarts resume as earlier ones leave the window.
+
+Only one resource of a group is restarted at a time, and a resource waits while one of its dependencies is unhealthy.
+Times are seconds on this node's clock, and the state is lost when the coordinator restarts. See also
+docs/developer/architecture.md, Recovery.
 """
 
 from collections import defaultdict
@@ -23,14 +27,17 @@ _NEVER = float("-inf")
 
 @dataclass(frozen=True)
 class Ill:
+    """One unhealthy resource, and the state of its recovery."""
+
     result: CheckResult
-    told: bool = False  # to the leader
-    restart_at: float = _NEVER  # not before: the leader may have a better place for the group
-    well_at: Optional[float] = None  # it was restarted: well from then on, unless somebody says that it is not
-    #: What may explain it is over. Its health checks get until then, and its restarts come before a move.
+    told: bool = False  # the failure is reported to the leader
+    restart_at: float = _NEVER  # the earliest restart; until then the leader may fail the group over
+    well_at: Optional[float] = None  # after a restart: when the resource counts as healthy unless a check fails again
+    #: Set when a fault that may explain the failure has ended. The health checks have until then to pass, and restarts
+    #: are tried before a failover.
     excused_until: Optional[float] = None
-    monitor: str = ""  # that has found it; empty: the resource's own health check
-    restart_error: str = ""  # of its last restart
+    monitor: str = ""  # the monitor that detected the failure; empty for the resource's own health check
+    restart_error: str = ""  # the error of the last restart
 
     def finding(self, resource: str) -> Cause:
         reason = self.result.said
@@ -39,7 +46,7 @@ class Ill:
 
 
 class Care(NamedTuple):
-    """What is to be done now: a resource to restart, or none; what the leader is to know, as in GroupReport."""
+    """The resource to restart now, if any, and the failure and recovery action to report, as in GroupReport."""
 
     restart: str = ""
     restart_cause: Cause = NO_CAUSE
@@ -48,15 +55,19 @@ class Care(NamedTuple):
 
 
 class Ills:
-    """`patience_s`: how long a group that SMF has given up waits for the leader to move it."""
+    """Decides the local restarts for all groups of one node.
+
+    `patience_s` is how long a resource that SMF has given up on waits for a failover before it is restarted locally.
+    """
 
     def __init__(self, patience_s: float) -> None:
         self._patience_s = patience_s
         self._ills: dict[str, dict[str, Ill]] = {}  # group -> resource
         self._budgets: defaultdict[tuple[str, str], RestartBudget] = defaultdict(RestartBudget)
-        self._uncured: dict[tuple[str, str], int] = {}  # found ill and not yet well: its restarts since
+        # for each resource that has had no good result since it failed, its restarts since then
+        self._uncured: dict[tuple[str, str], int] = {}
         self._busy: dict[str, str] = {}  # group -> the resource that is being restarted
-        self._told: set[str] = set()  # groups of which the leader knows something ill
+        self._told: set[str] = set()  # the groups for which a failure is reported to the leader
 
     @property
     def any(self) -> bool:
@@ -64,153 +75,180 @@ class Ills:
 
     @property
     def groups(self) -> list[str]:
-        """Those that have something ill, or had when they were looked at last."""
+        """The groups that have an unhealthy resource, or had one at the last decision."""
         return list(dict.fromkeys([*self._ills, *self._told, *(group for group, _ in self._uncured)]))
 
-    # ---- what is heard
+    # ---- events
 
     def fell_ill(self, event: ResourceIll) -> bool:
-        """Says whether that is news: it is not when a restart has not helped."""
+        """Record a failed health check.
+
+        Return whether the failure is new, which it is not after an unsuccessful restart.
+        """
         old = self._ills.get(event.group, {}).get(event.resource)
         new = Ill(event.result, monitor=event.monitor)
         if old is not None and event.result.cure == RESTART:
             new = replace(new, excused_until=old.excused_until)
         self._uncured.setdefault((event.group, event.resource), 0)
-        # What SMF has given up the monitor finds ill as well: that is one failure, and another host still comes first.
+        # Health checks also fail for a resource that SMF has given up on. That is the same failure, so failover still
+        # comes first.
         self._put(
             event.group, event.resource, new if old is None else replace(new, told=old.told, restart_at=old.restart_at)
         )
         return old is None
 
     def gave_up(self, now: float, event: GroupFailed) -> None:
-        """SMF has: it has restarted the resource itself, so another host comes first."""
+        """Record that SMF has given up on a resource. SMF has already restarted it, so a failover is tried first."""
         self._put(event.group, event.resource, Ill(failed_check(event.reason), True, now + self._patience_s))
 
     def well(self, event: ResourceWell) -> bool:
-        """Says whether it was ill, also when it has taken longer to come up than its trial lasted."""
-        uncured = self._uncured.pop((event.group, event.resource), None) is not None
+        """Record a good health check.
+
+        Return whether the resource had failed, even if its verification period is already over.
+        """
+        had_failed = self._uncured.pop((event.group, event.resource), None) is not None
         if event.resource not in self._ills.get(event.group, {}):
-            return uncured
+            return had_failed
         self._drop(event.group, event.resource)
         return True
 
     def restarted(self, now: float, event: Restarted, group: Optional[Group]) -> bool:
-        """What was restarted is on trial, and so is all that needs it; or it has become worse. False: it was
-        not ours.
+        """Record the result of a restart. Return False if this class did not order the restart.
+
+        After a successful restart, the resource and its dependents enter a verification period. After a failed one, the
+        error is added to the failure.
         """
         if self._busy.get(event.group) != event.resource:
             return False
         del self._busy[event.group]
-        ills = self._ills.get(event.group, {})
+        failures = self._ills.get(event.group, {})
         if event.ok and group is not None:
-            for one in group.resources:
-                if one.name in ills and (one.name == event.resource or event.resource in needed(group, one)):
-                    ills[one.name] = replace(ills[one.name], well_at=now + recovery.shown_within_s(group, one))
-        elif event.resource in ills:
-            ills[event.resource] = replace(ills[event.resource], restart_error=event.reason)
+            for resource in group.resources:
+                if resource.name in failures and (
+                    resource.name == event.resource or event.resource in needed(group, resource)
+                ):
+                    failures[resource.name] = replace(
+                        failures[resource.name], well_at=now + recovery.shown_within_s(group, resource)
+                    )
+        elif event.resource in failures:
+            failures[event.resource] = replace(failures[event.resource], restart_error=event.reason)
         return True
 
     def host_faults(self, group: str) -> list[str]:
-        """The resources whose health check says that it is this host that cannot: a restart does not help them."""
-        return [name for name, ill in self._ills.get(group, {}).items() if ill.result.cure != RESTART]
+        """Return the resources whose health check reports a fault of this host, which a restart cannot fix."""
+        return [name for name, failure in self._ills.get(group, {}).items() if failure.result.cure != RESTART]
 
     def excuse(self, now: float, group: Group) -> None:
-        """A fault outside the group is over. The restarts made so far do not count, and its health checks get time."""
-        ills = self._ills.get(group.name, {})
-        for one in group.resources:
-            self._budgets.pop((group.name, one.name), None)
-            if (group.name, one.name) in self._uncured:
-                self._uncured[group.name, one.name] = 0
-            if one.name in ills and ills[one.name].result.cure == RESTART:
-                until = now + recovery.rechecked_within_s(group, one)
-                ills[one.name] = replace(ills[one.name], excused_until=until)
+        """Forget the group's restarts because a fault outside the group has ended, and give its health checks time to
+        pass.
+        """
+        failures = self._ills.get(group.name, {})
+        for resource in group.resources:
+            self._budgets.pop((group.name, resource.name), None)
+            if (group.name, resource.name) in self._uncured:
+                self._uncured[group.name, resource.name] = 0
+            if resource.name in failures and failures[resource.name].result.cure == RESTART:
+                until = now + recovery.rechecked_within_s(group, resource)
+                failures[resource.name] = replace(failures[resource.name], excused_until=until)
 
     def take_restart(self, now: float, group: Group, resource: str) -> bool:
-        """Count a restart that SMF makes by itself. False: none is left."""
+        """Count a restart that SMF makes on its own. Return False if the restart limit is reached."""
         return self._budgets[group.name, resource].take_restart(now, recovery.steps(group, resource, ""))
 
     def forget(self, group: str) -> None:
-        """It is not online here any more. Its restarts count on."""
+        """Forget the failures of a group that is no longer online here. Its restarts still count against the limit."""
         self._ills.pop(group, None)
-        self._uncured = {of: count for of, count in self._uncured.items() if of[0] != group}
+        self._uncured = {key: count for key, count in self._uncured.items() if key[0] != group}
         self._busy.pop(group, None)
         self._told.discard(group)
 
     def forget_restarts(self, is_replaced: Callable[[str, str], bool]) -> None:
-        """A resource that a configuration has changed begins with all its restarts. Asked by group and resource."""
+        """Reset the restart limit of each resource that a configuration has changed.
+
+        `is_replaced` takes the group and the resource.
+        """
         for group, resource in list(self._budgets):
             if is_replaced(group, resource):
                 del self._budgets[group, resource]
 
-    def _put(self, group: str, resource: str, ill: Ill) -> None:
-        self._ills.setdefault(group, {})[resource] = ill
+    def _put(self, group: str, resource: str, failure: Ill) -> None:
+        self._ills.setdefault(group, {})[resource] = failure
 
     def _drop(self, group: str, resource: str) -> None:
         del self._ills[group][resource]
         if not self._ills[group]:
             del self._ills[group]
 
-    # ---- what is done
+    # ---- decisions
 
     def care(
         self, now: float, group: Group, may_restart: bool, stays: bool, suspended: AbstractSet[str] = frozenset()
     ) -> Care:
-        """`stays`: the leader leaves the group here. `suspended`: resources and monitors that lead to nothing."""
-        ills = self._ills.get(group.name, {})
-        for name in [name for name, ill in ills.items() if ill.well_at is not None and now >= ill.well_at]:
+        """Decide which resource of the group to restart now, and which failure to report.
+
+        `stays` means that the leader has decided against a failover. Failures of the resources and monitors in
+        `suspended` start no recovery.
+        """
+        failures = self._ills.get(group.name, {})
+        for name in [
+            name for name, failure in failures.items() if failure.well_at is not None and now >= failure.well_at
+        ]:
             self._drop(group.name, name)
         if suspended:
-            ills = {name: ill for name, ill in ills.items() if ill.monitor not in suspended}
-        first = [
-            one
-            for one in group.resources
-            if one.name not in suspended
-            if one.name in ills and not needed(group, one).intersection(ills)
+            failures = {name: failure for name, failure in failures.items() if failure.monitor not in suspended}
+        root_failures = [
+            resource
+            for resource in group.resources
+            if resource.name not in suspended
+            if resource.name in failures and not needed(group, resource).intersection(failures)
         ]
-        cares = {one.name: self._of(now, group, one, ills[one.name], stays) for one in first}
-        order = next((one for one in cares.values() if one.restart), None)
-        if order is not None and may_restart and group.name not in self._busy:
-            self._busy[group.name] = order.restart
-            self._budgets[group.name, order.restart].record_restart(now)
-            if (group.name, order.restart) in self._uncured:
-                self._uncured[group.name, order.restart] += 1
+        decisions = {
+            resource.name: self._of(now, group, resource, failures[resource.name], stays) for resource in root_failures
+        }
+        chosen = next((decision for decision in decisions.values() if decision.restart), None)
+        if chosen is not None and may_restart and group.name not in self._busy:
+            self._busy[group.name] = chosen.restart
+            self._budgets[group.name, chosen.restart].record_restart(now)
+            if (group.name, chosen.restart) in self._uncured:
+                self._uncured[group.name, chosen.restart] += 1
             after = self.care(now, group, False, stays, suspended)
-            return Care(order.restart, order.restart_cause, after.finding, after.cure)
-        # A fault of the host may explain the other failures, so the leader hears of it first.
+            return Care(chosen.restart, chosen.restart_cause, after.finding, after.cure)
+        # A fault of the host may explain the other failures, so it is reported first.
         subject = max(
-            (name for name, one in cares.items() if one.finding.resource),
+            (name for name, decision in decisions.items() if decision.finding.resource),
             default="",
-            key=lambda name: (_WEIGHT[cares[name].cure], ills[name].result.cure != RESTART),
+            key=lambda name: (_WEIGHT[decisions[name].cure], failures[name].result.cure != RESTART),
         )
-        told = cares.get(subject, Care())
+        reported = decisions.get(subject, Care())
         (self._told.add if subject else self._told.discard)(group.name)
-        return Care("", NO_CAUSE, told.finding, told.cure)
+        return Care("", NO_CAUSE, reported.finding, reported.cure)
 
-    def _of(self, now: float, group: Group, resource: Resource, ill: Ill, stays: bool) -> Care:
-        of = group.name, resource.name
-        steps = recovery.steps(group, resource.name, ill.monitor)
-        budget = self._budgets[of]
-        waits = ill.well_at is not None or self._busy.get(group.name) == resource.name
-        waits = waits or (ill.excused_until is not None and now < ill.excused_until)
-        exhausted = ill.told and ill.excused_until is None
-        if not (exhausted or waits) and self._uncured.get(of, 0) >= steps.restarts:
-            # Slow restarts age as fast as they are made, and would go on for ever.
+    def _of(self, now: float, group: Group, resource: Resource, failure: Ill, stays: bool) -> Care:
+        """Decide whether to restart one unhealthy resource, and which recovery action to propose for it."""
+        key = group.name, resource.name
+        steps = recovery.steps(group, resource.name, failure.monitor)
+        budget = self._budgets[key]
+        is_waiting = failure.well_at is not None or self._busy.get(group.name) == resource.name
+        is_waiting = is_waiting or (failure.excused_until is not None and now < failure.excused_until)
+        exhausted = failure.told and failure.excused_until is None
+        if not (exhausted or is_waiting) and self._uncured.get(key, 0) >= steps.restarts:
+            # Slow restarts leave the window as fast as they are made, and would otherwise never reach the limit.
             budget.exhaust(now, steps)
-        may = budget.has_restart(now, steps) and ill.result.cure == RESTART
-        if not (exhausted or waits or may):
-            ill = self._ills[group.name][resource.name] = replace(ill, told=True, excused_until=None)
-        on_trial = waits or ill.excused_until is not None
-        cure = ill.result.cure
-        if on_trial:
-            cure = WAIT
-        elif cure == RESTART and not may:
-            cure = MOVE
-        finding = ill.finding(resource.name)
+        can_restart = budget.has_restart(now, steps) and failure.result.cure == RESTART
+        if not (exhausted or is_waiting or can_restart):
+            failure = self._ills[group.name][resource.name] = replace(failure, told=True, excused_until=None)
+        is_verifying = is_waiting or failure.excused_until is not None
+        action = failure.result.cure
+        if is_verifying:
+            action = WAIT
+        elif action == RESTART and not can_restart:
+            action = MOVE
+        finding = failure.finding(resource.name)
         return Care(
-            resource.name if may and not waits and (stays or now >= ill.restart_at) else "",
+            resource.name if can_restart and not is_waiting and (stays or now >= failure.restart_at) else "",
             finding,
-            finding if ill.told else NO_CAUSE,
-            cure,
+            finding if failure.told else NO_CAUSE,
+            action,
         )
 
 
@@ -218,12 +256,12 @@ _WEIGHT: dict[str, int] = {WAIT: 0, RESTART: 1, MOVE: 2, RESET: 3}
 
 
 def needed(group: Group, resource: Resource) -> set[str]:
-    """What a resource needs, also by way of others."""
-    found: set[str] = set()
+    """Return the names of the resources that this one depends on, directly or indirectly."""
+    dependencies: set[str] = set()
     names = list(resource.needs)
     while names:
         name = names.pop()
-        if name not in found:
-            found.add(name)
-            names += [need for one in group.resources if one.name == name for need in one.needs]
-    return found
+        if name not in dependencies:
+            dependencies.add(name)
+            names += [need for other in group.resources if other.name == name for need in other.needs]
+    return dependencies

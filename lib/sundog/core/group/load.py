@@ -1,6 +1,6 @@
-"""What each node carries according to the ledger, and whether more fits there.
+"""Computes the load of each node from the ledger, and checks capacity and anti-affinity.
 
-A group counts on its owner until its stop is confirmed. It also counts on the node that it is on its way to.
+A group counts on its owner until its stop is confirmed. It also counts on the node to which it is moving.
 """
 
 from typing import Collection, Iterable, Mapping, Optional, Sequence
@@ -9,20 +9,20 @@ from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry
 
-_DIGITS = 3  # amounts have no more, so rounding keeps sums exact
+_DIGITS = 3  # amounts have at most this many decimals, so rounding keeps sums exact
 _SLACK = 1e-4
 
 
 def reserved(entry: GroupEntry) -> Optional[str]:
-    """The node that keeps room for a group on its way, or in a restart."""
+    """Return the node that reserves capacity for a group that is moving or restarting, or None."""
     if entry.restarter:
         return entry.owner
-    on_its_way = entry.state == STOPPING or (entry.state == OFFLINE and entry.cause.code not in codes.UNPLACED)
-    return entry.target if on_its_way and entry.wanted == ONLINE else None
+    is_moving = entry.state == STOPPING or (entry.state == OFFLINE and entry.cause.code not in codes.UNPLACED)
+    return entry.target if is_moving and entry.wanted == ONLINE else None
 
 
 class Load:
-    """An index over the ledger's groups. Without it, placing each group would read all others."""
+    """An index of the ledger's groups by node. Without it, placing one group would have to read all the others."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.groups = cluster.groups
@@ -39,7 +39,7 @@ class Load:
         self._whole: dict[str, float] = {}
 
     def follow(self, entries: Mapping[str, GroupEntry]) -> "Load":
-        """Bring the index up to date with a ledger's groups."""
+        """Bring the index up to date with a ledger's groups, and return it."""
         if entries is not self._followed and entries is not self.entries:
             for name in self.groups:
                 if entries.get(name, NEW) is not self.entries[name]:
@@ -48,11 +48,13 @@ class Load:
         return self
 
     def put(self, name: str, entry: GroupEntry) -> None:
+        """Replace the entry of one group in the index."""
         self._count(name, self.entries[name], -1)
         self._count(name, entry, 1)
         self.entries[name], self._followed = entry, self.entries
 
     def _count(self, name: str, entry: GroupEntry, sign: int) -> None:
+        """Add a group to the totals of its nodes if `sign` is 1, or subtract it if `sign` is -1."""
         for failure in entry.failures:
             if failure.node in self.failures:
                 self.failures[failure.node] += sign
@@ -75,7 +77,7 @@ class Load:
             self.shares[node] = self.share(node, used)
 
     def share(self, node: str, amounts: Mapping[str, float]) -> float:
-        """The part of a node that these amounts take, in the unit where it is largest."""
+        """Return the largest fraction of the node's capacity that these amounts take in any unit."""
         capacity = self.capacity[node]
         largest = 0.0
         for unit, amount in amounts.items():
@@ -85,34 +87,36 @@ class Load:
         return largest
 
     def _total(self, unit: str) -> float:
-        """A node without a limit is taken to be large enough for all groups."""
+        """Return the demand of all groups in this unit. It stands in for the capacity of a node that has no limit."""
         if unit not in self._whole:
             self._whole[unit] = sum(group.rules.uses.get(unit, 0.0) for group in self.groups.values())
         return self._whole[unit]
 
     def using(self, node: str, coming: Iterable[Group] = (), going: Iterable[str] = ()) -> dict[str, float]:
-        """What would be in use there."""
+        """Return the node's usage after the `coming` groups have arrived and the `going` groups have left."""
         used = dict(self.used[node])
         here = self.on[node]
-        changes = [(group, 1) for group in coming if group.name not in here] + [(self.groups[one], -1) for one in going]
+        changes = [(group, 1) for group in coming if group.name not in here] + [
+            (self.groups[name], -1) for name in going
+        ]
         for group, sign in changes:
             for unit, amount in group.rules.uses.items():
                 used[unit] = round(used.get(unit, 0.0) + sign * amount, _DIGITS)
         return used
 
     def objection(self, coming: Sequence[Group], node: str, going: Collection[str] = ()) -> Optional[str]:
-        """Why these groups cannot all run on the node, once those `going` have left it."""
+        """Return the reason why these groups cannot all run on the node after the `going` groups have left, or None."""
         for group in coming:
             for other in group.rules.apart:
                 if other in self.on[node] and other not in going:
-                    return f"{other} is there, and {group.name} runs apart from it"
+                    return f"{other} runs there, and has anti-affinity with {group.name}"
         for unit, free in self._spare(coming, node, going).items():
             if free < -_SLACK:
-                return f"too little {unit} is free"
+                return f"not enough {unit} is free"
         return None
 
     def _spare(self, coming: Sequence[Group], node: str, going: Collection[str]) -> dict[str, float]:
-        """What would be left of each limited unit that the coming groups use."""
+        """Return the capacity that would remain in each limited unit that the coming groups use."""
         capacity = self.capacity[node]
         used = self.used[node]
         spare: dict[str, float] = {}
@@ -128,9 +132,10 @@ class Load:
         return spare
 
     def victims(self, coming: Sequence[Group], node: str, may_stop: Collection[str]) -> Optional[list[str]]:
-        """The groups that have to leave the node so that these fit; None if that cannot be done.
+        """Return the groups that must leave the node so that the coming groups fit, or None if that is not possible.
 
-        Groups that stop anyway go first, then those of the lowest priority. None is named without need.
+        Groups that are already stopping are chosen first, then those with the lowest priority. No group is displaced
+        unnecessarily.
         """
         if self.objection(coming, node, may_stop) is not None:
             return None
@@ -147,20 +152,22 @@ class Load:
         return going
 
     def yielding(self, node: str, priority: int) -> list[str]:
-        """The groups there that leave anyway, or have a lower priority and can be stopped."""
-        known = self._yielding.setdefault(node, {})
-        if priority not in known:
-            known[priority] = [
+        """Return the groups on the node that are already leaving, or that have a lower priority and can be stopped."""
+        cache = self._yielding.setdefault(node, {})
+        if priority not in cache:
+            cache[priority] = [
                 name
                 for name in self.on[node]
                 if self.leaves(name, node)
                 or (self.groups[name].rules.priority < priority and self.entries[name].state != STOP_FAILED)
             ]
-        return known[priority]
+        return cache[priority]
 
     def _worth(self, name: str, node: str) -> tuple[bool, int, str]:
+        """Return a sort key that is higher for a group that should rather stay on the node."""
         return not self.leaves(name, node), self.groups[name].rules.priority, name
 
     def leaves(self, name: str, node: str) -> bool:
+        """Return whether the group is stopping on the node and will not start there again."""
         entry = self.entries[name]
         return entry.state == STOPPING and entry.owner == node and entry.target != node and not entry.restarter

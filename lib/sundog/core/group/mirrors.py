@@ -1,4 +1,7 @@
-"""How the current devices of a pool get from its owner into the ledger (rule 15; staleness.py works them out)."""
+"""Carries the list of a pool's current devices from its owner into the ledger (rule 15).
+
+core/group/staleness.py determines which devices are current.
+"""
 
 from dataclasses import replace
 from typing import Mapping
@@ -9,20 +12,20 @@ from sundog.core.ledger.events import DevicesChecked
 from sundog.core.ledger.frames import GroupReport
 from sundog.core.ledger.ledger import NEW, GroupEntry, Ledger
 
-#: The ledger must fit into a quorum disk's slot, even when all groups have failed. It has room for so many devices,
-#: less some for each group.
+#: The ledger must fit into a quorum disk's slot, even when all groups have failed. It has room for _ROOM devices, less
+#: _ROOM_PER_GROUP for each group.
 _ROOM = 4000
 _ROOM_PER_GROUP = 7
 
 
 class Observations:
-    """What this node has last found out about its own pools. It goes with every report of that epoch."""
+    """This node's latest device records for its own pools. They are attached to every report of the same epoch."""
 
     def __init__(self) -> None:
         self._groups: dict[str, tuple[int, Mapping[str, PoolDevices]]] = {}
 
     def add(self, event: DevicesChecked) -> bool:
-        """Is it news?"""
+        """Store the result of a check, and return whether it differs from the previous one."""
         before = self._of(event.group, event.epoch)
         self._groups[event.group] = event.epoch, {**before, event.thing: event.devices}
         return before.get(event.thing) != event.devices
@@ -31,18 +34,20 @@ class Observations:
         self._groups.pop(group, None)
 
     def attach(self, report: GroupReport) -> GroupReport:
-        found = self._of(report.group, report.epoch)
-        return replace(report, devices=found) if found else report
+        """Return the report with the device records of its group and epoch."""
+        records = self._of(report.group, report.epoch)
+        return replace(report, devices=records) if records else report
 
     def _of(self, group: str, epoch: int) -> Mapping[str, PoolDevices]:
-        of_epoch, found = self._groups.get(group, (epoch, {}))
-        return found if of_epoch == epoch else {}
+        of_epoch, records = self._groups.get(group, (epoch, {}))
+        return records if of_epoch == epoch else {}
 
 
 def without_recorded(report: GroupReport, ledger: Ledger) -> GroupReport:
-    """Leave out what the ledger has already, while the group is online.
+    """Omit from the report of an online group the device records that the ledger already has.
 
-    Other reports always carry it: the last one of an epoch must overrule an earlier one that is still on its way.
+    Reports in other states always carry the records, because the last report of an epoch must override an earlier one
+    that is still in transit.
     """
     if (
         report.devices
@@ -54,30 +59,33 @@ def without_recorded(report: GroupReport, ledger: Ledger) -> GroupReport:
 
 
 def most_devices(ledger: Ledger) -> int:
-    """No further pool gets a record once so many devices are recorded."""
+    """Return the number of devices that the ledger can record. No further pool gets a record beyond this limit."""
     return max(_ROOM - _ROOM_PER_GROUP * len(ledger.groups), 0)
 
 
 def has_room(ledger: Ledger, record: PoolDevices) -> bool:
-    """May a pool that has no record yet get this one?"""
-    recorded = sum(one.count for entry in ledger.groups.values() for one in entry.devices.values())
+    """Return whether the ledger has room for this record of a pool that has none yet."""
+    recorded = sum(existing.count for entry in ledger.groups.values() for existing in entry.devices.values())
     return recorded + record.count <= most_devices(ledger)
 
 
 def recorded(entry: GroupEntry, report: GroupReport, ledger: Ledger) -> GroupEntry:
-    """Rule 15: the entry with the devices that its owner reports. An existing record is always kept up to date."""
+    """Return the entry with the devices that its owner reports (rule 15).
+
+    An existing record is always kept up to date.
+    """
     if report.epoch != entry.epoch:
         return entry
     changes = {
-        thing: record
-        for thing, record in report.devices.items()
-        if thing in entry.holds
-        and record != entry.devices.get(thing)
-        and (thing in entry.devices or has_room(ledger, record))
+        pool: record
+        for pool, record in report.devices.items()
+        if pool in entry.holds
+        and record != entry.devices.get(pool)
+        and (pool in entry.devices or has_room(ledger, record))
     }
     return replace(entry, devices={**entry.devices, **changes}) if changes else entry
 
 
 def known(entry: GroupEntry) -> Mapping[str, str]:
-    """All that start methods and preflight checks are told about the group's things."""
+    """Return the identities and device records that start methods and preflight checks receive for the group."""
     return {**entry.known, **devices.as_known(entry.devices)} if entry.devices else entry.known

@@ -1,4 +1,9 @@
-"""A group's way through the ledger: stop, confirmed by the owner, then start (rules 6 and 10). Pure."""
+"""The state transitions of a group's ledger entry (rules 6 and 10).
+
+An orderly move has three steps. The leader marks the group as stopping, the owner confirms that it has stopped, and
+only then does the leader assign it to the next node under a new epoch. If the stop fails, the group stays blocked on
+its owner until the stop succeeds or that node is fenced.
+"""
 
 from dataclasses import replace
 from typing import Mapping, Optional
@@ -13,19 +18,21 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, ST
 
 
 def confirmed(entry: GroupEntry, report: GroupReport) -> bool:
-    """Rule 6: has the owner confirmed that nothing of the group is active there any more?"""
+    """Return whether the owner has confirmed that no resource of the group is still active there (rule 6)."""
     return report.epoch == entry.epoch and report.state == "stopped"
 
 
 def fences(on_stop_failed: str) -> bool:
-    """Rule 10: does the owner of a group that does not stop reset itself, or wait for a human?"""
+    """Return whether the owner of a group that fails to stop resets itself, instead of waiting for an operator (rule
+    10).
+    """
     return on_stop_failed == "fence"
 
 
 def stop(entry: GroupEntry, cause: Cause, target: Optional[str] = None, gentle: bool = False) -> GroupEntry:
-    """Begin an orderly stop of what is starting or online; anything else stays as it is, with the new target.
+    """Begin an orderly stop of a starting or online group. In any other state, only set the new target.
 
-    `gentle`: nobody needs it elsewhere, so it goes on here if somebody uses it.
+    Pass `gentle` if the stop is not urgent. It is then aborted if the group is in use.
     """
     if entry.state in (STARTING, ONLINE):
         return replace(entry, state=STOPPING, target=target, gentle=gentle and entry.state == ONLINE).because(cause)
@@ -40,42 +47,47 @@ def start(entry: GroupEntry, node: str, boot_id: str, causes: Causes, holds: tup
 
 
 def taken(group: Group, ledger: Ledger) -> Optional[str]:
-    """What of the group another one has now; None: nothing.
+    """Describe a resource of this group that another group holds now, or return None.
 
-    Things change their group from one configuration to another, and a node that plans or starts may have missed that.
+    A resource can move between groups from one configuration to the next, and a node that plans or starts a group may
+    have missed that change.
     """
     own = set(group.holds)
     for name, other in ledger.groups.items():
         both = own.intersection(other.holds)
-        # A pool that died with its host is with the group that it died with, until a leader hands it over by name.
+        # A pool whose host failed stays with its group of that time, until a leader explicitly hands it over.
         if both and name != group.name and (other.state != OFFLINE or other.force):
-            return f"{min(both)} is with group {name}, which is {other.state} on {other.owner}"
+            return f"{min(both)} is held by group {name}, which is {other.state} on {other.owner}"
     return None
 
 
 def free(entry: GroupEntry, loss: Cause) -> GroupEntry:
-    """Take a group from an owner that cannot write any more: the next start may use force."""
+    """Take a group from an owner that can no longer write. The next start may import its pools by force."""
     return replace(entry, state=OFFLINE, force=True).because(*whys.after_loss(entry, loss))
 
 
-def news(entry: GroupEntry, known: Mapping[str, str]) -> dict[str, str]:
-    """What of `known` the ledger lacks. Of a zone it is what it needs of a host, which changes with its updates; of a
-    program where it is, which changes when somebody moves it; of a pool its GUID, which `zpool reguid` changes where it
-    is online, and nothing else does: a start takes no pool of another."""
-    changes = ("zone ", "program ", "pool ") if entry.state == ONLINE else ("zone ", "program ")
+def news(entry: GroupEntry, identities: Mapping[str, str]) -> dict[str, str]:
+    """Return the reported identities that the ledger lacks, or that have legitimately changed.
+
+    A zone's identity is its requirements on a host, which change when the zone is updated. A program's identity is its
+    path, which changes when the program is moved. A pool's identity is its GUID, which only `zpool reguid` changes.
+    That change is accepted only while the group is online, because a start refuses a pool with another GUID.
+    """
+    changeable = ("zone ", "program ", "pool ") if entry.state == ONLINE else ("zone ", "program ")
     return {
-        thing: told
-        for thing, told in known.items()
-        if (thing in entry.holds or thing.startswith("program "))
-        and entry.known.get(thing) != told
-        and (thing not in entry.known or thing.startswith(changes))
+        key: identity
+        for key, identity in identities.items()
+        if (key in entry.holds or key.startswith("program "))
+        and entry.known.get(key) != identity
+        and (key not in entry.known or key.startswith(changeable))
     }
 
 
 def after_report(entry: GroupEntry, report: GroupReport, current: bool, resets: bool = False) -> GroupEntry:
-    """What the owner's report of its own epoch makes of the entry. `resets`: it ends with what it cannot stop.
+    """Return the entry after the owner's report. A report from another epoch changes nothing.
 
-    `current`: the report was made in knowledge of this ledger; one made before a stop was tried again does not count.
+    `current` means that the owner knew this ledger when it made the report; a report from before a retried stop does
+    not count. `resets` means that an owner resets its host if a stop fails.
     """
     if confirmed(entry, report):
         return _stopped(entry, report)

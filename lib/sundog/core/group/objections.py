@@ -1,6 +1,7 @@
-"""What speaks against running a group on a node, as a sentence. Pure.
+"""Placement constraints. Each check returns the reason why a node cannot run a group, or None.
 
-Order of tests: may it run there, has it failed there, is the node up and fit, do other groups allow it, is there room.
+The checks run in this order: the node is among the group's nodes; the group has not failed there; the node is up and
+ready; ordering, affinity and anti-affinity allow it; the node has enough capacity.
 """
 
 from dataclasses import dataclass, field
@@ -19,22 +20,26 @@ _NONE: Mapping[str, str] = {}
 
 @dataclass(frozen=True)
 class Nodes:
-    """What placement knows of the nodes. `awaited`: a new cluster still waits for them to join."""
+    """The state of the nodes, as placement sees it.
 
-    down: Mapping[str, str] = field(default_factory=dict)  # node -> why it cannot take a group now
-    unfit: Mapping[str, Mapping[str, str]] = field(default_factory=dict)  # node -> group -> why
+    `awaited` means that a new cluster still waits for nodes to join.
+    """
+
+    down: Mapping[str, str] = field(default_factory=dict)  # node -> the reason why it cannot run any group now
+    # node -> group -> the reason why the node is not ready
+    unfit: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     awaited: bool = False
-    held: Mapping[str, str] = field(default_factory=dict)  # group -> why no node at all takes it now
-    load: Optional[Load] = None  # None: each group is judged alone
+    held: Mapping[str, str] = field(default_factory=dict)  # group -> the reason why no node may run it now
+    load: Optional[Load] = None  # None: each group is placed without regard to the others
 
 
 def objection(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional[str]:
-    """The first thing that speaks against running the group on `node`; None when nothing does."""
+    """Return the first reason why `node` cannot run the group, or None if it can."""
     return unable(group, node, nodes, ledger) or by_others(group, node, nodes, ledger)
 
 
 def unable(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional[str]:
-    """What speaks against it wherever other groups are."""
+    """Return a reason why the node cannot run the group that does not depend on where other groups run, or None."""
     if node not in group.nodes:
         return f"not among the nodes of {group.name}: {', '.join(group.nodes)}"
     entry = ledger.groups.get(group.name, NEW)
@@ -48,9 +53,10 @@ def unable(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional[st
 
 
 def active_outside(entry: GroupEntry, node: str) -> Optional[str]:
-    """Rule 14: strays keep a group from every node, except that an offline group is adopted where all of them are.
+    """Return the stray that keeps the group off this node, or None (rule 14).
 
-    A group that runs stays with its owner.
+    Strays keep a group off every node, with two exceptions. An offline group may start on a node where it can adopt all
+    its strays, and a running group stays on its owner.
     """
     if not entry.strays or (entry.state != OFFLINE and entry.owner == node):
         return None
@@ -61,7 +67,10 @@ def active_outside(entry: GroupEntry, node: str) -> Optional[str]:
 
 
 def by_others(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional[str]:
-    """What speaks against it by `after`, `together`, `apart` and capacity. A running group takes its partners along."""
+    """Return the reason why ordering, affinity, anti-affinity or capacity rules out the node, or None.
+
+    A running group takes its affinity partners along, so the node must be able to run them too.
+    """
     entry = ledger.groups.get(group.name, NEW)
     if nodes.load is None or group.rules.independent or (entry.state != OFFLINE and entry.owner == node):
         return None
@@ -69,7 +78,7 @@ def by_others(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional
     if not group.rules.together:
         return lacking(group, ledger) or load.objection((group,), node)
     partners = placed_partners(group, load, ledger)
-    away = [one for one in partners if load.entries[one.name].owner != node]
+    away = [partner for partner in partners if load.entries[partner.name].owner != node]
     if entry.state == OFFLINE:
         if partners and len(away) == len(partners):
             return f"it runs together with {away[0].name}, which is on {load.entries[away[0].name].owner}"
@@ -78,7 +87,7 @@ def by_others(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional
 
 
 def placed_partners(group: Group, load: Load, ledger: Ledger) -> list[Group]:
-    """The groups of its `together` that are on a node and not about to leave it."""
+    """Return the group's affinity partners (`together`) that are on a node and not about to leave it."""
     return [
         load.groups[name]
         for name in group.rules.together
@@ -87,30 +96,31 @@ def placed_partners(group: Group, load: Load, ledger: Ledger) -> list[Group]:
 
 
 def cannot_follow(partners: Sequence[Group], node: str, nodes: Nodes, ledger: Ledger) -> Optional[str]:
-    for one in partners:
-        why = (
-            unable(one, node, nodes, ledger)
-            or lacking(one, ledger, one.rules.together)
-            or ("it is suspended" if suspended(ledger.upkeep, one.name) else None)
-            or ("it does not stop" if ledger.groups.get(one.name, NEW).state == STOP_FAILED else None)
+    """Return the reason why one of these affinity partners cannot move to the node, or None."""
+    for partner in partners:
+        reason = (
+            unable(partner, node, nodes, ledger)
+            or lacking(partner, ledger, partner.rules.together)
+            or ("it is suspended" if suspended(ledger.upkeep, partner.name) else None)
+            or ("its stop has failed" if ledger.groups.get(partner.name, NEW).state == STOP_FAILED else None)
         )
-        if why:
-            return f"it runs together with {one.name}: {why}"
+        if reason:
+            return f"it runs together with {partner.name}: {reason}"
     return None
 
 
 def lacking(group: Group, ledger: Ledger, placed_with: Sequence[str] = ()) -> Optional[str]:
-    """Why it starts nowhere: a group of its `after` is down and not on its way."""
+    """Return a reason if the group can start nowhere because a dependency (`after`) is down and not about to start."""
     for name in group.rules.after:
         entry = ledger.groups.get(name, NEW)
-        homeless = entry.state == OFFLINE and name not in placed_with and entry.cause.code in codes.WITHOUT_NODE
-        if homeless or entry.wanted != ONLINE or entry.state == STOP_FAILED:
+        is_unplaced = entry.state == OFFLINE and name not in placed_with and entry.cause.code in codes.WITHOUT_NODE
+        if is_unplaced or entry.wanted != ONLINE or entry.state == STOP_FAILED:
             return f"it starts after {name}, which is down"
     return None
 
 
 def awaited(group: Group, ledger: Ledger) -> list[str]:
-    """The groups that have to come online, or to leave their node, before this one starts."""
+    """Return the groups that must come online, or leave their node, before this one starts."""
     if not (group.rules.after or group.rules.together):
         return []
     entries = ledger.groups
@@ -123,7 +133,10 @@ def awaited(group: Group, ledger: Ledger) -> list[str]:
 
 
 def is_lost(entry: GroupEntry, ledger: Ledger) -> bool:
-    """Is its owner out of the cluster? The group stays assigned until that node is fenced."""
+    """Return whether the group's owner has left the cluster.
+
+    The group stays assigned to it until that node is fenced.
+    """
     member = ledger.members.get(entry.owner or "")
     return (
         entry.state != OFFLINE
@@ -138,7 +151,7 @@ def _departs(entry: GroupEntry, ledger: Ledger) -> bool:
 
 
 def misplaced(group: Group, load: Load) -> str:
-    """The rule that a running group breaks where it is, after a change of the configuration; "" if none."""
+    """Describe the constraint that a running group violates after a configuration change, or return an empty string."""
     entry = load.entries[group.name]
     node = entry.owner or ""
     if entry.state != ONLINE:
@@ -152,6 +165,6 @@ def misplaced(group: Group, load: Load) -> str:
             return f"it should run together with {name}, which is on {load.entries[name].owner}"
     if load.objection([group], node) is None:
         return ""
-    passing = [name for name in load.on[node] if load.entries[name].state in (OFFLINE, STOPPING)]
-    why = load.objection([group], node, passing)
-    return f"on {node} {why}" if why else ""
+    transient = [name for name in load.on[node] if load.entries[name].state in (OFFLINE, STOPPING)]
+    reason = load.objection([group], node, transient)
+    return f"on {node} {reason}" if reason else ""

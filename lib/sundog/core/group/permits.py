@@ -1,4 +1,4 @@
-"""The right to start a group here, now (rule 7)."""
+"""Grants or refuses the permit that every resource needs before it starts (rule 7)."""
 
 from typing import Callable, Optional
 
@@ -11,8 +11,8 @@ from sundog.core.ledger.ledger import ONLINE, STARTING, STOPPING, GroupEntry, Le
 def objection(
     now: float, node: str, boot_id: str, entry: GroupEntry, lease_until: Optional[float], stopping: bool
 ) -> Optional[str]:
-    """Rule 7: why no start method of the group may do anything on this node; None when it may."""
-    # Where a gentle stop is given up what has stopped starts again, before the ledger knows.
+    """Return the reason why no start method of the group may act on this node, or None if they may (rule 7)."""
+    # When a graceful stop is aborted, the stopped resources start again before the ledger records the abort.
     if entry.owner != node or entry.state not in (STARTING, ONLINE) and not (entry.state == STOPPING and entry.gentle):
         where = f"it is {entry.state}" + (f" on {entry.owner}" if entry.owner and entry.state != "offline" else "")
         return f"the cluster has not assigned it to {node}: {where}"
@@ -21,7 +21,7 @@ def objection(
     if stopping:
         return f"it is being stopped on {node}"
     if lease_until is None or now >= lease_until:
-        return f"{node} has no lease: it does not hear the cluster's leader"
+        return f"{node} has no lease: it has no contact with the leader"
     return None
 
 
@@ -30,10 +30,10 @@ def permit(group: str, node: str, entry: GroupEntry) -> Permit:
 
 
 class Applicants:
-    """The start methods that have asked.
+    """The start methods that wait for a permit.
 
-    A daemon that has just started has its first lease within moments, and svc.startd takes a refusal for good: who
-    lacks nothing but that lease is answered when it comes, or refused after `patience_s`.
+    A coordinator that has just started gets its first lease within moments, and svc.startd treats a refusal as final. A
+    request that lacks only that lease therefore waits for it, and is refused after `patience_s`.
     """
 
     def __init__(self, node: str, boot_id: str, patience_s: float) -> None:
@@ -48,22 +48,25 @@ class Applicants:
     def answers(
         self, now: float, ledger: Ledger, lease_until: Optional[float], stopping: Callable[[str], bool]
     ) -> list[Effect]:
-        """What can be said now. `lease_until`: None, when there has been no lease yet for this ledger."""
-        asked = self._asked
+        """Return the replies that are due now.
+
+        `lease_until` is None if no lease has been granted for this ledger yet.
+        """
+        pending = self._asked
         self._asked = []
         effects: list[Effect] = []
-        for patient_until, event in asked:
+        for deadline, event in pending:
             entry = ledger.groups.get(event.group, GroupEntry())
-            stops = stopping(event.group)
-            refusal = objection(now, self._node, self._boot_id, entry, lease_until, stops)
+            is_stopping = stopping(event.group)
+            refusal = objection(now, self._node, self._boot_id, entry, lease_until, is_stopping)
             if refusal is None:
                 effects.append(AnswerPermit(event.ask, permit(event.group, self._node, entry)))
             elif (
                 lease_until is None
-                and now < patient_until
-                and objection(now, self._node, self._boot_id, entry, float("inf"), stops) is None
+                and now < deadline
+                and objection(now, self._node, self._boot_id, entry, float("inf"), is_stopping) is None
             ):
-                self._asked.append((patient_until, event))
+                self._asked.append((deadline, event))
             else:
                 text = f"{event.group}.{event.resource} may not start on {self._node}: {refusal}"
                 effects += [

@@ -1,6 +1,6 @@
-"""Where should a group run? Pure: the same inputs always give the same answer.
+"""Places one group, and gives a verdict on each of its nodes. The same inputs always give the same result.
 
-This is the answer for one group, node by node. objections.py has the tests, choice.py the preference.
+core/group/objections.py has the constraints, and core/group/choice.py ranks the nodes that satisfy them.
 """
 
 from dataclasses import dataclass, replace
@@ -15,7 +15,7 @@ from sundog.core.group.objections import objection as objection
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
 from sundog.core.ledger.upkeep import held
 
-#: The verdicts on nodes that could run a group. They travel between nodes and programs compare them, so they are codes.
+#: The verdicts on nodes that could run a group. Nodes exchange them and programs compare them, so they never change.
 CHOSEN = "chosen"
 FITS = "fits"
 FITS_LATER = "fits, but a preferred node may join yet"
@@ -24,60 +24,70 @@ FITTING = (CHOSEN, FITS, FITS_LATER)
 
 @dataclass(frozen=True)
 class Candidate:
+    """The verdict on one node for one group."""
+
     node: str
-    verdict: str  # one of FITTING, or why it was passed over, ready to print
+    verdict: str  # one of FITTING, or the printable reason why the node was ruled out
 
 
 @dataclass(frozen=True)
 class Placement:
-    node: Optional[str]  # None: nowhere, and every candidate says why
+    """The node chosen for a group, and the verdicts on all its nodes."""
+
+    node: Optional[str]  # None: no node is chosen, and each candidate gives the reason
     candidates: tuple[Candidate, ...]
 
     @property
     def verdicts(self) -> dict[str, str]:
-        return {one.node: " ".join(one.verdict.split()) for one in self.candidates}
+        return {candidate.node: " ".join(candidate.verdict.split()) for candidate in self.candidates}
 
     @property
     def reasons(self) -> str:
-        """One line for the ledger, those of one verdict together."""
+        """The verdicts as one line for the ledger. Nodes with the same verdict are listed together."""
         nodes: dict[str, list[str]] = {}
-        for one in self.candidates:
-            nodes.setdefault(one.verdict, []).append(one.node)
+        for candidate in self.candidates:
+            nodes.setdefault(candidate.verdict, []).append(candidate.node)
         return joined([f"{', '.join(names)}: {verdict}" for verdict, names in nodes.items()])
 
 
 def as_it_is(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candidate]:
-    """The verdicts beside what the group does: "chosen" is the node that has it or gets it, and not a better one."""
+    """Adjust the verdicts to the group's state, so that "chosen" marks the node that has or will get it, not a better
+    one.
+    """
     stays = entry.state in (STARTING, ONLINE)
     if not stays and entry.wanted == ONLINE:
         return list(candidates)
     return [
-        replace(one, verdict=CHOSEN if stays and one.node == entry.owner else FITS)
-        if one.verdict in (CHOSEN, FITS)
-        else one
-        for one in candidates
+        replace(candidate, verdict=CHOSEN if stays and candidate.node == entry.owner else FITS)
+        if candidate.verdict in (CHOSEN, FITS)
+        else candidate
+        for candidate in candidates
     ]
 
 
-def nodes_by_ledger(cluster: Cluster, ledger: Ledger, unfit: Mapping[str, Mapping[str, str]]) -> Nodes:
-    """As a node sees it that does not lead: it knows who is in the cluster, and what it could not run itself."""
+def nodes_by_ledger(cluster: Cluster, ledger: Ledger, not_ready: Mapping[str, Mapping[str, str]]) -> Nodes:
+    """Return the node conditions as a non-leader sees them.
+
+    It knows only the members, and its own preflight results.
+    """
     joined = {name for name, member in ledger.members.items() if member.joined}
     return Nodes(
         {name: "it is not in the cluster now" for name in cluster.nodes if name not in joined},
-        unfit,
+        not_ready,
         load=Load(cluster),
     )
 
 
 def place(group: Group, nodes: Nodes, ledger: Ledger) -> Placement:
-    """The node that the group would get now, and a verdict on each of its nodes."""
-    found = choice.choose(group, nodes, ledger)
-    if choice.is_early(group, found, nodes, ledger):
+    """Return the node that the group would get now, with a verdict on each of its nodes."""
+    chosen = choice.choose(group, nodes, ledger)
+    if choice.is_early(group, chosen, nodes, ledger):
         return judged(group, None, nodes, ledger, FITS_LATER)
-    return judged(group, found.node if found else None, nodes, ledger)
+    return judged(group, chosen.node if chosen else None, nodes, ledger)
 
 
 def judged(group: Group, home: Optional[str], nodes: Nodes, ledger: Ledger, fits: str = FITS) -> Placement:
+    """Return the placement that chooses `home`, with a verdict on each of the group's other nodes."""
     return Placement(
         home,
         tuple(
@@ -88,17 +98,17 @@ def judged(group: Group, home: Optional[str], nodes: Nodes, ledger: Ledger, fits
 
 
 def others(group: Group, nodes: Nodes, ledger: Ledger) -> list[str]:
-    """Where a running group might move to, the best first."""
+    """Return the nodes to which a running group might move, best first."""
     return [node for node in choice.ranked(group, nodes, ledger) if node != ledger.groups[group.name].owner]
 
 
 def alone(groups: Iterable[Group], nodes: Nodes, ledger: Ledger) -> dict[str, str]:
-    """Groups that run, and that no other of their nodes could take now, with the reasons."""
-    found = {}
+    """Return the running groups that no standby could take over now, each with the reasons."""
+    reasons = {}
     for group in groups:
         entry = ledger.groups.get(group.name, NEW)
         if ledger.upkeep and held(ledger.upkeep, group.name) is not None:
-            continue  # an operator's wish, which the status tells once
+            continue  # an operator has suspended failover, which the status already shows
         if entry.state not in (STARTING, ONLINE) or not all(
             node == entry.owner or objection(group, node, nodes, ledger) for node in group.nodes
         ):
@@ -106,38 +116,49 @@ def alone(groups: Iterable[Group], nodes: Nodes, ledger: Ledger) -> dict[str, st
         standbys = [node for node in group.nodes if node != entry.owner]
         if standbys and not (group.rules.priority and _would_displace(group, nodes, ledger)):
             verdicts = tuple(Candidate(node, objection(group, node, nodes, ledger) or "") for node in standbys)
-            found[group.name] = " ".join(Placement(None, verdicts).reasons.split())
-    return found
+            reasons[group.name] = " ".join(Placement(None, verdicts).reasons.split())
+    return reasons
 
 
 def _would_displace(group: Group, nodes: Nodes, ledger: Ledger) -> bool:
-    """Would other groups make room for it if its node died?"""
-    dead = replace(nodes, down={**nodes.down, ledger.groups[group.name].owner or "": "dead"})
-    found = choice.choose(
+    """Return whether the group would displace other groups if its owner failed."""
+    without_owner = replace(nodes, down={**nodes.down, ledger.groups[group.name].owner or "": "dead"})
+    chosen = choice.choose(
         group,
-        dead,
+        without_owner,
         ledger.with_groups(
             {name: replace(ledger.groups.get(name, NEW), state=OFFLINE) for name in (group.name, *group.rules.together)}
         ),
     )
-    return found is not None and bool(found.victims)
+    return chosen is not None and bool(chosen.victims)
 
 
 def once_more(group: Group, nodes: Nodes, ledger: Ledger) -> Optional[str]:
-    """Of a group that no node takes: where nothing but its own failure speaks against it, the oldest one first."""
+    """Choose a node to retry an unplaced group: the one with the oldest failure, among those ruled out only by that
+    failure.
+    """
     entry = ledger.groups.get(group.name, NEW)
     if objections.awaited(group, ledger):
         return None
-    forgiven = ledger.with_group(group.name, recovery.cleared(entry))
-    return next((one.node for one in entry.failures if objection(group, one.node, nodes, forgiven) is None), None)
+    without_failures = ledger.with_group(group.name, recovery.cleared(entry))
+    return next(
+        (failure.node for failure in entry.failures if objection(group, failure.node, nodes, without_failures) is None),
+        None,
+    )
 
 
 def smallest_first(groups: Iterable[Group], node: str, cluster: Cluster) -> list[Group]:
-    """The order of a drain: by the part of the node that a group uses, then by its resources. Partners count too."""
+    """Sort groups for a drain, smallest first: by share of the node's capacity, then by number of resources, including
+    partners.
+    """
     load = Load(cluster)
 
     def size(group: Group) -> tuple[float, int, str]:
-        party = [group, *(cluster.groups[name] for name in group.rules.together)]
-        return load.share(node, load.using(node, party)), sum(len(one.resources) for one in party), group.name
+        with_partners = [group, *(cluster.groups[name] for name in group.rules.together)]
+        return (
+            load.share(node, load.using(node, with_partners)),
+            sum(len(member.resources) for member in with_partners),
+            group.name,
+        )
 
     return sorted(groups, key=size)

@@ -1,4 +1,4 @@
-"""Which failures a node has to check itself for, and which resources such a check covers. Pure."""
+"""Selects the failures that a node must recheck, and the resources that such a recheck covers."""
 
 from typing import Mapping
 
@@ -10,7 +10,10 @@ from sundog.core.ledger.ledger import OFFLINE, Failure, Ledger
 
 
 def due(ledger: Ledger, node: str) -> dict[str, Failure]:
-    """By group, the failures on `node` that a check could explain or end. The group must have left the node."""
+    """Return the failures on `node` that a recheck could explain or clear, by group.
+
+    The group must have left the node.
+    """
     if ledger.format < formats.THIRD:
         return {}
     return {
@@ -24,7 +27,7 @@ def due(ledger: Ledger, node: str) -> dict[str, Failure]:
 
 
 def still_due(results: Mapping[str, Recheck], ledger: Ledger, node: str) -> dict[str, Recheck]:
-    """The results that are about failures which the ledger still has."""
+    """Return the recheck results that refer to failures which the ledger still has."""
     failures = due(ledger, node) if results else {}
     return {
         name: result for name, result in results.items() if name in failures and failures[name].epoch == result.epoch
@@ -32,9 +35,9 @@ def still_due(results: Mapping[str, Recheck], ledger: Ledger, node: str) -> dict
 
 
 def covered(group: Group, resource: str) -> tuple[Resource, ...]:
-    """The resource and those that it needs; the whole group if the failure names none of its resources."""
-    failed = next((one for one in group.resources if one.name == resource), None)
+    """Return the resource and its dependencies, or all resources of the group if it has none with that name."""
+    failed = next((candidate for candidate in group.resources if candidate.name == resource), None)
     if failed is None:
         return group.resources
     names = {failed.name, *needed(group, failed)}
-    return tuple(one for one in group.resources if one.name in names)
+    return tuple(candidate for candidate in group.resources if candidate.name in names)

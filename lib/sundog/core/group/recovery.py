@@ -1,4 +1,8 @@
-"""A group that failed on a node is not placed there again for a while (rule 13). Seconds of the leader's clock."""
+"""Failure records, which keep a group off a node where it has failed for `recovery.window` (rule 13).
+
+This module also derives a resource's recovery settings and verification periods. Times are seconds on the leader's
+clock.
+"""
 
 from dataclasses import replace
 from typing import Optional
@@ -9,63 +13,66 @@ from sundog.core.cause.cutting import shortened_with_remedy
 from sundog.core.ledger import causes
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 
-#: Failures of a group that keep their reason, and its characters: see cause/cutting.py.
+#: The number of a group's failures that keep their reason, and the length of each. See core/cause/cutting.py.
 _KEPT_REASONS = 2
 _LONGEST_REASON = 100
-#: Characters of the details of all failures in a ledger. With more, 500 groups would not fit into a slot of a disk.
+#: The total length of the details of all failures in a ledger. With more, 500 groups would not fit into a quorum disk's
+#: slot.
 _ROOM_FOR_DETAILS = 20_000
-_LOOKS = 2  # of the longest kind, within which a restarted resource is found ill again
+_LOOKS = 2  # the number of full-length health checks within which a restarted resource is found unhealthy again
 Learned = dict[tuple[str, str, int], float]  # (group, node, count) -> when this leader learned of the failure
 
 
 def objection(group: str, node: str, entry: GroupEntry) -> Optional[str]:
-    """Rule 13: why the group may not run on `node` again; None when nothing is held against it."""
-    failure = next((one for one in entry.failures if one.node == node), None)
+    """Return the reason why a recorded failure keeps the group off `node`, or None (rule 13)."""
+    failure = next((recorded for recorded in entry.failures if recorded.node == node), None)
     if failure is None:
         return None
     times = "once" if failure.count == 1 else f"{failure.count} times"
-    why = f" ({failure.reason})" if failure.reason else ""
-    return f"failed here {times}{why}; cleared by 'sundog group clear {group}'"
+    detail = f" ({failure.reason})" if failure.reason else ""
+    return f"failed here {times}{detail}; to clear the failure, run 'sundog group clear {group}'"
 
 
 def blamed(entry: GroupEntry) -> list[Failure]:
-    """The failures that count against the group's budgets: those that nothing outside it explains."""
-    return [one for one in entry.failures if one.cause not in causes.EXPLAINED]
+    """Return the failures that count against the group's recovery limits, because no external fault explains them."""
+    return [failure for failure in entry.failures if failure.cause not in causes.EXPLAINED]
 
 
 def steps(group: Group, resource: str, monitor: str) -> Steps:
-    """Return the recovery settings of the monitor that has found a failure, or else those of the resource."""
-    monitors = [one.steps for one in group.monitors if (one.name, one.resource) == (monitor, resource)]
-    return next(iter(monitors + [one.steps for one in group.resources if one.name == resource]), Steps())
+    """Return the recovery settings of the monitor that detected a failure, or else those of the resource."""
+    monitors = [item.steps for item in group.monitors if (item.name, item.resource) == (monitor, resource)]
+    return next(iter(monitors + [item.steps for item in group.resources if item.name == resource]), Steps())
 
 
 def shown_within_s(group: Group, resource: Resource) -> float:
-    """So long after a restart of it everybody who looks at it has found out whether it is well."""
-    looks = [
-        one.start_wait_s + one.tries * (one.watch.every_s + one.watch.within_s)
-        for one in group.monitors
-        if one.resource == resource.name
+    """Return the time after a restart within which every health check of the resource has a confirmed result."""
+    periods = [
+        monitor.start_wait_s + monitor.tries * (monitor.watch.every_s + monitor.watch.within_s)
+        for monitor in group.monitors
+        if monitor.resource == resource.name
     ]
     if resource.watch.on:
-        looks.append(_LOOKS * (resource.watch.every_s + resource.watch.within_s) + resource.settles_s)
-    return max(looks, default=0.0)
+        periods.append(_LOOKS * (resource.watch.every_s + resource.watch.within_s) + resource.settles_s)
+    return max(periods, default=0.0)
 
 
 def rechecked_within_s(group: Group, resource: Resource) -> float:
-    """So long after a fault outside the group is over, each health check of the resource has run again."""
-    watches = [one.watch for one in group.monitors if one.resource == resource.name]
-    pauses = [_LOOKS * one.every_s for one in (resource.watch, *watches) if one.on]
+    """Return the time after the end of an external fault within which every health check of the resource
+    has run again.
+    """
+    watches = [item.watch for item in group.monitors if item.resource == resource.name]
+    pauses = [_LOOKS * item.every_s for item in (resource.watch, *watches) if item.on]
     return max(pauses, default=0.0)
 
 
 def failed(
     entry: GroupEntry, node: str, finding: Cause, ran: bool = False, cause: str = causes.UNCHECKED
 ) -> GroupEntry:
-    """The same entry with one more failure on `node`. `ran`: it was online there."""
-    before = next((one.count for one in entry.failures if one.node == node), 0)
-    others = [one for one in entry.failures if one.node != node]
+    """Return the entry with one more failure on `node`. `ran` means that the group was online there."""
+    before = next((recorded.count for recorded in entry.failures if recorded.node == node), 0)
+    others = [recorded for recorded in entry.failures if recorded.node != node]
     older = max(0, len(others) - _KEPT_REASONS + 1)
-    others[:older] = [_without_detail(one) for one in others[:older]]
+    others[:older] = [_without_detail(recorded) for recorded in others[:older]]
     short = replace(finding, detail=shortened_with_remedy(finding.detail, _LONGEST_REASON))
     failure = Failure(node, before + 1, "", ran, cause, short, entry.epoch).with_sentence()
     return replace(entry, failures=(*others, failure))
@@ -76,9 +83,9 @@ def within_room(ledger: Ledger) -> Ledger:
     room = _ROOM_FOR_DETAILS
     changed = {}
     for name, entry in ledger.groups.items():
-        room -= sum(len(one.finding.detail) for one in entry.failures)
+        room -= sum(len(failure.finding.detail) for failure in entry.failures)
         if room < 0 and entry.failures:
-            failures = tuple(_without_detail(one) for one in entry.failures)
+            failures = tuple(_without_detail(failure) for failure in entry.failures)
             changed[name] = replace(entry, failures=failures)
     return ledger.with_groups(changed) if changed else ledger
 
@@ -89,25 +96,34 @@ def _without_detail(failure: Failure) -> Failure:
 
 
 def last_resort(group: Group, entry: GroupEntry) -> list[str]:
-    """Where it was online, though not well, the latest first: better than nowhere. Once each (rule 13)."""
-    return [one.node for one in reversed(entry.failures) if one.ran and one.count == 1 and one.node in group.nodes]
+    """Return the nodes where the group was online but unhealthy, latest first.
+
+    Running there is better than not running at all, but each node gets only one such retry (rule 13).
+    """
+    return [
+        failure.node
+        for failure in reversed(entry.failures)
+        if failure.ran and failure.count == 1 and failure.node in group.nodes
+    ]
 
 
 def cleared(entry: GroupEntry, node: str = "") -> GroupEntry:
-    """The same entry with the failures and repairs on `node` forgotten, or all of them."""
+    """Return the entry without the failures and repairs on `node`, or on all nodes if `node` is empty."""
     return replace(
         entry,
-        failures=tuple(one for one in entry.failures if node and one.node != node),
+        failures=tuple(failure for failure in entry.failures if node and failure.node != node),
         repairs={name: count for name, count in entry.repairs.items() if node and name != node},
     )
 
 
 def forget(now: float, group: str, entry: GroupEntry, learned: Learned, window_s: float) -> GroupEntry:
-    """Drop failures older than the window; note in `learned` those seen for the first time."""
-    held = {(group, one.node, one.count) for one in entry.failures}
-    for gone in [key for key in learned if key[0] == group and key not in held]:
-        del learned[gone]  # forgotten or cleared: the next one of this count is another failure
+    """Drop the failures that are older than the window. Record the time of each newly seen failure in `learned`."""
+    recorded = {(group, failure.node, failure.count) for failure in entry.failures}
+    for obsolete in [key for key in learned if key[0] == group and key not in recorded]:
+        del learned[obsolete]  # it expired or was cleared, so a later failure with the same count is a new one
     kept = tuple(
-        one for one in entry.failures if now < learned.setdefault((group, one.node, one.count), now) + window_s
+        failure
+        for failure in entry.failures
+        if now < learned.setdefault((group, failure.node, failure.count), now) + window_s
     )
     return entry if len(kept) == len(entry.failures) else replace(entry, failures=kept)

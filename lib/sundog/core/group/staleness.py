@@ -1,11 +1,12 @@
-"""Which devices of a pool are current, and whether the pool may be imported from those that a host sees (rule 15).
+"""Determines which devices of a pool are current, and whether a host may import the pool from those it sees (rule 15).
 
-ZFS acknowledges a write that has reached either half of a mirror. It also imports a half that missed writes without
-complaint, because only the other half knows of them. So the owner works out which devices are current
-(`current_devices`), the ledger keeps that, and every start compares it with the labels that its host reads (`judge`).
+ZFS acknowledges a write that has reached either half of a mirror. It also imports a half that has missed writes without
+complaint, because only the other half has a record of them. The owner therefore determines which devices are current
+(`current_devices`), the ledger stores that list, and every start compares it with the labels that its host reads
+(`judge`).
 
-Both work on one top-level vdev at a time. A set of devices covers a vdev if ZFS could read all data from it: one
-device of a mirror, or all but `parity` devices of a raidz.
+Both functions work on one top-level vdev at a time. A set of devices covers a vdev if ZFS could read all data from that
+set: one device of a mirror, or all but `parity` devices of a raidz.
 """
 
 from typing import Callable, Collection, Iterable, NamedTuple, Sequence, TypeVar
@@ -26,7 +27,7 @@ class Vdev(NamedTuple):
 
 
 class Label(NamedTuple):
-    """What a device says about itself. `tree` is its top-level vdev, as of the last time that it was written."""
+    """The ZFS label of a device. `tree` is its top-level vdev at the time when the label was last written."""
 
     path: str
     pool: str
@@ -39,6 +40,7 @@ class Label(NamedTuple):
 
     @property
     def head(self) -> Uberblock:
+        """The newest uberblock on the device."""
         return max(self.uberblocks, default=(0, 0))
 
 
@@ -52,10 +54,13 @@ class DeviceState(NamedTuple):
 
 
 class Verdict(NamedTuple):
-    """The pool may be imported from `usable` unless something is `stale` or `diverged`."""
+    """The result of judging a pool's devices.
+
+    The pool may be imported from `usable` if `stale` and `diverged` are empty.
+    """
 
     usable: tuple[Label, ...]
-    stale: tuple[Label, ...]  # all that is visible of vdevs which the current devices do not cover
+    stale: tuple[Label, ...]  # the stale devices of the vdevs that the visible current devices do not cover
     diverged: tuple[Label, ...]  # not current, but ZFS would prefer them to the current devices
 
 
@@ -64,6 +69,7 @@ def leaves(vdev: Vdev) -> list[int]:
 
 
 def covers(vdev: Vdev, guids: Collection[int]) -> bool:
+    """Return whether ZFS could read all data of the vdev from these devices."""
     if not vdev.children:
         return vdev.guid in guids
     needed = len(vdev.children) - vdev.parity if vdev.parity else 1
@@ -90,7 +96,10 @@ def _updated(tags: Tags, changes: dict[int, str]) -> Tags:
 
 
 def current_devices(previous: Tags, devices: Sequence[DeviceState]) -> Tags:
-    """The devices that are current now. A vdev that its working devices do not cover keeps its record."""
+    """Return the devices that are current now.
+
+    A vdev that its working devices do not cover keeps its previous record.
+    """
     changes = {}
     for vdev, states in _by_vdev(devices, lambda state: state.label.vdev).items():
         guids = _current_of_vdev(tags_of(previous, vdev), states)
@@ -100,7 +109,7 @@ def current_devices(previous: Tags, devices: Sequence[DeviceState]) -> Tags:
 
 
 def _current_of_vdev(previous: Collection[str], states: Sequence[DeviceState]) -> list[int]:
-    """Choose the most trustworthy set that covers the vdev: the pool goes on, so its writes are somewhere."""
+    """Choose the most trustworthy set that covers the vdev. The pool is still running, so some set has its writes."""
 
     def was_current(state: DeviceState) -> bool:
         return not previous or tag(state.label.guid) in previous
@@ -120,16 +129,19 @@ def _current_of_vdev(previous: Collection[str], states: Sequence[DeviceState]) -
 
 
 def is_current(label: Label, tags: Collection[str]) -> bool:
-    """Rule 15: does the device hold every write that the ledger knows of?
+    """Return whether the device holds every write that the ledger knows of (rule 15).
 
-    A device without a mirror is current whatever its GUID: no pool goes on without it, and `zpool detach` gives the
-    last device of a mirror a new GUID.
+    An unmirrored device is current whatever its GUID, because no pool can continue without it, and `zpool detach` gives
+    the last device of a mirror a new GUID.
     """
     return tag(label.guid) in tags or not label.tree.children
 
 
 def judge(current: Tags, labels: Sequence[Label]) -> Verdict:
-    """Judge the visible devices of one pool. A vdev with too few of them, none stale, is left for ZFS to refuse."""
+    """Judge the visible devices of one pool.
+
+    A vdev that has too few devices, none of them stale, is left for ZFS to refuse.
+    """
     usable: list[Label] = []
     stale: list[Label] = []
     diverged: list[Label] = []
@@ -148,7 +160,9 @@ def judge(current: Tags, labels: Sequence[Label]) -> Verdict:
 
 
 def is_covered(current: Tags, labels: Sequence[Label]) -> bool:
-    """Do the current devices among these cover every recorded vdev, whatever other devices the pool uses?"""
+    """Return whether the current devices among these cover every recorded vdev, whatever other devices the
+    pool uses.
+    """
     good = _by_vdev(
         (label for label in labels if is_current(label, tags_of(current, label.vdev))), lambda label: label.vdev
     )
@@ -160,24 +174,30 @@ def is_covered(current: Tags, labels: Sequence[Label]) -> bool:
 
 
 def has_diverged(label: Label, current: Label) -> bool:
-    """Is it ahead of the current device by writes of another history? ZFS goes by the highest transaction group."""
+    """Return whether the device is ahead of the current one on another history.
+
+    ZFS prefers the highest transaction group.
+    """
     return label.head[0] >= current.head[0] and current.head not in label.uberblocks
 
 
 def accepting(current: Tags, verdict: Verdict) -> Tags:
-    """What counts as current once an operator has accepted the stale devices of this verdict."""
+    """Return the devices that count as current once an operator has accepted the stale devices of this verdict."""
     stale = {label.vdev for label in verdict.stale}
     usable = _by_vdev(verdict.usable, lambda label: label.vdev)
     return _updated(current, {vdev: join_tags(label.guid for label in usable[vdev]) for vdev in stale})
 
 
 def abandoned(verdict: Verdict) -> list[int]:
-    """The GUIDs of the missing devices beside the stale ones. After an accepted loss they hold another history."""
+    """Return the GUIDs of the missing devices in the vdevs with stale ones.
+
+    After an accepted loss they hold another history.
+    """
     present = {label.guid for label in verdict.usable}
     trees = [newest(labels).tree for labels in _by_vdev(verdict.stale, lambda label: label.vdev).values()]
     return [guid for tree in trees for guid in leaves(tree) if guid not in present]
 
 
 def belongs(label: Label, current: Tags) -> bool:
-    """Has the device been in one vdev with a current device? This holds over `zpool reguid` too."""
+    """Return whether the device has shared a vdev with a current device. The result survives `zpool reguid`."""
     return not tags_of(current, label.vdev).isdisjoint(map(tag, (label.tree.guid, *leaves(label.tree))))

@@ -1,1 +1,1 @@
-"""What is chosen, kept and said: the ledger, what nodes say to each other, events in and effects out."""
+"""The ledger, the replicated record of members, voters and group owners, and the values that it contains."""

@@ -1,38 +1,38 @@
-"""Why a group failed on a node, as codes (`Failure.cause`), and what the node finds when it checks itself afterwards.
+"""Codes that explain why a group failed on a node (`Failure.cause`), and the result of the node's recheck afterwards.
 
-The cause decides two things: whether the failure counts against the group's budgets, and which evidence ends it before
-`recovery.window` does (core/lead/repairs.py).
+The cause decides whether the failure counts against the group's recovery limits, and which evidence clears the failure
+before `recovery.window` expires (core/lead/repairs.py).
 """
 
 from dataclasses import dataclass
 
-#: The node has not checked itself since the failure.
+#: The node has not run a recheck since the failure.
 UNCHECKED = ""
-#: Nothing else was found wrong. A preflight that passes says nothing about such a failure.
+#: The recheck found no other fault. A preflight that passes later is no evidence about such a failure.
 UNEXPLAINED = "unexplained"
-#: A health check found that the host had lost something: a link, a disk, the way to a server.
+#: A health check found that the host had lost a link, a disk, or the route to a server.
 HOST_FAULT = "host-fault"
-#: The node's preflight failed afterwards, for the resource or for one that it needs.
+#: The node's preflight failed afterwards, for the resource or for one of its dependencies.
 PREFLIGHT = "preflight"
-#: A monitor of the host itself was bad. That may or may not have been the cause.
+#: A host monitor was failing. That may or may not have been the cause.
 HOST_MONITOR = "host-monitor"
-#: A group of its `after` was down or had failed its health check.
+#: A group that this one depends on (`after`) was down or unhealthy.
 DEPENDENCY = "dependency"
-#: The failure was not explained, and the node has booted since.
+#: The failure was unexplained, and the node has rebooted since.
 REBOOTED = "rebooted"
-#: The host was reset as the final action. That boot is no evidence, or the host would be reset again and again.
+#: The host was reset as the final action. That reboot is no evidence, or else the host would be reset repeatedly.
 FINAL_RESET = "final-reset"
 
-#: Causes outside the group: such a failure uses up none of its budgets.
+#: Causes outside the group. Such a failure does not count against the group's recovery limits.
 EXPLAINED = frozenset({HOST_FAULT, PREFLIGHT, DEPENDENCY})
-#: Causes for which the node goes on checking itself.
+#: Causes for which the node keeps running rechecks.
 RECHECKED = frozenset({UNCHECKED, HOST_FAULT, PREFLIGHT, HOST_MONITOR, REBOOTED})
 
 
 @dataclass(frozen=True)
 class Recheck:
-    """What a node has found in a check that began after a group had failed and stopped there."""
+    """The result of a check that a node began after a group had failed and stopped there."""
 
-    epoch: int  # of that failure
-    passed: bool  # the preflight of the failed resource, and of those that it needs
-    bad_monitors: tuple[str, ...] = ()  # of the host itself
+    epoch: int  # the epoch in which the group failed
+    passed: bool  # whether the preflight of the failed resource and its dependencies passed
+    bad_monitors: tuple[str, ...] = ()  # the failing host monitors

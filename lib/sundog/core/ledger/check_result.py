@@ -24,7 +24,7 @@ class CheckResult:
     warning: str = ""
     known: Mapping[str, str] = field(default_factory=dict)  # the resource's identity: "pool tank" -> GUID
     question: str = ""  # the key of the monitor's definition (monitord/questions.py)
-    unverified: bool = False  # a new monitor without a good result, which recovers nothing yet
+    unverified: bool = False  # a new monitor that has had no good result, and so starts no recovery yet
 
     @property
     def kind_of_warning(self) -> str:
@@ -33,6 +33,7 @@ class CheckResult:
 
 
 def failed_check(reason: str, action: str = RESTART) -> CheckResult:
+    """Return a bad result with this reason and recovery action."""
     return CheckResult(BAD, reason, action)
 
 

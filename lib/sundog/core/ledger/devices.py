@@ -1,7 +1,7 @@
-"""The ledger's record of a redundant pool: which of its devices hold every acknowledged write (rule 15).
+"""The ledger's record of a redundant pool, which lists the devices that hold every acknowledged write (rule 15).
 
-A device is named by a tag, the last digits of its GUID. Paths differ between hosts, and whole GUIDs of 500 pools
-would not fit into the slot of a quorum disk.
+A device is identified by a tag, which is the last digits of its GUID. Paths differ between hosts, and the full GUIDs of
+500 pools would not fit into the slot of a quorum disk.
 """
 
 from dataclasses import dataclass, field, replace
@@ -11,14 +11,16 @@ from sundog.core.ledger import formats
 
 TAG_DIGITS = 6
 
-#: For each top-level vdev, by its id: the tags of some of its devices, joined. Empty: nothing is recorded of it.
+#: For each top-level vdev, indexed by its ID, the joined tags of some of its devices. An empty string means no record.
 Tags = tuple[str, ...]
 
 
 @dataclass(frozen=True)
 class PoolDevices:
+    """The current devices of one pool, and any stale devices that an operator has accepted."""
+
     current: Tags
-    # Since when, in seconds of the owner's wall clock, some device of the pool is not current; 0 if all are.
+    # The time since which some device is stale, in seconds of the owner's wall clock; 0 if all devices are current.
     stale_since: int = field(default=0, metadata=formats.IN_THIRD)
     # The devices that an operator has accepted in place of `current`, for the group's next start only.
     accepted: Tags = field(default=(), metadata=formats.IN_THIRD)
@@ -37,26 +39,27 @@ def join_tags(guids: Iterable[int]) -> str:
 
 
 def tags_of(tags: Tags, vdev: int) -> set[str]:
-    """The tags of one top-level vdev."""
+    """Return the tags of one top-level vdev."""
     joined = tags[vdev] if vdev < len(tags) else ""
     return {joined[at : at + TAG_DIGITS] for at in range(0, len(joined), TAG_DIGITS)}
 
 
 def without_consent(records: Mapping[str, PoolDevices]) -> dict[str, PoolDevices]:
-    return {thing: replace(record, accepted=()) for thing, record in records.items()}
+    """Return the records without the stale devices that an operator has accepted."""
+    return {pool: replace(record, accepted=()) for pool, record in records.items()}
 
 
 def as_known(records: Mapping[str, PoolDevices]) -> dict[str, str]:
-    """The records as entries of a permit's `known`, which start methods and preflight checks receive."""
-    known = {f"current {thing}": ",".join(record.current) for thing, record in records.items()}
-    known.update(
-        {f"accepted {thing}": ",".join(record.accepted) for thing, record in records.items() if record.accepted}
+    """Encode the records as entries of a permit's `identities`, which start methods and preflight checks receive."""
+    identities = {f"current {pool}": ",".join(record.current) for pool, record in records.items()}
+    identities.update(
+        {f"accepted {pool}": ",".join(record.accepted) for pool, record in records.items() if record.accepted}
     )
-    return known
+    return identities
 
 
-def from_known(known: Mapping[str, str], thing: str) -> PoolDevices:
-    """The reverse of `as_known`, for one pool. `current` is empty if the pool has no record."""
-    current = known.get(f"current {thing}")
-    accepted = known.get(f"accepted {thing}")
+def from_known(identities: Mapping[str, str], pool: str) -> PoolDevices:
+    """Decode the record of one pool from the result of `as_known`. `current` is empty if the pool has no record."""
+    current = identities.get(f"current {pool}")
+    accepted = identities.get(f"accepted {pool}")
     return PoolDevices(tuple(current.split(",")) if current else (), 0, tuple(accepted.split(",")) if accepted else ())

@@ -1,6 +1,6 @@
-"""Everything a node's machine can ask for. The caller carries effects out in the order given.
+"""Effects: the actions that a node's state machine asks its caller to carry out, in the order given.
 
-A Store is durable before anything after it is begun: an answer that leaves before its Store breaks Paxos.
+A Store must be durable before any later effect begins. A reply that is sent before its Store is durable breaks Paxos.
 """
 
 from dataclasses import dataclass, field
@@ -14,14 +14,14 @@ from sundog.core.ledger.ledger import Ledger
 
 @dataclass(frozen=True)
 class Stored:
-    """What a node must find again after a crash: its own part as a vote holder and as a writer."""
+    """The state that a node must recover after a crash, both as a voter and as a writer of blocks."""
 
-    blocks: Mapping[str, Block] = field(default_factory=dict)  # by writer, as this holder keeps them
-    highest: Ballot = (0, "")  # no ballot at or below it is begun again by this node
-    ledger: Ledger = field(default_factory=Ledger)  # last chosen value this node has learned
-    life: str = ""  # random, made with the file; voters.AFTER_LOSS at its end if one was lost
-    incarnation: int = 0  # of the daemon that wrote it
-    distrust: str = ""  # why this life never votes again; empty: it may
+    blocks: Mapping[str, Block] = field(default_factory=dict)  # this voter's blocks, by writer
+    highest: Ballot = (0, "")  # this node never again begins a ballot at or below this one
+    ledger: Ledger = field(default_factory=Ledger)  # the last chosen ledger that this node has learned
+    life: str = ""  # random, created with the file; ends in voters.AFTER_LOSS if an earlier file was lost
+    incarnation: int = 0  # of the coordinator that wrote this state
+    distrust: str = ""  # the reason why this store ID must never vote again; empty if it may vote
 
 
 @dataclass(frozen=True)
@@ -32,32 +32,37 @@ class Permit:
     node: str
     epoch: int
     force: bool  # zpool import -f is allowed
-    why: str  # for the journal: what proves that nobody else has it
-    known: Mapping[str, str] = field(default_factory=dict)  # as in events.Identified: nothing else is taken for it
+    why: str  # for the journal: the evidence that no other node runs the group
+    # as in events.Identified; a resource with another identity is refused
+    known: Mapping[str, str] = field(default_factory=dict)
 
 
 class Send(NamedTuple):
-    to: str  # a node; sent on every link that reaches it
+    """Send a frame to a node."""
+
+    to: str  # a node; the frame is sent on every link that reaches it
     body: Body
 
 
 @dataclass(frozen=True)
 class Greet:
-    """A sign of life to a node on every link that reaches it; heard there as a frame without a body."""
+    """Show a node that this one is alive, by a frame without a body on every link that reaches it."""
 
     to: str
 
 
 @dataclass(frozen=True)
 class Store:
+    """Write the node's vote file durably."""
+
     stored: Stored
 
 
 @dataclass(frozen=True)
 class WriteDisk:
-    """Write `block` into our slot at a passive holder, then read all slots; answered by DiskAnswered.
+    """Write `block` into this node's slot on a quorum device, then read all slots. DiskAnswered reports the result.
 
-    `block` None: only read.
+    If `block` is None, only read.
     """
 
     holder: str
@@ -67,35 +72,44 @@ class WriteDisk:
 
 @dataclass(frozen=True)
 class Activate:
+    """Start a group. Activated reports the result."""
+
     group: str
     permit: Permit
 
 
 @dataclass(frozen=True)
 class Restart:
-    """Stop a resource of an online group, after what depends on it, and start them again; answered by Restarted."""
+    """Restart a resource of an online group together with its dependents, which stop first.
+
+    Restarted reports the result.
+    """
 
     group: str
     epoch: int
     resource: str
     why: str
-    monitor: str = ""  # that has found the failure; empty: the resource's own health check
+    monitor: str = ""  # the monitor that detected the failure; empty for the resource's own health check
 
 
 @dataclass(frozen=True)
 class Deactivate:
-    """`gentle`: not at any price. Where something holds it up the group goes on here, and Deactivated says `kept`."""
+    """Stop a group. Deactivated reports the result.
+
+    A graceful stop is aborted if something blocks it. The group then stays online on this node.
+    """
 
     group: str
     epoch: int
     why: str
     gentle: bool = False
-    cause: Cause = field(default=NO_CAUSE, compare=False)  # of the ledger's entry, if the leader has ordered it
+    # the cause in the ledger's entry, if the leader ordered the stop
+    cause: Cause = field(default=NO_CAUSE, compare=False)
 
 
 @dataclass(frozen=True)
 class Fence:
-    """Have the node's devices, in their order, put this boot of it to an end; answered by one FenceDone."""
+    """Try the node's fence devices in order, to end this boot of the node. One FenceDone reports the result."""
 
     node: str
     boot_id: str
@@ -104,26 +118,31 @@ class Fence:
 
 @dataclass(frozen=True)
 class SetDeadline:
-    """Failfast resets the host at this instant unless it is moved before. None: nothing active, disarm."""
+    """Set the time at which failfast resets the host unless the deadline is extended. None disarms failfast."""
 
     at: Optional[float]
 
 
 @dataclass(frozen=True)
 class AnswerPermit:
+    """Reply to PermitAsked, with a permit or the reason for refusing one."""
+
     ask: int
     permit: Optional[Permit]
     refusal: str = ""
 
 
-#: Why SMF may not restart a resource: it is suspended; its `recovery.restarts` are used up.
+#: Reasons why SMF may not restart a resource: it is suspended, or it has reached its restart limit.
 SUSPENDED = "suspended"
 USED_UP = "used-up"
 
 
 @dataclass(frozen=True)
 class AnswerRestart:
-    """`refusal`: one of the two above, or empty if the restart is allowed and counted."""
+    """Reply to RestartAsked.
+
+    `refusal` is one of the two reasons above, or empty if the restart is allowed and counted.
+    """
 
     group: str
     resource: str
@@ -132,6 +151,8 @@ class AnswerRestart:
 
 @dataclass(frozen=True)
 class AnswerRequest:
+    """Reply to Requested with the leader's decision."""
+
     ask: str
     ok: bool
     text: str
@@ -142,7 +163,7 @@ class AnswerRequest:
 
 @dataclass(frozen=True)
 class FetchConfig:
-    """The ledger names a configuration this node does not have: get it from `source`, apply it, say Configured."""
+    """Fetch the configuration that the ledger names from `source` and apply it. Configured reports success."""
 
     version: int
     digest: str
@@ -151,27 +172,27 @@ class FetchConfig:
 
 @dataclass(frozen=True)
 class Journal:
-    """One line of the journal. `code` is the event's id, fixed for ever (see docs/reference/events.md)."""
+    """Write one journal entry. `code` identifies the event and never changes (see docs/reference/events.md)."""
 
     code: str
     severity: str  # "info" | "notice" | "warning" | "error"
     text: str
     group: str = ""
     node: str = ""
-    cause: Cause = NO_CAUSE  # of the group's state, or what was found of a resource
+    cause: Cause = NO_CAUSE  # the cause of the group's state, or the failure of a resource
 
     @property
     def fields(self) -> dict[str, Any]:
         """The `fields` of the journal entry: `cause`, and its `resource` and `monitor` if it has them."""
         if self.cause == NO_CAUSE:
             return {}
-        about = {"resource": self.cause.resource, "monitor": self.cause.monitor}
-        return {"cause": self.cause.as_json(), **{key: name for key, name in about.items() if name}}
+        subjects = {"resource": self.cause.resource, "monitor": self.cause.monitor}
+        return {"cause": self.cause.as_json(), **{key: name for key, name in subjects.items() if name}}
 
 
 @dataclass(frozen=True)
 class Leave:
-    """The cluster refuses this node for a reason only a human can mend: stop the daemon, exit as misconfigured."""
+    """Stop the coordinator and exit as misconfigured, because the cluster refuses this node until an operator acts."""
 
     reason: str
     remedy: str
@@ -179,7 +200,7 @@ class Leave:
 
 @dataclass(frozen=True)
 class Forget:
-    """This node gives way in a fork: set the vote file aside, and begin again as one that has lost it."""
+    """Move the vote file aside and start again as a node that has lost it, because this node lost a split brain."""
 
     why: str
 

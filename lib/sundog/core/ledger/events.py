@@ -1,4 +1,4 @@
-"""Everything that can happen to a node's machine. Instants are this node's monotonic seconds."""
+"""Events: the inputs of a node's state machine. Times are seconds on this node's monotonic clock."""
 
 from dataclasses import dataclass, field
 from typing import Mapping, NamedTuple, Optional, Union
@@ -14,21 +14,21 @@ from sundog.core.ledger.requests import LeaderRequest
 
 @dataclass(frozen=True)
 class Boot:
-    """Which life of which host this machine is. Nothing of an earlier boot runs any more."""
+    """Identifies the host, its boot, and the run of its coordinator. Nothing from an earlier boot is still running."""
 
-    boot_id: str  # random, gone at power-off (/var/run/sundog/boot_id)
-    incarnation: int  # grows with every start of the daemon
+    boot_id: str  # random, and lost at power-off (/var/run/sundog/boot_id)
+    incarnation: int  # grows with every start of the coordinator
     hostid: str
-    distrust: str = ""  # why what this host kept as a vote holder is not to be trusted
+    distrust: str = ""  # the reason why this host's stored votes cannot be trusted
 
 
 @dataclass(frozen=True)
 class Tick:
-    """Time has passed; the daemon sends one at least every beat and at Node.wake_at()."""
+    """Time has passed. The coordinator sends a Tick at least once per heartbeat interval, and at `Node.wake_at`."""
 
 
 class Heard(NamedTuple):
-    """A frame arrived whole, authentic and new. The same frame on a second link is Heard again with body None."""
+    """A complete, authentic and new frame has arrived. A duplicate on a second link is reported with `body` None."""
 
     link: str
     sender: str
@@ -39,29 +39,32 @@ class Heard(NamedTuple):
 
 @dataclass(frozen=True)
 class DiskAnswered:
-    """A passive holder wrote our block and read everybody's. `blocks` None: it failed, with `error`."""
+    """A quorum device has written this node's block and read all blocks.
+
+    On failure `blocks` is None and `error` is set.
+    """
 
     holder: str
     request: int
     blocks: Optional[tuple[Block, ...]]
     error: str = ""
-    life: str = ""  # which life of the holder's store answered: made when the store was made
+    life: str = ""  # the store ID of the device, which was created with its store
 
 
 @dataclass(frozen=True)
 class Activated:
-    """An Activate came to its end."""
+    """An Activate has finished."""
 
     group: str
     epoch: int
     ok: bool
     reason: str = ""
-    resource: str = field(default="", compare=False)  # that `reason` is about, if it is about one
+    resource: str = field(default="", compare=False)  # the resource that `reason` is about, if there is one
 
 
 @dataclass(frozen=True)
 class Restarted:
-    """A Restart came to its end."""
+    """A Restart has finished."""
 
     group: str
     epoch: int
@@ -72,7 +75,7 @@ class Restarted:
 
 @dataclass(frozen=True)
 class Identified:
-    """What a group has here, by what tells it from others of its name: "pool tank" -> its GUID."""
+    """Reports the identities of a group's resources on this node, such as "pool tank" -> GUID."""
 
     group: str
     known: Mapping[str, str]
@@ -80,7 +83,7 @@ class Identified:
 
 @dataclass(frozen=True)
 class DevicesChecked:
-    """Which devices of a pool that is imported here are current. `thing` is "pool tank"."""
+    """Reports which devices of a locally imported pool are current. The pool is named as in "pool tank"."""
 
     group: str
     epoch: int
@@ -90,9 +93,9 @@ class DevicesChecked:
 
 @dataclass(frozen=True)
 class Deactivated:
-    """A Deactivate came to its end: ok only when every instance was seen disabled.
+    """A Deactivate has finished. `ok` is true only if every SMF instance was seen disabled.
 
-    `kept`: it was to be gentle, something holds the group up, and all of it runs here as before.
+    If a graceful stop was blocked and aborted, the whole group runs on this node as before.
     """
 
     group: str
@@ -104,14 +107,14 @@ class Deactivated:
 
 @dataclass(frozen=True)
 class Adopted:
-    """What SMF says runs here already when the daemon starts: group -> "online" | "partial" | "stop-failed"."""
+    """The groups that SMF already runs when the coordinator starts: group -> "online", "partial" or "stop-failed"."""
 
     groups: Mapping[str, str]
 
 
 @dataclass(frozen=True)
 class GroupFailed:
-    """A resource of an active group is in maintenance, or was found to have failed."""
+    """A resource of an active group is in SMF's maintenance state, or was found to have failed."""
 
     group: str
     resource: str
@@ -120,20 +123,21 @@ class GroupFailed:
 
 @dataclass(frozen=True)
 class ResourceIll:
-    """The monitor has found, and confirmed, that a resource of an active group does not serve.
+    """A health check has confirmed that a resource of an active group is unhealthy.
 
-    Said again after each Restarted, if it is still so: that is what counts as a restart in vain.
+    The event is repeated after each Restarted if the resource is still unhealthy. That repetition marks the restart as
+    unsuccessful.
     """
 
     group: str
     resource: str
     result: CheckResult
-    monitor: str = ""  # that has found it; empty: the resource's own health check
+    monitor: str = ""  # the monitor that detected the failure; empty for the resource's own health check
 
 
 @dataclass(frozen=True)
 class ResourceWell:
-    """A resource that was ill serves again. Said after a Restarted, too."""
+    """An unhealthy resource is healthy again. The event is also sent after a Restarted."""
 
     group: str
     resource: str
@@ -141,21 +145,23 @@ class ResourceWell:
 
 @dataclass(frozen=True)
 class OperatorDisabled:
-    """Somebody ran svcadm disable on the group's instance here: take it offline in the whole cluster."""
+    """An operator ran `svcadm disable` on the group's instance on this node, which takes the group offline
+    everywhere.
+    """
 
     group: str
 
 
 @dataclass(frozen=True)
 class OperatorEnabled:
-    """Somebody ran svcadm enable on the group's instance here: bring it online, here."""
+    """An operator ran `svcadm enable` on the group's instance on this node, which brings the group online here."""
 
     group: str
 
 
 @dataclass(frozen=True)
 class PermitAsked:
-    """A start method asks whether it may. Answered by AnswerPermit, at once or when the first lease comes."""
+    """A start method requests a permit. AnswerPermit replies at once, or when the first lease arrives."""
 
     ask: int
     group: str
@@ -164,7 +170,7 @@ class PermitAsked:
 
 @dataclass(frozen=True)
 class RestartAsked:
-    """SMF restarts a resource by itself, because its processes have ended. Answered at once by AnswerRestart."""
+    """SMF is about to restart a resource because its processes have exited. AnswerRestart replies at once."""
 
     group: str
     resource: str
@@ -172,7 +178,7 @@ class RestartAsked:
 
 @dataclass(frozen=True)
 class Requested:
-    """A request to the leader, made on this node. Answered by AnswerRequest."""
+    """A request to the leader was made on this node. AnswerRequest carries the reply."""
 
     ask: str  # as RequestEnvelope.id
     request: LeaderRequest
@@ -180,7 +186,7 @@ class Requested:
 
 @dataclass(frozen=True)
 class Configured:
-    """This node now holds, checked and applied to SMF, the configuration that the ledger names."""
+    """This node has validated the configuration that the ledger names, and has applied it to SMF."""
 
     cluster: Cluster
     version: int
@@ -188,9 +194,10 @@ class Configured:
 
 @dataclass(frozen=True)
 class FenceDone:
-    """The devices of a Fence have answered. Only ok=True means that the node was off, and this boot of it is over.
+    """The devices of a Fence have replied. Only `ok` proves that the node was off and that this boot has ended.
 
-    `barred`: it may go on, but can write to its disks no more; that is over with its lease.
+    `barred` means that the node may still run, but can no longer write to its disks. Its boot counts as ended when its
+    lease expires.
     """
 
     node: str
@@ -202,14 +209,14 @@ class FenceDone:
 
 @dataclass(frozen=True)
 class Preflight:
-    """What this node could not run now: group -> why. Groups not named are fit."""
+    """The groups that this node is not ready to run, each with the reason. The node is ready for all other groups."""
 
     unfit: Mapping[str, str]
 
 
 @dataclass(frozen=True)
 class Rechecked:
-    """This node has checked itself for the groups that have failed here (group/rechecks.py), each by its name."""
+    """The results of this node's rechecks for the groups that failed here, by group (core/group/rechecks.py)."""
 
     results: Mapping[str, Recheck]
 
@@ -223,9 +230,10 @@ class StraysFound:
 
 @dataclass(frozen=True)
 class Arbitrated:
-    """A round of pings reached as many of the arbiter's targets as it must. `began_at`: before the first was sent.
+    """A round of pings has reached enough of the tie-breaker's ping targets. `began_at` precedes the first ping.
 
-    `answering`: groups, each with the address of its that has answered lately; probed while the other node is silent.
+    `answering` maps each group to one of its addresses that has replied recently. These addresses are probed while the
+    other node is silent.
     """
 
     began_at: float
@@ -234,14 +242,16 @@ class Arbitrated:
 
 @dataclass(frozen=True)
 class ClockJumped:
-    """The wall clock has moved by `by_s` against the clock of our instants: a pause, or a clock that was set."""
+    """The wall clock has moved by `by_s` relative to the monotonic clock, because the host paused or the
+    clock was set.
+    """
 
     by_s: float
 
 
 @dataclass(frozen=True)
 class QuorumForced:
-    """An operator has forced quorum on this node: `ledger` begins a new generation (lead/forcing.py)."""
+    """An operator has forced quorum on this node. `ledger` begins a new generation (core/lead/forcing.py)."""
 
     ledger: Ledger
 

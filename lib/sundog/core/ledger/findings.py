@@ -1,4 +1,4 @@
-"""The leader's answers to questions, as data; and as the lines of text that nodes of the first format exchange."""
+"""The leader's replies to queries, as data and as the lines of text that nodes of format 1 exchange."""
 
 from dataclasses import dataclass, field
 from typing import Mapping, Optional
@@ -6,43 +6,49 @@ from typing import Mapping, Optional
 
 @dataclass(frozen=True)
 class Findings:
-    """Each question fills its own fields. Durations are seconds."""
+    """The reply to a query. Each query fills only its own fields. Durations are in seconds."""
 
-    # explain: node -> verdict, in the group's order; standbys: group -> why no other node could take it.
+    # For `explain`: node -> verdict, in the order of the group's nodes. For `standbys`: group -> the reason why no
+    # other node could run it.
     verdicts: Mapping[str, str] = field(default_factory=dict)
-    # links: node that the leader hears -> "peer/link" -> how long that has been silent there; -1: never heard.
+    # For `links`: node in contact with the leader -> "peer/link" -> duration of the silence; -1 if nothing was ever
+    # received.
     silent: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
-    # quorum: holder -> age of its last acknowledgement, and its life; and why a change of the voters waits.
+    # For `quorum`: voter -> the age of its last acknowledgement and its store ID; and the reason why a change of voters
+    # waits.
     holders: Mapping[str, tuple[float, str]] = field(default_factory=dict)
     waits: str = ""
-    # fitness: node -> group -> why it cannot run there; `verdicts` has the nodes that take no group.
+    # For `fitness`: node -> group -> the reason why the node is not ready. `verdicts` lists the nodes that can run no
+    # group.
     unfit: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
 
 
-def as_text(question: str, found: Findings) -> str:
-    """The answer in the first format."""
-    if question == "quorum":
-        return "\n".join([found.waits, *(f"{name} {age:.3f} {life}" for name, (age, life) in found.holders.items())])
-    if question == "links":
+def as_text(query: str, findings: Findings) -> str:
+    """Encode a reply as the text of format 1."""
+    if query == "quorum":
         return "\n".join(
-            " ".join([node, *(f"{way}={for_s:g}" for way, for_s in sorted(ways.items()))])
-            for node, ways in found.silent.items()
+            [findings.waits, *(f"{name} {age:.3f} {store_id}" for name, (age, store_id) in findings.holders.items())]
         )
-    return "\n".join(f"{name} {' '.join(verdict.split())}" for name, verdict in found.verdicts.items())
+    if query == "links":
+        return "\n".join(
+            " ".join([node, *(f"{path}={silent_s:g}" for path, silent_s in sorted(paths.items()))])
+            for node, paths in findings.silent.items()
+        )
+    return "\n".join(f"{name} {' '.join(verdict.split())}" for name, verdict in findings.verdicts.items())
 
 
-def of_text(question: str, text: str) -> Optional[Findings]:
-    """An answer of the first format; None for a request that is no question."""
-    if question == "quorum":
+def of_text(query: str, text: str) -> Optional[Findings]:
+    """Decode a reply of format 1. Return None if the request is not a query."""
+    if query == "quorum":
         waits, *lines = text.split("\n")
         rows = (line.split(" ") for line in lines)
-        return Findings(holders={name: (float(age), life) for name, age, life in rows}, waits=waits)
+        return Findings(holders={name: (float(age), store_id) for name, age, store_id in rows}, waits=waits)
     named = {name: rest for name, _, rest in (line.partition(" ") for line in text.splitlines())}
-    if question == "links":
+    if query == "links":
         return Findings(
             silent={
-                node: {way: float(for_s) for way, _, for_s in (one.partition("=") for one in rest.split())}
+                node: {path: float(silent_s) for path, _, silent_s in (item.partition("=") for item in rest.split())}
                 for node, rest in named.items()
             }
         )
-    return Findings(named) if question in ("explain", "standbys") else None
+    return Findings(named) if query in ("explain", "standbys") else None

@@ -1,9 +1,11 @@
-"""What later versions have added to what nodes keep and say, and from when on it may be used.
+"""Format versions of the data that nodes store and exchange, which allow nodes to be upgraded one by one.
 
-A field that was added comes last and has a default. It is left out as long as it and all after it hold that
-(link/codec.py), so that a node of any version before reads it. Another value goes out only when the ledger's `format`
-allows it. The leader raises that when every node of the configuration has shown that it knows the new one, and never
-lowers it: who knows less is not admitted any more.
+A field that a later format adds comes last and has a default. The codec (link/codec.py) omits the field as long as it
+and all later fields hold their defaults, so that nodes of every earlier version can read the value. Any other value is
+sent only when the ledger's `format` allows it.
+
+The leader raises that format when every configured node has advertised support for the new one, and never lowers it.
+From then on, a node that supports only an earlier format is not admitted.
 """
 
 from dataclasses import fields, replace
@@ -16,12 +18,12 @@ FIRST = 1
 SECOND = 2
 THIRD = 3
 NEWEST = THIRD
-#: For dataclasses.field: which format has added it. Without this it is of the first.
+#: Metadata for dataclasses.field that names the format which added the field. A field without it belongs to format 1.
 IN_SECOND: Mapping[str, int] = {"format": SECOND}
 IN_THIRD: Mapping[str, int] = {"format": THIRD}
 
-#: Among what a heartbeat says of groups that cannot run on its sender. No group has such a name, so that a leader that
-#: knows the first format alone passes it over.
+#: A heartbeat advertises its sender's format and release among the groups that the sender is not ready to run. No group
+#: can have these names, so a leader that knows only format 1 ignores them.
 _MARK = "/format"
 RELEASE = "/v"
 SHOWN: Mapping[str, str] = {_MARK: str(NEWEST), RELEASE: VERSION}
@@ -29,29 +31,29 @@ SHOWN: Mapping[str, str] = {_MARK: str(NEWEST), RELEASE: VERSION}
 Value = TypeVar("Value")
 
 
-def shown(unfit: Mapping[str, str]) -> int:
-    """The newest format that the sender of a heartbeat knows."""
-    said = unfit.get(_MARK, "")
-    return int(said) if said.isascii() and said.isdigit() and len(said) < 4 else FIRST
+def shown(not_ready: Mapping[str, str]) -> int:
+    """Return the newest format that the sender of a heartbeat supports."""
+    value = not_ready.get(_MARK, "")
+    return int(value) if value.isascii() and value.isdigit() and len(value) < 4 else FIRST
 
 
-def agreed(now: int, known: Iterable[int]) -> int:
-    """The format that the ledger may have next. `known`: the newest of each node of the configuration."""
-    return max(now, min(NEWEST, min(known, default=FIRST)))
+def agreed(current: int, supported: Iterable[int]) -> int:
+    """Return the format that the ledger may use next, given the newest format that each configured node supports."""
+    return max(current, min(NEWEST, min(supported, default=FIRST)))
 
 
 @lru_cache(maxsize=None)
 def added(kind: Any, after: int = FIRST) -> Mapping[str, Any]:
-    """The fields of a dataclass that came with later formats, with their defaults, in order."""
-    found: dict[str, Any] = {}
+    """Return the fields of a dataclass that formats later than `after` added, with their defaults, in order."""
+    defaults: dict[str, Any] = {}
     for field in fields(kind):
         if field.metadata.get("format", FIRST) > after:
-            found[field.name] = field.default_factory() if callable(field.default_factory) else field.default
-    return found
+            defaults[field.name] = field.default_factory() if callable(field.default_factory) else field.default
+    return defaults
 
 
 def reduced(value: Value, to: int) -> Value:
-    """A dataclass without what later formats than `to` have added to it; the same one if there is nothing."""
+    """Reset the fields that formats later than `to` added. Return the same object if they all hold their defaults."""
     kind: Any = type(value)
-    lost = {name: default for name, default in added(kind, to).items() if getattr(value, name) != default}
-    return replace(value, **lost) if lost else value  # type: ignore[type-var]
+    resets = {name: default for name, default in added(kind, to).items() if getattr(value, name) != default}
+    return replace(value, **resets) if resets else value  # type: ignore[type-var]

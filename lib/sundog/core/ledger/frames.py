@@ -1,7 +1,7 @@
-"""What nodes say to each other. Bodies only: the link floor adds sender, boot, sequence and authentication.
+"""The bodies of the frames that nodes exchange. The link layer adds sender, boot ID, sequence and authentication.
 
-Durations (`*_s`) are seconds and travel; instants (`*_at`) are the sender's own monotonic clock and never leave it,
-except to come back as they were sent.
+Durations (`*_s`) are in seconds and are valid on every node. Times (`*_at`) are readings of the sender's monotonic
+clock; a receiver only echoes them back. The names of the classes in `Body` are sent on the wire and never change.
 """
 
 from dataclasses import dataclass, field, replace
@@ -15,30 +15,33 @@ from sundog.core.ledger.devices import PoolDevices
 from sundog.core.ledger.findings import Findings
 from sundog.core.ledger.ledger import Ledger
 
-Ballot = tuple[int, str]  # (number, node and life): ordered, and never shared by two
+Ballot = tuple[int, str]  # (number, node and store ID); ballots are ordered, and no two nodes share one
 NO_BALLOT: Ballot = (0, "")
-#: "kept": the group was to stop gently, and is online for the report's `reason`.
+#: "kept" means that a graceful stop was aborted; the group is online, and the report's `reason` says why.
 ReportedState = Literal["starting", "online", "stopping", "stopped", "failed", "stop-failed", "kept"]
 
 
 @dataclass(frozen=True)
 class Block:
-    """What one writer keeps at one vote holder (Gafni & Lamport, Disk Paxos: dblock)."""
+    """The record that one writer keeps at one voter (the dblock of Disk Paxos, by Gafni and Lamport)."""
 
     writer: str
     mbal: Ballot = NO_BALLOT  # the highest ballot this writer has begun
     bal: Ballot = NO_BALLOT  # the ballot under which `ledger` was written
-    ledger: Optional[Ledger] = None  # None in a Write: as I wrote it before under the same bal and version
+    ledger: Optional[Ledger] = None  # None in a Write: unchanged since the last write with this bal and version
     version: int = 0
-    counter: int = 0  # grows with every write: the writer's pulse on a passive disk
+    counter: int = 0  # grows with every write, and so serves as the writer's disk heartbeat
     committed: int = 0  # the highest version the writer knows to be chosen
-    leads: bool = False  # it counts on this holder's promise: a challenger watches the counter
-    led: int = 0  # the counter of the newest block that it wrote leading, or of its start
-    timeout_s: float = 0.0  # L of the leader that wrote `ledger`: for so long its leases may last
-    begun_timeout_s: float = 0.0  # L of who began `mbal`
+    leads: bool = False  # the writer relies on this voter's promise, so a challenger must watch the counter
+    led: int = 0  # the counter of the newest block that the writer wrote as leader, or the counter at its start
+    timeout_s: float = 0.0  # `timing.timeout` of the leader that wrote `ledger`, which bounds its leases
+    begun_timeout_s: float = 0.0  # `timing.timeout` of the node that began `mbal`
 
     def with_ledger(self, ledger: Optional[Ledger]) -> "Block":
-        """Each beat needs some of these, and dataclasses.replace takes three times as long."""
+        """Return a copy with another ledger.
+
+        Every heartbeat needs several, and dataclasses.replace is three times slower.
+        """
         return Block(
             self.writer,
             self.mbal,
@@ -56,41 +59,50 @@ class Block:
 
 @dataclass(frozen=True)
 class GroupReport:
-    """What a node says about one group of its own."""
+    """A node's report on one of its own groups."""
 
     group: str
     epoch: int
     state: ReportedState
     reason: str = ""  # `finding` as a sentence, for people only
-    # The kinds.RecoveryAction that the owner proposes: RESTART while its restarts go on, MOVE, RESET or WAIT.
+    # The kinds.RecoveryAction that the owner proposes: RESTART while it has restarts left, MOVE, RESET or WAIT.
     cure: str = field(default="", metadata=formats.IN_SECOND)
-    known: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)  # if the ledger lacks it
+    # sent only if the ledger lacks them
+    known: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
     stored_finding: Optional[Cause] = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`
     cause: str = field(default="", metadata=formats.IN_THIRD)  # causes.HOST_FAULT or DEPENDENCY, or empty
     devices: Mapping[str, PoolDevices] = field(default_factory=dict, metadata=formats.IN_THIRD)  # as in GroupEntry
 
     @property
     def finding(self) -> Cause:
-        """What is wrong, in any format. Of an online group: what fails its health check in spite of restarts here."""
+        """The failure, in any format.
+
+        For an online group, this is the health check that fails despite local restarts.
+        """
         return self.stored_finding or legacy.finding_of(self.reason)
 
     def reduced(self, to: int) -> "GroupReport":
-        """Without what later formats than `to` have added to it."""
+        """Return the report without the fields that formats later than `to` added."""
         report = formats.reduced(self, to)
         if report.stored_finding == self.stored_finding:
             return report
         return replace(report, reason=legacy.text_of((self.finding,)))
 
     def without_sentence(self) -> "GroupReport":
+        """Return the report as it is sent. The receiver renders `reason` from the stored finding."""
         return self if self.stored_finding is None else replace(self, reason="")
 
     def with_sentence(self) -> "GroupReport":
+        """Return the report with `reason` rendered from the stored finding."""
         return self if self.stored_finding is None else replace(self, reason=sentences.sentence(self.stored_finding))
 
 
 @dataclass(frozen=True)
 class StrayReport:
-    """Resources of a group are active on the sender without the cluster's permit. Fields as in ledger.Stray."""
+    """Reports that resources of a group are active on the sender without a permit.
+
+    The fields are as in ledger.Stray.
+    """
 
     group: str
     adoptable: bool
@@ -99,19 +111,21 @@ class StrayReport:
 
 @dataclass(frozen=True)
 class Heartbeat:
+    """A node's periodic message to the leader, which requests a lease and reports the node's state."""
+
     seq: int
-    sent_at: float  # comes back in the Grant untouched: the lease counts from here
+    sent_at: float  # echoed in the Grant, because the lease counts from this time
     version: int  # the ledger version the sender acts on
     hostid: str
     groups: tuple[GroupReport, ...] = ()
-    unfit: Mapping[str, str] = None  # type: ignore[assignment]  # group -> why preflight says it cannot run here
-    #                                     (None reads as empty)
-    config: str = ""  # digest of the configuration that is in force there
-    vote: str = ""  # as in arbiter.py: NONE, ALONE, LED_ALONE, GAVE_WAY; empty: as ever
+    # Group -> the reason why its preflight fails on the sender. None is read as empty.
+    unfit: Mapping[str, str] = None  # type: ignore[assignment]
+    config: str = ""  # the digest of the sender's active configuration
+    vote: str = ""  # NONE, ALONE, LED_ALONE or GAVE_WAY of core/vote/arbiter.py; empty in normal operation
     silent: Mapping[str, float] = None  # type: ignore[assignment]  # "peer/link" -> seconds, see links.py (None: empty)
-    doubled: tuple[str, ...] = ()  # groups that this node has found active on both of two that carried on alone
-    ballot: Ballot = NO_BALLOT  # of the leader that it is said to; what is said to an earlier one is of then
-    succeeds: int = 0  # the run of the other of two nodes that has given way to this one
+    doubled: tuple[str, ...] = ()  # the groups that the sender found active on both nodes after a split brain
+    ballot: Ballot = NO_BALLOT  # of the leader that it is addressed to; a heartbeat to an earlier leader is out of date
+    succeeds: int = 0  # in a two-node cluster, the incarnation of the other node that lost a split brain to this one
     rechecks: Mapping[str, Recheck] = field(default_factory=dict, metadata=formats.IN_THIRD)  # by group
     strays: Optional[tuple[StrayReport, ...]] = field(default=None, metadata=formats.IN_THIRD)  # None: not known yet
     generation: int = field(default=0, metadata=formats.IN_THIRD)  # of the sender's ledger (generations.py)
@@ -119,28 +133,29 @@ class Heartbeat:
 
 @dataclass(frozen=True)
 class Grant:
-    """The leader's answer to a heartbeat: a lease until sent_at + L - guard."""
+    """The leader's reply to a heartbeat, which grants a lease until `sent_at` + `lease_s` - the guard time."""
 
     seq: int
     sent_at: float
     ballot: Ballot
     version: int
-    lease_s: float = field(default=0.0, metadata=formats.IN_SECOND)  # L; 0: the one that the receiver started with
+    # 0: use the `timing.timeout` that the receiver started with
+    lease_s: float = field(default=0.0, metadata=formats.IN_SECOND)
 
 
 @dataclass(frozen=True)
 class Refused:
-    """The leader does not admit this node; it must not run anything."""
+    """The leader does not admit the receiver, which must not run any group."""
 
     reason: str
     remedy: str
-    fatal: bool  # True: same name, same hostid, unclean: a human decides
-    boot_id: str = ""  # the boot that is refused; another host of the same name is not meant
+    fatal: bool  # an operator must act: a duplicate name or host ID, or an unclean rejoin
+    boot_id: str = ""  # the boot that is refused; another host with the same name ignores the frame
 
 
 @dataclass(frozen=True)
 class Elected:
-    """I am the leader under this ballot: beat to me now."""
+    """The sender has become the leader under this ballot, and asks for a heartbeat at once."""
 
     ballot: Ballot
     version: int
@@ -148,13 +163,15 @@ class Elected:
 
 @dataclass(frozen=True)
 class LedgerIs:
+    """Distributes the newest ledger."""
+
     ledger: Ledger  # chosen by a majority
     ballot: Ballot
 
 
 @dataclass(frozen=True)
 class Write:
-    """Holder operation: write my block, then tell me everybody's."""
+    """Asks a voter to write the sender's block, and to reply with the blocks of all writers."""
 
     request: int
     block: Block
@@ -162,22 +179,22 @@ class Write:
 
 @dataclass(frozen=True)
 class Blocks:
-    """A node's daemon answers as a vote holder. `accepted` False: nothing was written."""
+    """A node's reply to a Write, as a voter. If `accepted` is false, nothing was written."""
 
     request: int
     accepted: bool
     blocks: tuple[Block, ...]
-    need_ledger: bool = False  # the Write left the ledger out and this holder has not got it
-    refused_for_s: float = 0.0  # accepted False because another leader was acknowledged: try again then
-    leader_age_s: Optional[float] = None  # since this holder last acknowledged a leader other than the writer
-    life: str = ""  # of the holder's vote file: made when it was made
+    need_ledger: bool = False  # the Write omitted the ledger, and this voter does not have it
+    refused_for_s: float = 0.0  # the write was refused because of a promise to another leader; retry after this time
+    leader_age_s: Optional[float] = None  # the time since this voter last acknowledged a leader other than the writer
+    life: str = ""  # the store ID of the voter's vote file, which was created with the file
 
 
 @dataclass(frozen=True)
 class Ask:
     """The wire form of a request to the leader. request_codec.py defines what its fields mean for each `op`."""
 
-    ask: str  # unique: node:number
+    ask: str  # the request's unique ID, as NODE:NUMBER
     op: str
     group: str = ""
     node: str = ""
@@ -189,13 +206,13 @@ class Ask:
 
 @dataclass(frozen=True)
 class Told:
-    """The leader's answer: accepted (and being carried out) or refused with a reason."""
+    """The leader's reply to an Ask. The request is either accepted and being carried out, or refused with a reason."""
 
     ask: str
     ok: bool
     text: str
     remedy: str = ""
-    findings: Optional[Findings] = field(default=None, metadata=formats.IN_SECOND)  # of a question
+    findings: Optional[Findings] = field(default=None, metadata=formats.IN_SECOND)  # the reply to a query
     code: str = field(default="", metadata=formats.IN_THIRD)  # of a refusal
 
 

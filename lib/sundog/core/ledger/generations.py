@@ -1,34 +1,34 @@
-"""Generations of the ledger: each `sundog quorum force` begins one, and nothing of an earlier one counts (rule 16).
+"""Generations of the ledger. Each `sundog quorum force` begins a new one, which voids all earlier ones (rule 16).
 
-A cluster that was never forced is in generation 0. A ballot's number contains its generation, so that every comparison
-of ballots, also in the slots of disks and witnesses, ranks a later generation above any history of an earlier one.
-Ledger versions are comparable only within one generation.
+A cluster that was never forced is in generation 0. A ballot's number contains its generation. Every comparison of
+ballots, including those in the slots of quorum disks and witnesses, therefore ranks a later generation above any
+history of an earlier one. Ledger versions are comparable only within one generation.
 """
 
 from dataclasses import dataclass
 from typing import Mapping
 
-_BALLOTS = 1 << 64  # in one generation
+_BALLOTS = 1 << 64
 _MICROSECONDS = 1_000_000
 
 
 @dataclass(frozen=True)
 class Forced:
-    """How the generation of a ledger began."""
+    """The record of the forced quorum that began a ledger's generation."""
 
     generation: int
-    version: int  # of its first ledger, which no ballot has chosen
-    at: int  # seconds since 1970, by the clock of the node where the command was typed
+    version: int  # of the generation's first ledger, which no ballot has chosen
+    at: int  # seconds since 1970, by the clock of the node where the command was run
     by: str
     survivors: Mapping[str, int]  # node -> the incarnation of the coordinator that took part
-    #: Members whose boot in the ledger the operator has declared to be over, until they are admitted again.
+    #: The members whose recorded boot the operator has declared ended. Each stays listed until it is admitted again.
     written_off: tuple[str, ...] = ()
 
 
 def following(known: int, now_us: int) -> int:
-    """The generation of a forced quorum at this time of day, in microseconds, above every one that is `known`.
+    """Return a generation above `known` for a quorum that is forced at the wall-clock time `now_us`, in microseconds.
 
-    Two sides that are forced without knowing of each other are ordered by their wall clocks, and get different numbers.
+    Two partitions that are forced independently get different numbers, in the order of their wall clocks.
     """
     return now_us if now_us > known else known + 1 + now_us % _MICROSECONDS
 
@@ -38,20 +38,23 @@ def of_ballot(ballot: tuple[int, str]) -> int:
 
 
 def ballot_number(ballot: tuple[int, str]) -> int:
-    """The number of a ballot within its generation."""
+    """Return the number of a ballot within its generation."""
     return ballot[0] % _BALLOTS
 
 
 def first_ballot(generation: int) -> tuple[int, str]:
-    """The ballot under which survivors keep the first ledger. It is no node's, and below all that nodes begin."""
+    """Return the ballot under which survivors store the first ledger.
+
+    It belongs to no node, and is below all that nodes begin.
+    """
     return generation * _BALLOTS, ""
 
 
 def is_outdated(theirs: int, ours: int) -> bool:
-    """Rule 16: is a frame or a block of an earlier generation, so that it must be ignored?"""
+    """Return whether a frame or block belongs to an earlier generation, and must be ignored (rule 16)."""
     return theirs < ours
 
 
 def supersedes(theirs: int, ours: int) -> bool:
-    """Rule 16: does a frame or a block show a later generation, so that this node must leave its own?"""
+    """Return whether a frame or block shows a later generation, so that this node must leave its own (rule 16)."""
     return theirs > ours

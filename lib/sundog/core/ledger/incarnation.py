@@ -1,27 +1,29 @@
-"""The incarnation: how often a node's daemon had been started when its host booted, and how often since, in one number.
+"""The incarnation, a number that identifies one run of a node's coordinator.
 
-It grows with every start. A host that is put back from a backup goes back to an older count, and however often its
-daemon is started then, its boot began with no more starts than those before it had.
+It combines two counts: the starts of the coordinator up to the first one in the host's current boot, and the starts
+since then. It grows with every start. A host that is restored from a backup returns to an older count. However often
+its coordinator is restarted afterwards, the first count is no higher than the starts already recorded for the node,
+which exposes the restore.
 """
 
-_SINCE = 1 << 12  # starts within a boot, at most
+_SINCE = 1 << 12  # an upper limit
 
 
 def following(incarnation: int, booted: bool) -> int:
-    """The incarnation of the start that follows, in the same boot or, `booted`, in another."""
+    """Return the incarnation of the next start. `booted` says whether the host has rebooted in between."""
     return (starts(incarnation) + 1) * _SINCE if booted else incarnation + 1
 
 
 def born(incarnation: int) -> int:
-    """The number of the start that was the first of its boot."""
+    """Return the number of the first start in this incarnation's boot."""
     return incarnation // _SINCE
 
 
 def is_first(incarnation: int) -> bool:
-    """Is it the first start of its boot? Then no earlier run can have left anything."""
+    """Return whether this is the first start in its boot, so that no earlier run can have left anything active."""
     return incarnation % _SINCE == 0
 
 
 def starts(incarnation: int) -> int:
-    """All starts until then, this one included."""
+    """Return the number of all starts, including this one."""
     return incarnation // _SINCE + incarnation % _SINCE

@@ -1,30 +1,32 @@
-"""The right to have groups active, bounded in time (rules 3 and 4). Instants are the node's own clock, seconds."""
+"""Leases: a node's time-limited right to run groups (rules 3 and 4). Times are seconds on the node's own clock."""
 
 from typing import Optional
 
 
 def until(sent_at: float, timeout_s: float, guard_s: float) -> float:
-    """Rule 3: when a lease ends that was granted for a heartbeat sent at `sent_at`.
+    """Return the expiry of a lease that was granted for a heartbeat sent at `sent_at` (rule 3).
 
-    Send time, not receive time: the lease must end here before the leader's own reckoning lets it go.
+    The lease counts from the send time, not the receive time, so that it ends on this node before the leader considers
+    it expired.
     """
     return sent_at + timeout_s - guard_s
 
 
-def is_due(came_at: float, acknowledged_at: float) -> bool:
-    """Rule 3: may a heartbeat that came then be answered with a lease?
+def is_due(received_at: float, acknowledged_at: float) -> bool:
+    """Return whether the leader may grant a lease for a heartbeat that it received at the given time (rule 3).
 
-    Only when a write has left after it that a majority has acknowledged since: any later leader waits for L from then.
-    Both instants are the leader's, and only their order counts: its clock may have stood still since.
+    A majority must have acknowledged a write that was sent after the heartbeat arrived, because any later leader waits
+    for `timing.timeout` from that write. Both times are on the leader's clock. Only their order matters, because that
+    clock may have stood still since.
     """
-    return acknowledged_at > came_at
+    return acknowledged_at > received_at
 
 
-def deadline(active: bool, lease_until: Optional[float], standing: Optional[float]) -> Optional[float]:
-    """Rule 4: the instant failfast must hold; None when nothing is, or may be, active.
+def deadline(active: bool, lease_until: Optional[float], current_deadline: Optional[float]) -> Optional[float]:
+    """Return the deadline that failfast must enforce, or None if no group is or may be active (rule 4).
 
-    Without a lease of its own a daemon leaves standing what an earlier one has set.
+    A coordinator that has no lease yet keeps the deadline that an earlier run has set.
     """
     if not active:
         return None
-    return lease_until if lease_until is not None else standing
+    return lease_until if lease_until is not None else current_deadline

@@ -1,6 +1,7 @@
-"""The ledger's value: who may run what. One frozen value, replaced whole through a majority of vote holders.
+"""The ledger, which records which node may run which group.
 
-A group's entry moves only along LEGAL; every activation has a new epoch. Nothing here decides when to move.
+The ledger is one immutable value that is replaced as a whole by a majority of the voters. A group's entry changes state
+only as `LEGAL` allows, and every start has a new epoch. This module makes no decisions about when a state changes.
 """
 
 from dataclasses import dataclass, field, replace
@@ -17,10 +18,10 @@ from sundog.core.ledger.generations import Forced
 from sundog.core.ledger.timeouts import Stretch, Timeouts
 from sundog.core.ledger.upkeep import Upkeep
 
-#: States are plain strings, so that they are stored and sent as they are, and a state of a later version passes
+#: States are plain strings, so that they are stored and sent unchanged, and a state from a later version passes
 #: through.
 GroupState = Literal["offline", "starting", "online", "stopping", "stop-failed"]
-#: "stopped": offline until the cluster is started again (core/lead/whole.py).
+#: "stopped" means offline until the cluster is started again (core/lead/whole.py).
 WantedState = Literal["online", "offline", "stopped"]
 
 OFFLINE: Final = "offline"
@@ -29,65 +30,71 @@ ONLINE: Final = "online"
 STOPPING: Final = "stopping"
 STOP_FAILED: Final = "stop-failed"
 
-#: From each state, the states that one change may lead to. Takeover is any state -> OFFLINE, with the reason.
+#: For each state, the states that one change may lead to. A failover after a node failure leads from any state to
+#: OFFLINE.
 LEGAL: Mapping[GroupState, frozenset[GroupState]] = {
     OFFLINE: frozenset({STARTING, OFFLINE}),
     STARTING: frozenset({ONLINE, STOPPING, OFFLINE}),
     ONLINE: frozenset({STOPPING, OFFLINE, ONLINE}),
-    STOPPING: frozenset({OFFLINE, STOP_FAILED, ONLINE}),  # online on the same epoch: a gentle stop was given up
+    STOPPING: frozenset({OFFLINE, STOP_FAILED, ONLINE}),  # ONLINE in the same epoch: a graceful stop was aborted
     STOP_FAILED: frozenset({OFFLINE, STOPPING}),
 }
 
 
 @dataclass(frozen=True)
 class Failure:
-    """A group failed on a node: it is not placed there again within recovery.window (rule 13).
+    """The record that a group failed on a node, which keeps it off that node for `recovery.window` (rule 13).
 
-    `count` failures so far; the window is counted by the leader's own clock from when it learned of it.
+    `count` is the number of failures so far. The leader measures the window on its own clock, from when it learned of
+    the failure.
     """
 
     node: str
     count: int
     reason: str  # `finding` as a sentence, for people only
-    ran: bool = field(default=False, metadata=formats.IN_SECOND)  # all of it was online, though not well
+    ran: bool = field(default=False, metadata=formats.IN_SECOND)  # the whole group was online there, although unhealthy
     cause: str = field(default=causes.UNCHECKED, metadata=formats.IN_THIRD)
     stored_finding: Optional[Cause] = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`
-    epoch: int = field(default=0, metadata=formats.IN_THIRD)  # in which it failed
-    # A checksum of the resource's configuration, and the newest version that is known to have it; 0: none yet.
+    epoch: int = field(default=0, metadata=formats.IN_THIRD)  # the epoch in which the group failed
+    # A checksum of the resource's configuration, and the newest configuration version known to have it; 0 if not yet
+    # set.
     definition: int = field(default=0, metadata=formats.IN_THIRD)
     config_version: int = field(default=0, metadata=formats.IN_THIRD)
-    bad_monitors: tuple[str, ...] = field(default=(), metadata=formats.IN_THIRD)  # of the host, at that time
+    # the host monitors that were failing then
+    bad_monitors: tuple[str, ...] = field(default=(), metadata=formats.IN_THIRD)
 
     @property
     def finding(self) -> Cause:
-        """What has failed, in any format. `cause` is what explains that."""
+        """The failed resource and its message, in any format. `cause` explains why it failed."""
         return self.stored_finding or legacy.finding_of(self.reason)
 
     @property
     def resource(self) -> str:
-        """Empty: not known, or the group as a whole."""
+        """The name of the failed resource; empty if it is unknown, or if the group failed as a whole."""
         return self.finding.resource
 
     def reduced(self, to: int) -> "Failure":
-        """Without what later formats than `to` have added to it."""
+        """Return the failure without the fields that formats later than `to` added."""
         failure = formats.reduced(self, to)
         if failure.stored_finding == self.stored_finding:
             return failure
         return replace(failure, reason=legacy.text_of((self.finding,)))
 
     def without_sentence(self) -> "Failure":
+        """Return the failure as it is stored and sent. The reader renders `reason` from the stored finding."""
         return self if self.stored_finding is None else replace(self, reason="")
 
     def with_sentence(self) -> "Failure":
+        """Return the failure with `reason` rendered from the stored finding."""
         return self if self.stored_finding is None else replace(self, reason=sentences.sentence(self.stored_finding))
 
 
 @dataclass(frozen=True)
 class Stray:
-    """A node reports resources of a group as active without the cluster's permit (lead/strays.py)."""
+    """Resources of a group that a node reports as active without a permit (core/lead/strays.py)."""
 
     node: str
-    adoptable: bool  # a start of the group on that node would take them over safely
+    adoptable: bool  # a start of the group on that node would adopt them safely
     text: str = ""  # the resource and the remedy; empty if the ledger has no room for it
 
     def __str__(self) -> str:
@@ -96,40 +103,48 @@ class Stray:
 
 @dataclass(frozen=True)
 class GroupEntry:
+    """The ledger's record of one group."""
+
     state: GroupState = OFFLINE
-    owner: Optional[str] = None  # the node it is assigned to; kept while OFFLINE only as "last owner"
+    owner: Optional[str] = None  # the node that the group is assigned to; while OFFLINE, the last owner
     epoch: int = 0  # grows by one with every STARTING
     boot_id: str = ""  # the owner's boot that this epoch was given to
-    force: bool = False  # zpool import -f is allowed: the previous owner was fenced or its lease ran out
+    force: bool = False  # zpool import -f is allowed, because the previous owner was fenced or its lease expired
     why: str = ""  # `causes` as a sentence, for people only. Set both with `because`
-    wanted: WantedState = ONLINE  # what the operator wants
-    target: Optional[str] = None  # the node an orderly move goes to
+    wanted: WantedState = ONLINE  # the state that the operator wants
+    target: Optional[str] = None  # the node to which the group is being moved
     failures: tuple[Failure, ...] = ()
-    holds: tuple[str, ...] = ()  # pools, zones, addresses, … that it was started with (Group.holds)
-    changed: bool = False  # by the configuration in force, which some nodes may not have yet
-    resets: bool = field(default=False, metadata=formats.IN_SECOND)  # stopping: by a reset of its owner
-    gentle: bool = field(default=False, metadata=formats.IN_SECOND)  # stopping: not if somebody uses it
-    # Of what it holds, what tells it from others of that name ("pool tank" -> its GUID): nothing else is taken for it.
+    holds: tuple[str, ...] = ()  # the pools, zones, addresses and so on that the group was started with (Group.holds)
+    changed: bool = False  # the active configuration, which some nodes may not have yet, changes the group
+    # while stopping: the owner resets its host to stop the group
+    resets: bool = field(default=False, metadata=formats.IN_SECOND)
+    # while stopping: the stop is aborted if the group is in use
+    gentle: bool = field(default=False, metadata=formats.IN_SECOND)
+    # The unique ID of each exclusive resource, such as "pool tank" -> GUID. A resource with the same name and another
+    # ID is refused.
     known: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
-    # Offline or stopping: the groups that its start, or its stop, waits for.
+    # While offline or stopping: the groups that this group's start or stop waits for.
     waits_for: tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
-    # A configuration was applied in this run or wait. It then displaces no group, and is due back only at `homes`.
+    # A configuration was applied since the group last started or stopped. The group then displaces no other group, and
+    # fails back only to the nodes in `homes`.
     reconfigured: bool = field(default=False, metadata=formats.IN_SECOND)
     homes: tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
-    # Wanted offline for a restart only: who starts it again (place/restarts.py).
+    # If the group is offline only for a restart: the node that will start it again (core/place/restarts.py).
     restarter: str = field(default="", metadata=formats.IN_SECOND)
-    # NODE/VERSION: that coordinator verifies the change of that configuration. Recovery waits (lead/probation.py).
+    # NODE/VERSION while that node's coordinator verifies that configuration version. Recovery waits meanwhile
+    # (core/lead/probation.py).
     probation: str = field(default="", metadata=formats.IN_THIRD)
-    # Node -> how many failures there were cleared lately because their cause was gone (lead/repairs.py).
+    # Node -> the number of failures there that were cleared recently because their cause was gone
+    # (core/lead/repairs.py).
     repairs: Mapping[str, int] = field(default_factory=dict, metadata=formats.IN_THIRD)
     strays: tuple[Stray, ...] = field(default=(), metadata=formats.IN_THIRD)
-    # Of its redundant pools ("pool tank"): the devices that hold every acknowledged write.
+    # For each redundant pool ("pool tank"), the devices that hold every acknowledged write.
     devices: Mapping[str, PoolDevices] = field(default_factory=dict, metadata=formats.IN_THIRD)
     stored_causes: tuple[Cause, ...] = field(default=(), metadata=formats.IN_THIRD)  # read them as `causes`
 
     @property
     def causes(self) -> Causes:
-        """Why the group is in its state, in any format: the main cause, and then those that add to it."""
+        """The causes of the group's state, in any format. The main cause comes first."""
         return self.stored_causes or legacy.causes_of(self.why, (self.owner or "") if self.state == ONLINE else "")
 
     @property
@@ -138,31 +153,32 @@ class GroupEntry:
 
     @property
     def is_unhealthy(self) -> bool:
-        """Is it online, and failing a health check?"""
+        """Whether the group is online and fails a health check."""
         return self.cause.code == codes.UNHEALTHY and self.state == ONLINE
 
     def because(self, *given: Cause) -> "GroupEntry":
-        """Return the entry with these causes and their sentence; the same one if it has them already."""
+        """Return the entry with these causes and their sentence, or the same object if it already has them."""
         stored = fitted(given)
         return self if stored == self.causes else replace(self, stored_causes=stored).with_sentence()
 
     def without_sentence(self) -> "GroupEntry":
-        """Return the entry as it is stored and sent: every reader renders the causes itself (link/codec.py)."""
+        """Return the entry as it is stored and sent. Every reader renders the causes itself (link/codec.py)."""
         return replace(self, why="") if self.stored_causes else self
 
     def with_sentence(self) -> "GroupEntry":
+        """Return the entry with its reason rendered from the stored causes."""
         return replace(self, why=sentences.reason(self.stored_causes)) if self.stored_causes else self
 
     def is_with(self, node: str, boot_id: str) -> bool:
-        """Does the ledger have it with this boot of the node?"""
+        """Return whether the group is assigned to this boot of the node."""
         return self.owner == node and self.boot_id == boot_id and self.state != OFFLINE
 
     def reduced(self, to: int) -> "GroupEntry":
-        """Without what later formats than `to` have added to it and to its failures."""
+        """Return the entry and its failures without the fields that formats later than `to` added."""
         entry = formats.reduced(self, to)
         if entry.stored_causes != self.stored_causes:
             entry = replace(entry, why=legacy.text_of(self.stored_causes))
-        failures = tuple(one.reduced(to) for one in self.failures)
+        failures = tuple(failure.reduced(to) for failure in self.failures)
         return entry if failures == self.failures else replace(entry, failures=failures)
 
 
@@ -177,35 +193,43 @@ class Member:
     boot_id: str
     incarnation: int
     hostid: str
-    joined: bool = True  # False: deposed; comes back clean or not at all (rule 11)
+    joined: bool = True  # False: the node was expelled, and may rejoin only with no group active (rule 11)
 
 
 @dataclass(frozen=True)
 class Detached:
-    """A boot whose groups run without coordinator and lease: its silence proves nothing (lead/detaching.py)."""
+    """A boot whose groups run without a coordinator or lease, so that its silence proves nothing
+    (core/lead/detaching.py).
+    """
 
     boot_id: str
     incarnation: int  # the run of the coordinator that may disarm failfast
-    version: int  # of the first ledger that says so
+    version: int  # of the first ledger that contains this record
 
 
 @dataclass(frozen=True)
 class Ledger:
+    """The replicated state of the cluster."""
+
     version: int = 0
     config_version: int = 0
     config_digest: str = ""
     members: Mapping[str, Member] = field(default_factory=dict)
     groups: Mapping[str, GroupEntry] = field(default_factory=dict)
-    voters: Mapping[str, str] = field(default_factory=dict)  # holder -> life; empty: the configuration's
-    next_voters: Mapping[str, str] = field(default_factory=dict)  # the set to come, during a change; else empty
-    distrusted: Mapping[str, str] = field(default_factory=dict)  # holder -> its life that never votes again
-    alone: str = ""  # the node that has made this by the arbiter's vote, without the other
-    carried_out: tuple[str, ...] = ()  # the last requests that changed it, by name: none is carried out twice
-    format: int = field(default=formats.FIRST, metadata=formats.IN_SECOND)  # every node knows it (formats.py)
-    upkeep: Mapping[str, Upkeep] = field(default_factory=dict, metadata=formats.IN_SECOND)  # see upkeep.key
-    releases: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)  # node -> its Sundog
+    voters: Mapping[str, str] = field(default_factory=dict)  # voter -> store ID; empty: the configured voters
+    # the new voters while a change is in progress; otherwise empty
+    next_voters: Mapping[str, str] = field(default_factory=dict)
+    distrusted: Mapping[str, str] = field(default_factory=dict)  # voter -> a store ID that must never vote again
+    alone: str = ""  # the node that chose this ledger with the ping tie-breaker's vote, without its peer
+    carried_out: tuple[str, ...] = ()  # the IDs of the last requests that changed the ledger, so that none runs twice
+    format: int = field(default=formats.FIRST, metadata=formats.IN_SECOND)  # supported by every node (formats.py)
+    # keys are made by `upkeep.key`
+    upkeep: Mapping[str, Upkeep] = field(default_factory=dict, metadata=formats.IN_SECOND)
+    # node -> its version of Sundog
+    releases: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
     timeouts: Optional[Timeouts] = field(default=None, metadata=formats.IN_SECOND)
-    stretches: Mapping[str, Stretch] = field(default_factory=dict, metadata=formats.IN_SECOND)  # by group; "": all
+    # by group; "" for the cluster
+    stretches: Mapping[str, Stretch] = field(default_factory=dict, metadata=formats.IN_SECOND)
     detached: Mapping[str, Detached] = field(default_factory=dict, metadata=formats.IN_SECOND)  # by node
     forced: Optional[Forced] = field(default=None, metadata=formats.IN_THIRD)  # the last `sundog quorum force`
 
@@ -219,54 +243,59 @@ class Ledger:
         return () if self.forced is None else self.forced.written_off
 
     def timing(self, configured: Cluster) -> Timing:
-        """The pace of a node with this configuration."""
+        """Return the timing for a node that has this configuration."""
         if self.timeouts is None:
             return configured.timing
-        # A cluster.yaml edited by hand is the way out of a timeout that is too short to elect anybody.
+        # Editing cluster.yaml by hand is the way to recover from a timeout that is too short for any election.
         own_s = 0.0 if configured.digest == self.config_digest else configured.timing.timeout_s
         return Timing(max(self.timeouts.timeout_s, own_s))
 
     def lease_s(self, timing: Timing) -> float:
-        """L for the leases that a leader grants by this ledger."""
+        """Return the length of the leases that a leader grants under this ledger, before the guard time is
+        subtracted.
+        """
         return timing.timeout_s if self.timeouts is None else self.timeouts.lease_s
 
     def wait_s(self, timing: Timing) -> float:
-        """How long a node must be silent before all its leases are over."""
+        """Return how long a node must be silent before all its leases have expired."""
         return timing.timeout_s if self.timeouts is None else self.timeouts.wait_s
 
     def is_detached(self, node: str, boot_id: str) -> bool:
         return node in self.detached and self.detached[node].boot_id == boot_id
 
     def held(self, node: str, boot_id: str) -> dict[str, GroupEntry]:
-        """The groups that it has with this boot of the node."""
+        """Return the groups that are assigned to this boot of the node."""
         return {name: entry for name, entry in self.groups.items() if entry.is_with(node, boot_id)}
 
     def with_group(self, name: str, entry: GroupEntry) -> "Ledger":
-        """The same ledger with one group's entry replaced. Raises ValueError on an illegal change of state."""
+        """Return the ledger with one group's entry replaced. Raise ValueError if the change of state is illegal."""
         return self.with_groups({name: entry})
 
     def with_groups(self, entries: Mapping[str, GroupEntry]) -> "Ledger":
-        """As `with_group`, for many at once."""
+        """Return the ledger with several entries replaced, as `with_group` does.
+
+        Reset fields that the new state makes obsolete.
+        """
         groups: dict[str, GroupEntry] = dict(self.groups)
         for name, entry in entries.items():
-            was = groups[name].state if name in groups else OFFLINE
-            if entry.state != was and entry.state not in LEGAL[was]:
-                raise ValueError(f"group {name}: {was} -> {entry.state} is not a legal change")
+            old_state = groups[name].state if name in groups else OFFLINE
+            if entry.state != old_state and entry.state not in LEGAL[old_state]:
+                raise ValueError(f"group {name}: {old_state} -> {entry.state} is not a legal change")
             if entry.state != STOPPING and (entry.gentle or entry.resets):
                 entry = replace(entry, gentle=False, resets=False)
-            if entry.waits_for and (entry.state != was or (was == OFFLINE and entry.wanted != ONLINE)):
+            if entry.waits_for and (entry.state != old_state or (old_state == OFFLINE and entry.wanted != ONLINE)):
                 entry = replace(entry, waits_for=())
-            if entry.reconfigured and (entry.state == OFFLINE) != (was == OFFLINE):
+            if entry.reconfigured and (entry.state == OFFLINE) != (old_state == OFFLINE):
                 entry = replace(entry, reconfigured=False, homes=())
             if entry.restarter and entry.wanted != OFFLINE:
                 entry = replace(entry, restarter="")
-            if entry.devices and (entry.wanted != ONLINE or was == STARTING != entry.state):
+            if entry.devices and (entry.wanted != ONLINE or old_state == STARTING != entry.state):
                 entry = replace(entry, devices=without_consent(entry.devices))
             groups[name] = entry
         return replace(self, groups=groups)
 
     def allowed(self) -> "Ledger":
-        """Without what its format does not have; the same one if there is nothing of it."""
+        """Return the ledger without the fields that its format lacks, or the same object if it uses none of them."""
         if self.format >= formats.NEWEST:
             return self
         groups = {name: entry.reduced(self.format) for name, entry in self.groups.items()}

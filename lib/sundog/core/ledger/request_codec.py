@@ -153,62 +153,84 @@ def _decode_apply(ask: Ask, changes_members: bool) -> requests.ApplyConfiguratio
 # ---- layouts. The positional fields of Ask are: ask, op, group, node, digest, voters.
 
 _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
-    requests.OnlineGroup: lambda one: Ask("", "online", one.group, one.node, one.restarter),
-    requests.OfflineGroup: lambda one: Ask(
-        "", "offline-anyway" if one.force else "offline", one.group, digest=one.restarter
+    requests.OnlineGroup: lambda request: Ask("", "online", request.group, request.node, request.restarter),
+    requests.OfflineGroup: lambda request: Ask(
+        "", "offline-anyway" if request.force else "offline", request.group, digest=request.restarter
     ),
-    requests.MoveGroup: lambda one: Ask("", "move-anyway" if one.force else "move", one.group, one.node),
-    requests.HandOverGroup: lambda one: Ask("", "leave" if one.force else "leave-gently", one.group, one.node),
-    requests.RestartGroup: lambda one: Ask("", "restart", one.group),
-    requests.ClearFailures: lambda one: Ask("", "clear", one.group, one.node),
-    requests.AcceptIdentity: lambda one: Ask("", "accept", one.group),
-    requests.AcceptDataLoss: lambda one: Ask(
-        "", "accept-loss", one.group, one.node, str(one.epoch), extends=one.device_tags
+    requests.MoveGroup: lambda request: Ask(
+        "", "move-anyway" if request.force else "move", request.group, request.node
     ),
-    requests.OnlineGroups: lambda one: _encode_batch("online-each", one.nodes, one.restarter),
-    requests.OfflineGroups: lambda one: _encode_batch("offline-each", dict.fromkeys(one.groups, ""), one.restarter),
-    requests.ClearGroups: lambda one: _encode_batch("clear-each", one.nodes, one.restarter),
-    requests.StopCluster: lambda one: Ask("", "stop-cluster-anyway" if one.force else "stop-cluster"),
-    requests.StartCluster: lambda one: Ask("", "start-cluster"),
-    requests.OpenFailbackWindow: lambda one: Ask("", "failback-window", _join(one.groups)),
-    requests.ApplyConfiguration: lambda one: Ask(
+    requests.HandOverGroup: lambda request: Ask(
+        "", "leave" if request.force else "leave-gently", request.group, request.node
+    ),
+    requests.RestartGroup: lambda request: Ask("", "restart", request.group),
+    requests.ClearFailures: lambda request: Ask("", "clear", request.group, request.node),
+    requests.AcceptIdentity: lambda request: Ask("", "accept", request.group),
+    requests.AcceptDataLoss: lambda request: Ask(
+        "", "accept-loss", request.group, request.node, str(request.epoch), extends=request.device_tags
+    ),
+    requests.OnlineGroups: lambda request: _encode_batch("online-each", request.nodes, request.restarter),
+    requests.OfflineGroups: lambda request: _encode_batch(
+        "offline-each", dict.fromkeys(request.groups, ""), request.restarter
+    ),
+    requests.ClearGroups: lambda request: _encode_batch("clear-each", request.nodes, request.restarter),
+    requests.StopCluster: lambda request: Ask("", "stop-cluster-anyway" if request.force else "stop-cluster"),
+    requests.StartCluster: lambda request: Ask("", "start-cluster"),
+    requests.OpenFailbackWindow: lambda request: Ask("", "failback-window", _join(request.groups)),
+    requests.ApplyConfiguration: lambda request: Ask(
         "",
-        "apply-members" if one.changes_members else "apply",
-        _join(one.changed_groups),
-        _join(one.nodes),
-        one.digest,
-        one.voters,
-        extends=one.live_groups,
+        "apply-members" if request.changes_members else "apply",
+        _join(request.changed_groups),
+        _join(request.nodes),
+        request.digest,
+        request.voters,
+        extends=request.live_groups,
     ),
-    requests.BeginProbation: lambda one: Ask("", "probation-begin", _join(one.groups), digest=one.mark),
-    requests.EndProbation: lambda one: Ask("", "probation-end", _join(one.groups), digest=one.mark),
-    requests.VacateNodes: lambda one: Ask("", "vacate", node=_join(one.nodes)),
-    requests.PrepareRemoval: lambda one: Ask(
-        "", "depart", _join(one.stopped_groups), _join(one.remaining), _join(one.leaving), one.voters
+    requests.BeginProbation: lambda request: Ask("", "probation-begin", _join(request.groups), digest=request.mark),
+    requests.EndProbation: lambda request: Ask("", "probation-end", _join(request.groups), digest=request.mark),
+    requests.VacateNodes: lambda request: Ask("", "vacate", node=_join(request.nodes)),
+    requests.PrepareRemoval: lambda request: Ask(
+        "", "depart", _join(request.stopped_groups), _join(request.remaining), _join(request.leaving), request.voters
     ),
-    requests.CancelRemoval: lambda one: Ask("", "stay", digest=_join(one.nodes)),
-    requests.ReplaceNode: lambda one: Ask(
-        "", "replace-node-check" if one.dry_run else "replace-node", node=one.node, digest=str(one.config_version)
+    requests.CancelRemoval: lambda request: Ask("", "stay", digest=_join(request.nodes)),
+    requests.ReplaceNode: lambda request: Ask(
+        "",
+        "replace-node-check" if request.dry_run else "replace-node",
+        node=request.node,
+        digest=str(request.config_version),
     ),
-    requests.DetachNode: lambda one: Ask("", "detach", "", one.node, one.boot_id, encode_incarnation(one.incarnation)),
-    requests.AttachNode: lambda one: Ask("", "attach", "", one.node, one.boot_id, encode_incarnation(one.incarnation)),
-    requests.FenceNode: lambda one: Ask("", "fence-forced" if one.force else "fence", "", one.node, one.boot_id),
-    requests.ConfirmFence: lambda one: Ask("", "fence-confirm", "", one.node, one.boot_id),
-    requests.BeginMaintenance: lambda one: Ask(
-        "", "suspend", one.group, one.node, voters=encode_maintenance(one.record)
+    requests.DetachNode: lambda request: Ask(
+        "", "detach", "", request.node, request.boot_id, encode_incarnation(request.incarnation)
     ),
-    requests.EndMaintenance: lambda one: Ask(
-        "", "resume", one.group, one.node, _encode_expiry(one.expired_at), encode_maintenance(one.record)
+    requests.AttachNode: lambda request: Ask(
+        "", "attach", "", request.node, request.boot_id, encode_incarnation(request.incarnation)
     ),
-    requests.StretchTimeouts: lambda one: Ask("", "stretch", one.group, voters=encode_stretch(one.stretch)),
-    requests.ResetTimeouts: lambda one: Ask("", "unstretch", one.group, digest=_encode_expiry(one.expired_at)),
-    requests.QueryPlacement: lambda one: Ask("", "explain", one.group),
-    requests.QueryQuorum: lambda one: Ask("", "quorum"),
-    requests.QueryLinks: lambda one: Ask("", "links"),
-    requests.QueryFitness: lambda one: Ask("", "fitness"),
-    requests.QueryStandbys: lambda one: Ask("", "standbys"),
-    requests.QueryShutdown: lambda one: Ask("", "retire", node=one.node),
-    requests.UnknownRequest: lambda one: Ask("", one.name, one.group),
+    requests.FenceNode: lambda request: Ask(
+        "", "fence-forced" if request.force else "fence", "", request.node, request.boot_id
+    ),
+    requests.ConfirmFence: lambda request: Ask("", "fence-confirm", "", request.node, request.boot_id),
+    requests.BeginMaintenance: lambda request: Ask(
+        "", "suspend", request.group, request.node, voters=encode_maintenance(request.record)
+    ),
+    requests.EndMaintenance: lambda request: Ask(
+        "",
+        "resume",
+        request.group,
+        request.node,
+        _encode_expiry(request.expired_at),
+        encode_maintenance(request.record),
+    ),
+    requests.StretchTimeouts: lambda request: Ask("", "stretch", request.group, voters=encode_stretch(request.stretch)),
+    requests.ResetTimeouts: lambda request: Ask(
+        "", "unstretch", request.group, digest=_encode_expiry(request.expired_at)
+    ),
+    requests.QueryPlacement: lambda request: Ask("", "explain", request.group),
+    requests.QueryQuorum: lambda request: Ask("", "quorum"),
+    requests.QueryLinks: lambda request: Ask("", "links"),
+    requests.QueryFitness: lambda request: Ask("", "fitness"),
+    requests.QueryStandbys: lambda request: Ask("", "standbys"),
+    requests.QueryShutdown: lambda request: Ask("", "retire", node=request.node),
+    requests.UnknownRequest: lambda request: Ask("", request.name, request.group),
 }
 
 _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {

@@ -1,6 +1,7 @@
-"""Time-outs while they are stretched or a configuration spreads. Values of the ledger; docs/safety.md has the argument.
+"""The ledger's timeouts while a timeout multiplier is active or a configuration is being rolled out.
 
-At all other times the ledger has none, and every node uses `timing.timeout` of its configuration for all three.
+At all other times the ledger has no such record, and every node uses its configured `timing.timeout` for all three
+values. docs/safety.md explains why the changes are safe.
 """
 
 from dataclasses import dataclass
@@ -11,16 +12,16 @@ MOST_STRETCH = 100
 
 @dataclass(frozen=True)
 class Timeouts:
-    """Seconds; `timeout_s` <= `lease_s` <= `wait_s`."""
+    """The three values that replace `timing.timeout`, in seconds. `timeout_s` <= `lease_s` <= `wait_s`."""
 
-    timeout_s: float  # L for beats, promises and authority
-    lease_s: float  # L for the leases that are granted now
-    wait_s: float  # L for a takeover: no lease that may be alive is longer
+    timeout_s: float  # paces heartbeats, the voters' promises and the leader's authority
+    lease_s: float  # the length of the leases that are granted now
+    wait_s: float  # the silence required before a failover; no lease that may still be valid is longer
 
 
 @dataclass(frozen=True)
 class Stretch:
-    """An operator's order. Its times are seconds since 1970, and no lease depends on them."""
+    """A timeout multiplier that an operator has set. Its times are seconds since 1970, and no lease depends on them."""
 
     factor: float
     reason: str
@@ -30,9 +31,10 @@ class Stretch:
 
 
 def factor(stretches: Mapping[str, Stretch], group: str = "") -> float:
-    """The larger of the group's factor and the cluster's, whose key is ""."""
+    """Return the larger of the group's multiplier and the cluster's, whose key is ""."""
     return max((stretches[name].factor for name in ("", group) if name in stretches), default=1.0)
 
 
 def subject(group: str) -> str:
-    return f"every time-out of group {group}" if group else "every time-out"
+    """Name the timeouts that a multiplier applies to, for use in a sentence."""
+    return f"every timeout of group {group}" if group else "every timeout"

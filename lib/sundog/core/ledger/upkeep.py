@@ -1,28 +1,30 @@
-"""What is set aside for maintenance: the cluster or a group is suspended, a node is drained. Values of the ledger.
+"""The ledger's maintenance records: a suspended cluster, group, resource or monitor, or a drained node.
 
-An entry holds until it is taken out, whatever any clock says. Its times are for people; when its end has passed by the
-wall clock of the leader's host, the coordinator there asks for it to be taken out (daemon/ends.py). No lease, and no
-proof that an owner is gone, depends on any of it.
+A record applies until it is removed, regardless of any clock. Its times are informational. When its end has passed by
+the wall clock of the leader's host, that host's coordinator requests its removal (daemon/ends.py). No lease, and no
+proof that an owner is gone, depends on these records.
 """
 
 from dataclasses import dataclass
 from typing import Mapping, Optional
 
-#: Keys of Ledger.upkeep: the cluster, or one of these and a name.
+#: The keys of `Ledger.upkeep` are CLUSTER, or one of the prefixes below followed by a name.
 CLUSTER = ""
 _GROUP = "group "
 _NODE = "node "
-#: One resource or monitor. Requests name it in place of a group, as in Cluster.parts.
+#: The prefix for one resource or monitor. Requests name it in place of a group, as in Cluster.parts.
 _PART = "part "
 
 
 @dataclass(frozen=True)
 class Upkeep:
+    """The reason, author and period of one suspension or drain."""
+
     reason: str
     by: str
-    since: int  # seconds since 1970, by the clock of the host where it was asked for
-    until: int = 0  # the same; 0: until somebody resumes it
-    fails_over: bool = False  # suspended: a group whose owner is gone starts elsewhere all the same
+    since: int  # seconds since 1970, by the clock of the host where it was requested
+    until: int = 0  # likewise; 0: until an operator resumes it
+    fails_over: bool = False  # for a suspension: the group still fails over if its owner is lost
 
     def __str__(self) -> str:
         return f"{self.reason} ({self.by})"
@@ -32,20 +34,23 @@ Entries = Mapping[str, Upkeep]
 
 
 def key(group: str = "", node: str = "") -> str:
+    """Return the key of the record for a node, a group, a GROUP.PART, or else the cluster."""
     if "." in group and not node:
         return f"{_PART}{group}"
-    return f"{_NODE}{node}" if node else f"{_GROUP}{group}" if group else CLUSTER
+    if node:
+        return f"{_NODE}{node}"
+    return f"{_GROUP}{group}" if group else CLUSTER
 
 
 def subject(name: str) -> str:
-    """What a key means, for a sentence."""
+    """Name the subject of a key, for use in a sentence."""
     if name.startswith(_PART):
         return name.replace(f"{_PART}.", "monitor ").removeprefix(_PART)
     return name or "the cluster"
 
 
 def scope(name: str) -> dict[str, str]:
-    """The node, the group, and the resource or monitor that a key names. All three are empty for the cluster."""
+    """Return the node, the group, and the resource or monitor that a key names. All three are empty for the cluster."""
     if name.startswith(_NODE):
         return {"node": name.removeprefix(_NODE), "group": "", "name": ""}
     group, _, part = name.partition(" ")[2].partition(".")
@@ -53,16 +58,17 @@ def scope(name: str) -> dict[str, str]:
 
 
 def done(name: str) -> str:
-    """What was done to it."""
+    """Return "drained" for the key of a node, and "suspended" for any other key."""
     return "drained" if name.startswith(_NODE) else "suspended"
 
 
 def drained(entries: Entries, node: str) -> Optional[Upkeep]:
+    """Return the record of a drained node, or None."""
     return entries.get(key(node=node))
 
 
 def parts(entries: Entries, group: str) -> set[str]:
-    """The suspended resources and monitors of a group; with no group, the host's own monitors."""
+    """Return the suspended resources and monitors of a group, or the suspended host monitors if `group` is empty."""
     prefix = f"{_PART}{group}."
     return {name[len(prefix) :] for name in entries if name.startswith(prefix)}
 
@@ -72,10 +78,13 @@ def _of(entries: Entries, group: str) -> list[Upkeep]:
 
 
 def suspended(entries: Entries, group: str) -> Optional[Upkeep]:
-    """Why nothing is done about what runs of a group."""
+    """Return the record that suspends the group or the cluster, or None.
+
+    Sundog does not restart or move a suspended group.
+    """
     return next(iter(_of(entries, group)), None)
 
 
 def held(entries: Entries, group: str) -> Optional[Upkeep]:
-    """Why it does not start anywhere, though its owner may be gone."""
-    return next((one for one in _of(entries, group) if not one.fails_over), None)
+    """Return the suspension that keeps the group from starting anywhere, even if its owner is lost, or None."""
+    return next((record for record in _of(entries, group) if not record.fails_over), None)

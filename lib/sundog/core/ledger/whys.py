@@ -1,4 +1,7 @@
-"""Which causes a group gets when its state changes. A cause has to be true for as long as the state lasts."""
+"""Chooses the causes that a group gets when its state changes.
+
+A cause must remain true for as long as the state lasts.
+"""
 
 from dataclasses import replace
 
@@ -7,9 +10,10 @@ from sundog.core.cause.codes import Cause, Causes
 from sundog.core.cause.cutting import shortened
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOPPING, GroupEntry
 
-#: Characters of each detail of an unhealthy group. Fixed, so that the first does not change with the second.
+#: The length of each of the two details of an unhealthy group. It is fixed, so that the first does not change with the
+#: second.
 _HALF = 130
-#: Requests that a start ends.
+#: The causes of operators' requests that end when the group starts.
 _REQUESTS = (codes.OFFLINE_REQUESTED, codes.RESTART_REQUESTED, codes.ONLINE_REQUESTED, codes.NODE_REQUESTED)
 
 
@@ -26,7 +30,7 @@ def after_stop(entry: GroupEntry) -> Causes:
 
 
 def after_loss(entry: GroupEntry, loss: Cause) -> Causes:
-    """Return the causes of a group whose owner is gone. If it was to stop anyway, that comes first."""
+    """Return the causes of a group whose owner is lost. If the group was due to stop anyway, that cause comes first."""
     if entry.resets:
         return (loss, *entry.causes)
     if entry.wanted == ONLINE:
@@ -45,7 +49,7 @@ def diverted(entry: GroupEntry, objection: str) -> Causes:
 
 
 def of_start(entry: GroupEntry, node: str) -> Causes:
-    """Return the causes of an offline group that starts on `node`: what has kept it offline is over by then."""
+    """Return the causes of an offline group that starts on `node`. The cause that kept it offline no longer applies."""
     code = entry.cause.code
     if code in codes.NEVER_STARTED:
         return (Cause(codes.FIRST_START),)
@@ -59,10 +63,13 @@ def of_start(entry: GroupEntry, node: str) -> Causes:
 
 
 def objection(cause: Cause) -> str:
-    """Render a cause of codes.UNPLACED as an objection to a node."""
+    """Render a cause in codes.UNPLACED as the reason why a node cannot run the group."""
     return f"it is suspended: {cause.detail}" if cause.code == codes.SUSPENDED else cause.detail
 
 
 def illness(entry: GroupEntry) -> str:
-    """Render the failed health check of a group that stays online; empty if it has none."""
+    """Render the failed health check of a group that stays online.
+
+    Return an empty string if the group is not unhealthy.
+    """
     return sentences.sentence(entry.cause) if entry.is_unhealthy else ""

@@ -1,1 +1,4 @@
-"""Placement of all groups at once: what starts where, what a failure would do, what would even out the load."""
+"""Placement: chooses the node for each group, forecasts the effect of failures, and plans load balancing.
+
+All of it is pure, so the leader and the previews for operators share the same decisions.
+"""

@@ -1,7 +1,7 @@
-"""The moves that mend broken rules and even out the load. Pure.
+"""Plans the switchovers that fix violated constraints and balance the load.
 
-Each move is possible once those before it are done, and no group moves twice. Groups with `uses` are balanced by the
-share of capacity in use, the others by their number. A group that fails back keeps its node.
+Each move is possible once the previous ones are done, and no group moves twice. Groups with `uses` are balanced by the
+share of capacity in use, and the others by their number. A group with automatic failback is not moved for balance.
 """
 
 from dataclasses import dataclass, replace
@@ -17,6 +17,8 @@ from sundog.core.ledger.upkeep import suspended
 
 @dataclass(frozen=True)
 class Move:
+    """One switchover of a group and its affinity partners."""
+
     group: str
     partners: tuple[str, ...]
     source: str
@@ -25,7 +27,7 @@ class Move:
 
 
 def plan(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> tuple[list[Move], Ledger]:
-    """The moves in order, and the ledger after them."""
+    """Return the moves in order, and the ledger as it would be after them."""
     balancer = _Balancer(cluster, nodes, ledger)
     for group in sorted(cluster.groups.values(), key=lambda group: group.rules.priority):
         balancer.mend(group)
@@ -50,72 +52,74 @@ class _Balancer:
         }
 
     def _party(self, group: Group) -> list[Group]:
-        """The group and its running partners; empty if one of them may not move."""
-        party = [group, *objections.placed_partners(group, self._load, self.ledger)]
-        return party if all(one.name in self._free for one in party) else []
+        """Return the group and its running affinity partners, or an empty list if one of them may not move."""
+        unit = [group, *objections.placed_partners(group, self._load, self.ledger)]
+        return unit if all(member.name in self._free for member in unit) else []
 
     def mend(self, group: Group) -> None:
-        why = objections.misplaced(group, self._load)
-        party = self._party(group)
-        if why and party:
-            hosts = {self._load.entries[one.name].owner for one in party}
-            others = sorted(placement.others(group, self._nodes, self.ledger), key=lambda node: node not in hosts)
+        """Plan a move for a group that violates a constraint where it runs, if another node can run it."""
+        reason = objections.misplaced(group, self._load)
+        unit = self._party(group)
+        if reason and unit:
+            owners = {self._load.entries[member.name].owner for member in unit}
+            others = sorted(placement.others(group, self._nodes, self.ledger), key=lambda node: node not in owners)
             target = next((node for node in others if self._takes(node, group)), None)
             if target is not None:
-                self._move(party, target, why)
+                self._move(unit, target, reason)
 
     def even_out(self, sized: bool) -> bool:
-        """One move from the fullest node that can give to the emptiest that can take; False if there is none."""
+        """Plan one move from the fullest possible source to the emptiest possible target.
+
+        Return False if there is none.
+        """
         load = self._load
         level = {node: load.shares[node] if sized else float(len(load.on[node])) for node in load.on}
         order = sorted((node for node in level if node not in self._nodes.down), key=level.__getitem__)
         for source in reversed(order):
-            parties = self._movable(source, sized)
-            for target in order[: order.index(source)] if parties else ():
-                party = self._best(parties, source, target, sized, level[source])
-                if party is not None:
-                    self._move(party, target, f"{source} carries {'more load' if sized else 'more groups'}")
+            units = self._movable(source, sized)
+            for target in order[: order.index(source)] if units else ():
+                unit = self._best(units, source, target, sized, level[source])
+                if unit is not None:
+                    self._move(unit, target, f"{source} carries {'more load' if sized else 'more groups'}")
                     return True
         return False
 
     def _movable(self, source: str, sized: bool) -> list[list[Group]]:
         here = self._load.on[source]
-        parties = (self._party(self._load.groups[name]) for name in sorted(here & self._free))
+        units = (self._party(self._load.groups[name]) for name in sorted(here & self._free))
         return [
-            party
-            for party in parties
-            if party
-            and sized == any(one.rules.uses for one in party)
-            and all(one.failback == "manual" and one.name in here for one in party)
+            unit
+            for unit in units
+            if unit
+            and sized == any(member.rules.uses for member in unit)
+            and all(member.failback == "manual" and member.name in here for member in unit)
         ]
 
     def _best(
-        self, parties: list[list[Group]], source: str, target: str, sized: bool, level: float
+        self, units: list[list[Group]], source: str, target: str, sized: bool, level: float
     ) -> Optional[list[Group]]:
-        """The one that leaves the fuller of both nodes least full; among equals that of the lowest priority."""
+        """Choose the groups whose move minimises the higher load of the two nodes. Ties go to the lowest priority."""
         load = self._load
         options = []
-        for number, party in enumerate(parties):
+        for number, unit in enumerate(units):
             if sized:
                 peak = max(
-                    load.share(source, load.using(source, going=[one.name for one in party])),
-                    load.share(target, load.using(target, party)),
+                    load.share(source, load.using(source, going=[member.name for member in unit])),
+                    load.share(target, load.using(target, unit)),
                 )
             else:
-                peak = max(len(load.on[source]) - len(party), len(load.on[target]) + len(party))
+                peak = max(len(load.on[source]) - len(unit), len(load.on[target]) + len(unit))
             if peak < level:
-                options.append((peak, party[0].rules.priority, number))
-        return next(
-            (parties[number] for _, _, number in sorted(options) if self._takes(target, parties[number][0])), None
-        )
+                options.append((peak, unit[0].rules.priority, number))
+        return next((units[number] for _, _, number in sorted(options) if self._takes(target, units[number][0])), None)
 
     def _takes(self, node: str, group: Group) -> bool:
         return objections.objection(group, node, self._nodes, self.ledger) is None
 
-    def _move(self, party: list[Group], target: str, why: str) -> None:
+    def _move(self, unit: list[Group], target: str, reason: str) -> None:
         entries = self._load.entries
-        first, *partners = names = [one.name for one in party if entries[one.name].owner != target]
-        self.moves.append(Move(first, tuple(partners), entries[first].owner or "", target, why))
+        first, *partners = names = [member.name for member in unit if entries[member.name].owner != target]
+        self.moves.append(Move(first, tuple(partners), entries[first].owner or "", target, reason))
         for name in names:
             self._free.discard(name)
             self._load.put(name, replace(entries[name], owner=target))

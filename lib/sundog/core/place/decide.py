@@ -1,6 +1,8 @@
-"""Where does each group start that is wanted and offline? One pure function, used by the leader and by forecasts.
+"""Decides where each offline group that should be online starts. The leader and the forecasts use the same function.
 
-Groups are taken by priority, then in the order of `after`, then the least flexible and the largest first.
+Groups are placed in order of priority, then in dependency order (`after`), then those with the fewest nodes first, and
+then the largest first. A group that must wait for a dependency, or for a displaced group to stop, reserves its node in
+the meantime.
 """
 
 from dataclasses import dataclass, replace
@@ -18,22 +20,22 @@ from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
 
 @dataclass(frozen=True)
 class Decision:
-    """A group's next entry in the ledger. `reason`: why this node, or why none."""
+    """A group's next entry in the ledger. `reason` says why this node was chosen, or why none was."""
 
     entry: GroupEntry
     reason: str
 
 
 def due(cluster: Cluster, ledger: Ledger) -> list[Group]:
-    """The groups that need a node."""
+    """Return the groups that are offline and should be online."""
     entries = ((group, ledger.groups.get(name, NEW)) for name, group in cluster.groups.items())
     return [group for group, entry in entries if entry.state == OFFLINE and entry.wanted == ONLINE]
 
 
 def decide(cluster: Cluster, nodes: Nodes, ledger: Ledger, barred: Mapping[str, Cause]) -> dict[str, Decision]:
-    """A decision for each group that needs a node, and for each that has to stop for one.
+    """Return a decision for each group that needs a node, and for each group that must stop because of one.
 
-    `barred`: group -> why it must not start anywhere.
+    `barred` maps each group that must not start anywhere to the cause.
     """
     placer = _Placer(cluster, nodes, ledger, barred)
     for group in sorted(due(cluster, ledger), key=placer.turn):
@@ -42,7 +44,10 @@ def decide(cluster: Cluster, nodes: Nodes, ledger: Ledger, barred: Mapping[str, 
 
 
 class _Placer:
-    """Each decision goes into a private copy of the ledger, so that the next one counts with it."""
+    """Places groups one by one.
+
+    Each decision goes into a private copy of the ledger, so that later ones take it into account.
+    """
 
     def __init__(self, cluster: Cluster, nodes: Nodes, ledger: Ledger, barred: Mapping[str, Cause]) -> None:
         self.decisions: dict[str, Decision] = {}
@@ -62,13 +67,13 @@ class _Placer:
         nodes = self._nodes
         ledger = self._ledger
         entry = ledger.groups[name]
-        found = choice.choose(group, nodes, ledger)
+        chosen = choice.choose(group, nodes, ledger)
         if name in self._barred:
             self._nowhere(name, self._barred[name])
-        elif found is not None and not choice.is_early(group, found, nodes, ledger):
-            self._go(group, found)
+        elif chosen is not None and not choice.is_early(group, chosen, nodes, ledger):
+            self._go(group, chosen)
         elif entry.cause.code == codes.DEPENDENCY_OFFLINE and objections.lacking(group, ledger):
-            self._put(name, replace(entry, target=None), entry.why)  # an operator's doing, and no incident
+            self._put(name, replace(entry, target=None), entry.why)  # an operator caused this, so it is not an incident
         elif entry.epoch or not nodes.awaited:
             objection = objections.lacking(group, ledger) or placement.judged(group, None, nodes, ledger).reasons
             self._nowhere(name, Cause(codes.NO_NODE, detail=objection))
@@ -76,18 +81,19 @@ class _Placer:
     def _nowhere(self, name: str, cause: Cause) -> None:
         self._put(name, replace(self._ledger.groups[name], waits_for=()).because(cause), whys.objection(cause))
 
-    def _go(self, group: Group, found: choice.Choice) -> None:
+    def _go(self, group: Group, chosen: choice.Choice) -> None:
+        """Stop the displaced groups and move the partners. Start the group, or reserve the node if it must wait."""
         entries = self._ledger.groups
-        node = found.node
-        leaving = [name for name in found.victims if entries[name].state != OFFLINE and entries[name].owner == node]
-        for name in found.victims:
+        node = chosen.node
+        leaving = [name for name in chosen.victims if entries[name].state != OFFLINE and entries[name].owner == node]
+        for name in chosen.victims:
             if not self._load.leaves(name, node):
                 self._stop(name, Cause(codes.DISPLACED, group=group.name), None)
-        for name in found.partners:
-            given = self._given.get(name, NEW)
-            if given.state == OFFLINE:
-                # A start that was decided a moment ago is taken back: nobody has heard of it yet.
-                waiting = entries[name] if entries[name].state == OFFLINE else given
+        for name in chosen.partners:
+            original = self._given.get(name, NEW)
+            if original.state == OFFLINE:
+                # Withdraw any start that was decided earlier in this round. No node has learned of it yet.
+                waiting = entries[name] if entries[name].state == OFFLINE else original
                 self._put(name, _reserving(self._redirected(name, waiting, node), node), f"together with {group.name}")
             elif not objections.is_lost(entries[name], self._ledger):
                 self._stop(name, Cause(codes.FOLLOWS_PARTNER, group=group.name), node)
@@ -98,14 +104,17 @@ class _Placer:
         else:
             boot_id = self._ledger.members[node].boot_id
             entry = moves.start(entry, node, boot_id, whys.of_start(entry, node), group.holds)
-        self._put(group.name, entry, found.reason)
+        self._put(group.name, entry, chosen.reason)
 
     def _redirected(self, name: str, entry: GroupEntry, node: str) -> GroupEntry:
-        """The entry of a group that goes to `node`. If its target was another node, the reason says what is wrong."""
+        """Return the entry of a group that goes to `node`.
+
+        If its target was another node, add the reason for the diversion.
+        """
         if entry.target in (None, node) or _is_outdated(entry):
             return entry
         objection = objections.objection(self._load.groups[name], entry.target or "", self._nodes, self._ledger)
-        return entry.because(*whys.diverted(entry, objection or "a group that it runs together with cannot"))
+        return entry.because(*whys.diverted(entry, objection or "an affinity partner cannot run there"))
 
     def _stop(self, name: str, cause: Cause, target: Optional[str]) -> None:
         self._put(name, moves.stop(self._ledger.groups[name], cause, target), sentences.sentence(cause))
@@ -121,5 +130,5 @@ def _reserving(entry: GroupEntry, node: str) -> GroupEntry:
 
 
 def _is_outdated(entry: GroupEntry) -> bool:
-    """Does the cause stop being true once the group has a node?"""
+    """Return whether the entry's cause stops being true once the group has a node."""
     return entry.cause.code in codes.NEVER_STARTED or entry.cause.code in codes.WITHOUT_NODE

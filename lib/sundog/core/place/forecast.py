@@ -1,4 +1,6 @@
-"""Where groups end up if every start and stop succeeds. Pure; the decisions are the leader's own (decide.py)."""
+"""Forecasts where groups end up if every start and stop succeeds, using the leader's own decisions
+(core/place/decide.py).
+"""
 
 from dataclasses import replace
 from typing import Mapping, Optional
@@ -12,19 +14,19 @@ _DONE: dict[GroupState, GroupState] = {STARTING: ONLINE, STOPPING: OFFLINE}
 
 
 def settled(cluster: Cluster, ledger: Optional[Ledger] = None, down: Optional[Mapping[str, str]] = None) -> Ledger:
-    """The ledger at rest; by default that of a new cluster with all its nodes."""
+    """Return the ledger once all groups have settled. The default is a new cluster with all its nodes up."""
     return played(cluster, Nodes(down or {}), ledger or Ledger())[0]
 
 
 def played(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> tuple[Ledger, dict[str, str]]:
-    """The ledger at rest, and the reason for each group that was decided on."""
+    """Return the settled ledger, and the reason for each group that was placed."""
     ledger, stopped, placed = played_in_steps(cluster, nodes, ledger)
     both = {name: f"{reason}; {placed[name]}" for name, reason in stopped.items() if name in placed}
     return ledger, {**placed, **both}
 
 
 def played_in_steps(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> tuple[Ledger, dict[str, str], dict[str, str]]:
-    """The ledger at rest, why groups have stopped on the way, and why they are where they end up."""
+    """Return the settled ledger, the reasons for the stops on the way, and the reasons for the final placements."""
     members = {name: ledger.members.get(name, Member("", 0, "")) for name in cluster.nodes}
     entries = {name: ledger.groups.get(name, NEW) for name in cluster.groups}
     ledger = manual.held_back(cluster, replace(ledger, members=members, groups=entries), set())
@@ -40,12 +42,16 @@ def played_in_steps(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> tuple[Led
             }
         )
         decisions = decide.decide(cluster, nodes, ledger, {})
-        for name, one in decisions.items():
-            if one.entry.state == STOPPING:
-                stopped[name] = one.reason
-            elif one.entry.state != STARTING or one.entry.owner != ledger.groups[name].target or name not in placed:
-                placed[name] = one.reason  # a start on a reserved node keeps the reason of the reservation
-        ledger = ledger.with_groups({name: one.entry for name, one in decisions.items()})
+        for name, decision in decisions.items():
+            if decision.entry.state == STOPPING:
+                stopped[name] = decision.reason
+            elif (
+                decision.entry.state != STARTING
+                or decision.entry.owner != ledger.groups[name].target
+                or name not in placed
+            ):
+                placed[name] = decision.reason  # a start on a reserved node keeps the reason of the reservation
+        ledger = ledger.with_groups({name: decision.entry for name, decision in decisions.items()})
         if ledger.groups == before.groups:
             break
     return ledger, stopped, placed

@@ -1,4 +1,4 @@
-"""`start: manual`: a group waits for an operator when it is new, and after all hosts were down."""
+"""Implements `start: manual`. Such a group waits for an operator when it is new, and after all hosts were down."""
 
 from dataclasses import replace
 from typing import Mapping, Optional
@@ -11,14 +11,18 @@ from sundog.core.member.membership import Membership
 
 
 class ColdStart:
-    """One leader's view: all hosts were down, unless it hears a boot that the ledger had at its election."""
+    """Detects a cold start of the cluster for one leader.
+
+    The leader assumes that all hosts were down, unless it gets a heartbeat from a boot that the ledger listed at its
+    election.
+    """
 
     def __init__(self) -> None:
         self._boots: Optional[Mapping[str, str]] = None
         self._epochs: dict[str, int] = {}
 
     def interrupted(self, cluster: Cluster, ledger: Ledger, peers: Membership) -> set[str]:
-        """The manual groups that have been neither started nor switched off since all hosts were down."""
+        """Return the manual groups that have been neither started nor taken offline since all hosts were down."""
         if self._boots is None:
             self._boots = {node: member.boot_id for node, member in ledger.members.items()}
             self._epochs = {
@@ -42,7 +46,7 @@ class ColdStart:
 
 
 def held_back(cluster: Cluster, ledger: Ledger, interrupted: set[str]) -> Ledger:
-    """The ledger in which manual groups that nobody has asked for are wanted offline."""
+    """Return the ledger with each manual group set to stay offline, unless an operator has requested its start."""
     for name, group in cluster.groups.items():
         if group.rules.start == "manual":
             entry = ledger.groups.get(name, NEW)

@@ -1,4 +1,4 @@
-"""Which nodes go on when hosts, links or vote holders fail. Pure.
+"""Forecasts which nodes stay in the cluster when nodes, links or quorum devices fail.
 
 A leader needs a majority of the votes. Every other node needs a network or a serial line to that leader.
 """
@@ -23,7 +23,7 @@ NO_QUORUM = "no-quorum"
 
 @dataclass(frozen=True)
 class Present:
-    """Who leads, and what is out of order already."""
+    """The current leader, and the voters and heartbeat paths that have already failed."""
 
     leader: Optional[str] = None
     silent_votes: frozenset[str] = frozenset()
@@ -32,35 +32,41 @@ class Present:
 
 @dataclass(frozen=True)
 class Outage:
+    """The state of each node after an outage, and the votes that remain."""
+
     states: Mapping[str, str]  # by node
-    votes: int  # that the best leader has
+    votes: int  # the votes that the best-placed leader has
     needed: int
     of: int
     notes: tuple[str, ...]
 
 
 def kinds(cluster: Cluster, names: Iterable[str]) -> dict[str, str]:
-    """What each name is: node, vote, link, or path (NODE:LINK, NODE:HOLDER). Raises ConfigProblem."""
+    """Classify each name as "node", "vote", "link" or "path" (NODE:LINK or NODE:DEVICE).
+
+    Raise ConfigProblem if it is unknown.
+    """
     known = {
         **dict.fromkeys(cluster.links, "link"),
         **dict.fromkeys(voters.wanted(cluster), "vote"),
         **dict.fromkeys(cluster.nodes, "node"),
     }
-    found = {}
+    kinds_by_name = {}
     for name in names:
-        node, _, way = name.partition(":")
-        if name not in known and (node not in cluster.nodes or known.get(way, "node") == "node"):
+        node, _, component = name.partition(":")
+        if name not in known and (node not in cluster.nodes or known.get(component, "node") == "node"):
             near = nearest(name, known)
             raise ConfigProblem(
-                f"{quoted(name)} is no host, link or vote holder of this cluster",
+                f"{quoted(name)} is not a node, link or quorum device of this cluster",
                 (f"did you mean '{near}'? " if near else "") + f"name one of {', '.join(sorted(known))}"
-                ", or one host's path as HOST:LINK",
+                ", or one node's path as NODE:LINK",
             )
-        found[name] = known.get(name, "path")
-    return found
+        kinds_by_name[name] = known.get(name, "path")
+    return kinds_by_name
 
 
 def outage(cluster: Cluster, ledger: Ledger, present: Present, failing: Iterable[str]) -> Outage:
+    """Forecast the node states and the quorum if everything in `failing` fails at once."""
     failed = set(failing)
     joined = [name for name in cluster.nodes if name in ledger.members and ledger.members[name].joined]
     alive = [name for name in joined if name not in failed]
@@ -68,50 +74,48 @@ def outage(cluster: Cluster, ledger: Ledger, present: Present, failing: Iterable
     reach = _reach(cluster, alive, failed, present)
     votes = {
         node: sum(
-            one in reach[node] if one in cluster.nodes else _works(node, one, failed)
-            for one in electorate
-            if one not in present.silent_votes
+            voter in reach[node] if voter in cluster.nodes else _works(node, voter, failed)
+            for voter in electorate
+            if voter not in present.silent_votes
         )
         for node in alive
     }
     needed = voters.majority(electorate)
     able = [node for node in alive if votes[node] >= needed]
     leader = present.leader if present.leader in able else max(able, key=lambda node: len(reach[node]), default=None)
-    states = {
-        name: FAILED
-        if name in failed
-        else DOWN
-        if name not in joined
-        else NO_QUORUM
-        if leader is None
-        else UP
-        if name in reach[leader]
-        else CUT_OFF
-        for name in cluster.nodes
-    }
+    states = {}
+    for name in cluster.nodes:
+        if name in failed:
+            states[name] = FAILED
+        elif name not in joined:
+            states[name] = DOWN
+        elif leader is None:
+            states[name] = NO_QUORUM
+        else:
+            states[name] = UP if name in reach[leader] else CUT_OFF
     notes = []
     if any(states[node] == CUT_OFF for node in able):
         notes.append(
-            "both hosts still reach the ping targets: both may carry on, and a group may get two owners"
+            "both nodes still reach the ping targets: a split brain is possible, with a group active on both"
             if voters.ARBITER in electorate
-            else f"either side of the cut could get a majority; this assumes that {leader} leads"
+            else f"either partition could get quorum; this forecast assumes that {leader} is the leader"
         )
     return Outage(
         states, votes[leader] if leader else max(votes.values(), default=0), needed, len(electorate), tuple(notes)
     )
 
 
-def _works(node: str, way: str, failed: AbstractSet[str]) -> bool:
-    return way not in failed and f"{node}:{way}" not in failed
+def _works(node: str, component: str, failed: AbstractSet[str]) -> bool:
+    return component not in failed and f"{node}:{component}" not in failed
 
 
 def _reach(cluster: Cluster, alive: list[str], failed: AbstractSet[str], present: Present) -> dict[str, set[str]]:
-    """Node -> the nodes that it exchanges frames with, itself too."""
+    """Return, for each node, the nodes with which it can exchange frames, including itself."""
     lines = [link for link in cluster.links.values() if isinstance(link, SerialLink)]
     links = {
         node: {
             link
-            for link in (*paths.seats(cluster, node), *(one.name for one in lines if node in one.devices))
+            for link in (*paths.seats(cluster, node), *(line.name for line in lines if node in line.devices))
             if _works(node, link, failed)
         }
         for node in alive

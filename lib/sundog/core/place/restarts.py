@@ -1,6 +1,7 @@
-"""Groups that are offline for a restart. The ledger marks them, so they come back whoever dies meanwhile. Pure.
+"""Tracks groups that are offline for a restart. The ledger marks them, so they start again even if a node fails
+meanwhile.
 
-`GroupEntry.restarter` is the node whose coordinator will ask for the start, after it has applied a configuration.
+`GroupEntry.restarter` is the node whose coordinator will request the start after it has applied a configuration.
 """
 
 from dataclasses import replace
@@ -12,31 +13,34 @@ from sundog.core.cause.codes import Cause
 from sundog.core.group import moves
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
 
-#: In place of a node: the leader starts the group as soon as it has stopped.
+#: Used in place of a node name: the leader starts the group as soon as it has stopped.
 LEADER = "/"
 
 
 def begun(entry: GroupEntry, restarter: str) -> GroupEntry:
+    """Begin a graceful stop of the group, and record which node will start it again."""
     return replace(moves.stop(entry, Cause(codes.RESTART_REQUESTED), None, True), wanted=OFFLINE, restarter=restarter)
 
 
 def due(entry: GroupEntry) -> GroupEntry:
-    """The group has stopped, and is asked for where it ran."""
+    """Return the entry of a group that has stopped for a restart, with a start requested on the same node."""
     return replace(entry, state=OFFLINE, wanted=ONLINE, target=entry.owner, restarter="", reconfigured=False).because(
         Cause(codes.ONLINE_REQUESTED)
     )
 
 
 def followed(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
-    """The leader takes over the restarts of a coordinator that is gone, and finishes its own."""
+    """Make the leader take over the restarts of a coordinator that is gone, and finish the leader's own restarts."""
     names = [name for name, entry in ledger.groups.items() if entry.restarter and name in groups]
     for name in sorted(names, key=lambda name: groups[name].rules.depth):
         entry = ledger.groups[name]
         member = ledger.members.get(entry.restarter)
         if member is not None and member.joined and member == before.members.get(entry.restarter):
             continue
-        early = entry.state != OFFLINE or any(ledger.groups.get(one, NEW).restarter for one in groups[name].rules.after)
-        new = replace(entry, restarter=LEADER) if early else due(entry)
+        must_wait = entry.state != OFFLINE or any(
+            ledger.groups.get(dependency, NEW).restarter for dependency in groups[name].rules.after
+        )
+        new = replace(entry, restarter=LEADER) if must_wait else due(entry)
         if new != entry:
             ledger = ledger.with_group(name, new)
     return ledger

@@ -1,6 +1,6 @@
-"""What the stop of one group means for the groups that are `together` with it or `after` it. Pure.
+"""Propagates the stop of a group to its affinity partners (`together`) and its dependents (`after`).
 
-Only a stop that begins in this change of the ledger takes others along. A new rule alone stops nothing.
+Only a stop that begins in the current change of the ledger affects other groups. A new constraint alone stops nothing.
 """
 
 from dataclasses import replace
@@ -16,7 +16,7 @@ from sundog.core.place import restarts
 
 
 def taken_along(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
-    """The ledger in which partners move with a group, and dependents stop with one that is switched off."""
+    """Return the ledger in which partners move with a group, and dependents stop with a group that is taken offline."""
     if ledger.groups is before.groups:
         return ledger
     todo = [
@@ -54,7 +54,7 @@ def _begins_to_stop(old: GroupEntry, new: GroupEntry) -> bool:
 
 
 def in_order(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
-    """The ledger in which each stop waits for the stops of the groups that are `after` it."""
+    """Return the ledger in which each stop waits for the stops of the group's dependents."""
     names = [
         name
         for name, entry in ledger.groups.items()
@@ -64,10 +64,10 @@ def in_order(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Led
     ]
     for name in sorted(names, key=lambda name: -groups[name].rules.depth):
         entry = ledger.groups[name]
-        kept = [other for other in entry.waits_for if ledger.groups[other].state == ONLINE]
-        if kept and entry.gentle:
-            # Its owner has not begun to stop it, so the stop can be taken back.
-            aborted = Cause(codes.STOP_ABORTED, detail=f"{kept[0]} has to stop first, and is in use")
+        still_online = [other for other in entry.waits_for if ledger.groups[other].state == ONLINE]
+        if still_online and entry.gentle:
+            # The owner has not begun to stop the group, so the stop can be withdrawn.
+            aborted = Cause(codes.STOP_ABORTED, detail=f"{still_online[0]} has to stop first, and is in use")
             new = replace(entry, state=ONLINE, wanted=ONLINE, target=None).because(aborted)
         else:
             new = replace(entry, waits_for=() if entry.resets else tuple(_stopping(groups[name], ledger)))

@@ -1,6 +1,6 @@
-"""What a forecast does with groups whose address is on a link that fails. Pure.
+"""Forecasts what happens to groups whose floating IP address is on a failed link.
 
-As core/lead/relief.py: such a group moves if another node could run it now, and else it stays where it is.
+As in core/lead/relief.py, such a group fails over if another node could run it now, and otherwise stays where it is.
 """
 
 from dataclasses import dataclass, replace
@@ -19,55 +19,60 @@ from sundog.core.ledger.ledger import NEW, ONLINE, STARTING, GroupEntry, Ledger
 
 @dataclass(frozen=True)
 class LostAddress:
+    """A group's address that a node can no longer serve."""
+
     why: str
-    moves: bool  # its resource is looked at, and recovery allows a move
+    moves: bool  # the resource has a health check, and its recovery settings allow a failover
 
 
-Cut = Mapping[str, Mapping[str, LostAddress]]  # node -> group -> the address that it cannot have there
+Cut = Mapping[str, Mapping[str, LostAddress]]  # node -> group -> the address that the group loses there
 
 
 def addresses(cluster: Cluster, failed: Collection[str]) -> Cut:
-    """`failed`: links, and paths as NODE:LINK; other names are passed over."""
-    carried = [
-        (name, resource, word.address)
+    """Find the addresses that each node loses.
+
+    `failed` lists links, and paths as NODE:LINK; other names are ignored.
+    """
+    configured = [
+        (name, resource, value.address)
         for name, group in cluster.groups.items()
         for resource in group.resources
-        for word in resource.words
-        if isinstance(word, Cidr)
+        for value in resource.words
+        if isinstance(value, Cidr)
     ]
     cut: dict[str, dict[str, LostAddress]] = {}
     for link in cluster.links.values():
-        without = [node for node in cluster.nodes if link.name in failed or f"{node}:{link.name}" in failed]
-        if not without or not isinstance(link, LanLink):
+        affected = [node for node in cluster.nodes if link.name in failed or f"{node}:{link.name}" in failed]
+        if not affected or not isinstance(link, LanLink):
             continue
         network = ip_network(link.network)
-        for name, resource, address in carried:
+        for name, resource, address in configured:
             if ip_address(address) in network:
                 lost = LostAddress(
                     f"its address {address} is on link {link.name}, which has failed",
                     resource.watch.on and resource.steps.moves > 0,
                 )
-                for node in without:
+                for node in affected:
                     if lost.moves or name not in cut.get(node, ()):
                         cut.setdefault(node, {})[name] = lost
     return cut
 
 
 def unfit(nodes: Nodes, cut: Cut) -> Mapping[str, Mapping[str, str]]:
-    """Nodes.unfit, with the hosts barred that have lost a group's address."""
+    """Return `Nodes.unfit`, extended by the nodes that have lost a group's address."""
     return {
         **nodes.unfit,
         **{
-            node: {**nodes.unfit.get(node, {}), **{name: one.why for name, one in lost.items()}}
+            node: {**nodes.unfit.get(node, {}), **{name: address.why for name, address in lost.items()}}
             for node, lost in cut.items()
         },
     }
 
 
 def leaving(cluster: Cluster, nodes: Nodes, ledger: Ledger, cut: Cut) -> dict[str, GroupEntry]:
-    """The entries of the running groups that stop for another node."""
+    """Return the new entries of the running groups that stop in order to fail over."""
     nodes = replace(nodes, load=Load(cluster))
-    found = {}
+    entries = {}
     for name, group in cluster.groups.items():
         entry = ledger.groups.get(name, NEW)
         lost = cut.get(entry.owner or "", {}).get(name)
@@ -82,6 +87,6 @@ def leaving(cluster: Cluster, nodes: Nodes, ledger: Ledger, cut: Cut) -> dict[st
             None,
         )
         if target is not None:
-            found[name] = moves.stop(entry, Cause(codes.OTHER, detail=f"on {entry.owner} {lost.why}"), target)
-            ledger = ledger.with_groups({name: found[name]})
-    return found
+            entries[name] = moves.stop(entry, Cause(codes.OTHER, detail=f"on {entry.owner} {lost.why}"), target)
+            ledger = ledger.with_groups({name: entries[name]})
+    return entries

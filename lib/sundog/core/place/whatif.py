@@ -1,4 +1,4 @@
-"""The answers of `sundog simulate` and `sundog balance`, as plain values for JSON. Pure."""
+"""Computes the results of `sundog simulate` and `sundog balance`, as plain values for JSON."""
 
 from dataclasses import replace
 from typing import Iterable, Optional
@@ -17,15 +17,18 @@ _LOST = {
     outage.FAILED: "it has failed",
     outage.DOWN: "it is not in the cluster now",
     outage.CUT_OFF: "it is cut off from the leader",
-    outage.NO_QUORUM: "no majority of the votes is left",
+    outage.NO_QUORUM: "no quorum",
 }
 
 
 def simulated(cluster: Cluster, nodes: Nodes, ledger: Ledger, present: outage.Present, failing: Iterable[str]) -> Plain:
-    """What becomes of nodes and groups when all of `failing` fail at once. Raises ConfigProblem."""
+    """Forecast the state of nodes and groups if everything in `failing` fails at once.
+
+    Raise ConfigProblem for an unknown name.
+    """
     kinds = outage.kinds(cluster, failing)
-    found = outage.outage(cluster, ledger, present, kinds)
-    lost = {node: _LOST[state] for node, state in found.states.items() if state != outage.UP}
+    result = outage.outage(cluster, ledger, present, kinds)
+    lost = {node: _LOST[state] for node, state in result.states.items() if state != outage.UP}
     freed = {
         name: moves.free(entry, Cause(codes.OTHER, detail=f"{entry.owner} is lost"))
         for name, entry in ledger.groups.items()
@@ -36,24 +39,28 @@ def simulated(cluster: Cluster, nodes: Nodes, ledger: Ledger, present: outage.Pr
     leaving = stranded.leaving(cluster, nodes, ledger.with_groups(freed), cut)
     after, reasons = forecast.played(cluster, nodes, ledger.with_groups({**freed, **leaving}))
     reasons.update((name, f"{entry.why}; {reasons.get(name, '')}") for name, entry in leaving.items())
-    holds = found.votes >= found.needed
+    has_quorum = result.votes >= result.needed
     groups = {
-        name: _fate(ledger.groups.get(name, NEW), entry, reasons.get(name, "") if holds else _LOST[outage.NO_QUORUM])
+        name: _fate(
+            ledger.groups.get(name, NEW), entry, reasons.get(name, "") if has_quorum else _LOST[outage.NO_QUORUM]
+        )
         for name, entry in after.groups.items()
     }
-    for name, fate in groups.items():
-        address = cut.get(fate["to"], {}).get(name)
+    for name, outcome in groups.items():
+        address = cut.get(outcome["to"], {}).get(name)
         if address is not None:
-            fate.update(
-                outcome="homeless", to=None, why=f"{address.why}; it stays on {fate['to']}, where no client reaches it"
+            outcome.update(
+                outcome="homeless",
+                to=None,
+                why=f"{address.why}; it stays on {outcome['to']}, where no client reaches it",
             )
     return {
         "failed": [{"name": name, "kind": kind} for name, kind in kinds.items()],
-        "quorum": {"holds": holds, "votes": found.votes, "needed": found.needed, "of": found.of},
-        "nodes": {name: {"state": found.states[name], **load} for name, load in loads(cluster, after).items()},
+        "quorum": {"holds": has_quorum, "votes": result.votes, "needed": result.needed, "of": result.of},
+        "nodes": {name: {"state": result.states[name], **load} for name, load in loads(cluster, after).items()},
         "groups": groups,
-        "homeless": [name for name, one in groups.items() if one["outcome"] == "homeless"],
-        "notes": [*found.notes, *_assumed(cluster, kinds, freed.values())] if holds else [],
+        "homeless": [name for name, group in groups.items() if group["outcome"] == "homeless"],
+        "notes": [*result.notes, *_assumed(cluster, kinds, freed.values())] if has_quorum else [],
     }
 
 
@@ -62,25 +69,27 @@ def _host(entry: GroupEntry) -> Optional[str]:
 
 
 def _fate(before: GroupEntry, after: GroupEntry, reason: str) -> Plain:
-    was = _host(before)
-    now = _host(after)
-    if now is None:
+    source = _host(before)
+    target = _host(after)
+    if target is None:
         outcome, reason = ("homeless", reason) if after.wanted == ONLINE else ("offline", after.why)
+    elif target == source:
+        outcome = "stays"
     else:
-        outcome = "stays" if now == was else "moves" if was else "starts"
-    return {"outcome": outcome, "from": was, "to": now, "why": reason}
+        outcome = "moves" if source else "starts"
+    return {"outcome": outcome, "from": source, "to": target, "why": reason}
 
 
 def _assumed(cluster: Cluster, kinds: dict[str, str], freed: Iterable[GroupEntry]) -> list[str]:
-    """What the configuration cannot tell."""
+    """Return notes on the assumptions that the configuration cannot confirm."""
     notes = []
     fenced = sorted({entry.owner for entry in freed if entry.owner and entry.owner in cluster.fence})
     if fenced and cluster.recovery.fencing == "required":
-        notes.append(f"groups leave {', '.join(fenced)} only after a fence device has confirmed it")
+        notes.append(f"groups leave {', '.join(fenced)} only after a fence device has confirmed the fencing")
     if any(name.rpartition(":")[2] in cluster.links for name in kinds):
-        remote = [name for name, holder in cluster.holders.items() if not isinstance(holder, DiskHolder)]
+        remote = [name for name, device in cluster.holders.items() if not isinstance(device, DiskHolder)]
         notes += [
-            f"{name} is taken to be reachable; fail it too if it is behind that link"
+            f"{name} is assumed to be reachable; fail it too if it is behind that link"
             for name in remote
             if name not in kinds
         ]
@@ -88,6 +97,7 @@ def _assumed(cluster: Cluster, kinds: dict[str, str], freed: Iterable[GroupEntry
 
 
 def loads(cluster: Cluster, ledger: Ledger) -> dict[str, Plain]:
+    """Return the groups, usage and capacity of each node."""
     load = Load(cluster).follow(ledger.groups)
     return {
         node: {"groups": sorted(load.on[node]), "used": load.used[node], "capacity": dict(load.capacity[node])}
@@ -96,11 +106,12 @@ def loads(cluster: Cluster, ledger: Ledger) -> dict[str, Plain]:
 
 
 def balanced(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Plain:
+    """Return the planned moves, and the load of each node before and after them."""
     planned, after = balance.plan(cluster, nodes, ledger)
     return {
         "moves": [
-            {"group": one.group, "with": list(one.partners), "from": one.source, "to": one.target, "why": one.why}
-            for one in planned
+            {"group": move.group, "with": list(move.partners), "from": move.source, "to": move.target, "why": move.why}
+            for move in planned
         ],
         "before": loads(cluster, ledger),
         "after": loads(cluster, after),

@@ -1,1 +1,1 @@
-"""Recovery on this host: the restart budget, and the steps that follow a failed health check."""
+"""Recovery from failed health checks: local restarts, the restart limit, failure records and host monitors."""

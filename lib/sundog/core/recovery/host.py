@@ -1,7 +1,7 @@
-"""Recovery for the host's own monitors (`monitors:` at the top of cluster.yaml), which belong to no group.
+"""Recovery for host monitors (`monitors:` at the top of cluster.yaml), which belong to no group.
 
 A failed monitor is logged once, and counts as failed until it has a good result again. While its result is bad, its
-`recovery.script` runs as often as the restart budget allows. When the budget is used up, or without a script, `final:
+`recovery.script` runs as often as the restart limit allows. When the limit is reached, or without a script, `final:
 reset-host` runs the script a last time and resets the host. After each step the monitor gets `start_wait` and one more
 check to recover.
 
@@ -111,11 +111,9 @@ class HostRecovery:
         """The time at which a Tick is needed, or None."""
         return min(self._paused_until.values()) if self._paused_until else None
 
-    def step(self, now: float, event: HostEvent, maintenance: upkeep.Entries) -> list[HostEffect]:
-        """Process an event under the ledger's current maintenance entries. Return the effects, to be carried out in
-        order.
-        """
-        self._maintenance = maintenance
+    def step(self, now: float, event: HostEvent, records: upkeep.Entries) -> list[HostEffect]:
+        """Process an event under the ledger's current maintenance records, and return the effects in order."""
+        self._maintenance = records
         self._handlers[type(event)](now, event)
         effects = self._effects
         self._effects = []
@@ -196,7 +194,7 @@ class HostRecovery:
         self._effects.append(RunHostScript(monitor.name, monitor.steps.script, attempt.reason, attempt.is_final))
 
     def _finish(self, now: float, attempt: _Attempt) -> None:
-        """End a step. The last script may have fixed the fault, or an operator may have suspended recovery
+        """End a step. Skip the reset if the last script fixed the fault, or an operator has suspended recovery
         meanwhile.
         """
         monitor = attempt.monitor

@@ -10,9 +10,7 @@ HOST = ""
 
 
 def actionable_monitors(monitors: Sequence[Monitor], entries: upkeep.Entries, group: str) -> list[Monitor]:
-    """Return the monitors whose failure leads to recovery: those that are neither frozen nor members of `any`
-    or `all`.
-    """
+    """Return the monitors whose failure starts recovery. Frozen monitors and members of `any` or `all` do not."""
     idle = {name for monitor in monitors for name in monitor.members} | upkeep.parts(entries, group)
     return [monitor for monitor in monitors if monitor.name not in idle]
 
