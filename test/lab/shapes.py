@@ -94,7 +94,7 @@ class Scenario:
             return False
         control = self.site.control("n1")
         return all(one["state"] == "answers" for one in control.ask(op="quorum")["quorum"]["holders"].values()) and all(
-            one["verdict"].startswith(("fits", "chosen", "too little"))
+            one["verdict"].startswith(("fits", "chosen", "not enough"))
             for group in self.shape.groups
             for one in control.explain(group)["candidates"]
         )

@@ -126,7 +126,7 @@ def test_an_address_that_somebody_deletes_is_back(site: Watched) -> None:
     name = site.sh(here, f"ipadm show-addr -p -o addrobj,addr | grep 10.{NET}.0.103").partition(":")[0]
     site.sh(here, f"ipadm delete-addr {name}")
     site.serves("db", here, 30)
-    assert f"ip of group db is ill on {here}: address 10.{NET}.0.103/24 is not on this host" in site.journal(
+    assert f"ip of group db is unhealthy on {here}: address 10.{NET}.0.103/24 is not on this host" in site.journal(
         "RESOURCE-ILL"
     )
 
@@ -154,7 +154,7 @@ def test_a_monitor_asks_in_the_zone_and_what_one_finds_bad_is_restarted(site: Wa
     here, _ = site.places("odd")
     before = site.sh(here, ODD_PID)
     site.sh(here, "touch /var/tmp/odd")
-    expected = f"server of group odd is ill on {here}: monitor odd: no output (status 1)"
+    expected = f"server of group odd is unhealthy on {here}: monitor odd: no output (status 1)"
     site.until("the server is unhealthy", lambda: expected in site.journal("RESOURCE-ILL"))
     site.sh(here, "rm /var/tmp/odd")
     site.until("the server is restarted", lambda: site.sh(here, ODD_PID, check=False) not in ("", before))
@@ -260,4 +260,6 @@ def test_a_host_that_alone_lost_the_disk_of_a_pool_is_reset_and_the_other_takes_
     site.serves("files", other, 90)
     assert site.lab.init_pids().get(here) != booted
     assert "4711" in site.sh(other, f"cat {ORDERS}").split()
-    assert f"data of group files is ill on {here}: pool files is SUSPENDED on this host" in site.journal("RESOURCE-ILL")
+    assert f"data of group files is unhealthy on {here}: pool files is SUSPENDED on this host" in site.journal(
+        "RESOURCE-ILL"
+    )

@@ -109,7 +109,7 @@ def test_a_process_that_outlives_a_stop_is_named_with_the_end_of_the_wait(site: 
 
     assert "(sh)" in site.until("the process is reported", named)
     site.until("the group has moved", lambda: site.places("deaf")[0] == other, 60)
-    assert "an operator moved it" in site.entry("deaf")["why"]
+    assert "switchover from" in site.entry("deaf")["why"]
 
 
 def test_an_address_of_its_own_network_finds_its_interface_and_a_hosts_own_named_alike_stays(site: Watched) -> None:

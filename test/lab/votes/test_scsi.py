@@ -148,7 +148,7 @@ def test_a_dead_owner_loses_its_keys_on_every_disk_before_its_pool_is_taken_and_
     site.until("the group is online elsewhere", lambda: elsewhere(site), PATIENCE_S)
     assert all(keys(site, disk) == {KEYS["n2"], KEYS["n3"]} and reserved(site, disk) for disk in DISKS)
     assert ["removed the node's key from every disk" in text for text in site.said("FENCED")] == [True]
-    assert "n1 is kept from its disks" in why(site)
+    assert "n1 is fenced from its disks" in why(site)
     assert site.sh(str(site.owner("n2")), "cat /tank/order") == "paid"
     site.lab.boot("n1")
     has_its_keys_again(site)

@@ -46,7 +46,7 @@ def test_another_group_gets_the_old_address_only_when_it_is_down():
     world.behind = {"n1"}
     handed_on(world)
     world.run(15)
-    assert world.online("a") == "n1" and not world.online("b") and "is with group a" in world.entry("b").why
+    assert world.online("a") == "n1" and not world.online("b") and "is held by group a" in world.entry("b").why
     world.behind = set()
     world.run(until=lambda: world.online("b"), within_s=20)
     assert world.entry("a").epoch == 1

@@ -46,13 +46,13 @@ def apply(world, cpus=9, **groups):
 def test_a_higher_priority_displaces_the_lowest_which_starts_again_when_there_is_room():
     world = cluster(1, db={"uses": ONE, "priority": 9}, mail={"uses": ONE, "priority": 5}, test={"uses": ONE})
     assert hosts(world.power_off("n1").run(10)) == ["n3", "n2", None]
-    assert "too little cpu" in world.entry("test").why and world.codes["DISPLACED"] == 1
+    assert "not enough cpu" in world.entry("test").why and world.codes["DISPLACED"] == 1
     assert hosts(world.boot("n1").run(10)) == ["n3", "n2", "n1"]
 
 
 def test_a_move_to_a_full_node_is_refused():
     world = cluster(1, db={"uses": ONE, "priority": 9}, test={"uses": ONE})
-    assert "too little cpu" in world.answered(world.ask("move", "db", "n2")).text
+    assert "not enough cpu" in world.answered(world.ask("move", "db", "n2")).text
 
 
 def test_two_moves_at_once_do_not_take_the_same_room():

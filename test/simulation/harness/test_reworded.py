@@ -22,7 +22,8 @@ TRIALS = [
 FROZEN = ("legacy.py", "findings.py")
 #: Each cause reads like another one, which misleads whoever parses its sentence.
 MISLEADING = """
-TEMPLATES = dict(zip(TEMPLATES, [*list(TEMPLATES.values())[7:], *list(TEMPLATES.values())[:7]]))
+from sundog.core.cause.legacy import ENCODING
+TEMPLATES = dict(zip(ENCODING, [*list(ENCODING.values())[7:], *list(ENCODING.values())[:7]]))
 """
 
 

@@ -72,7 +72,7 @@ def test_a_group_that_stays_where_no_client_reaches_it_has_no_home(simulate, tex
 
 
 def test_a_cut_that_ping_targets_cannot_settle_is_warned_of(simulate):
-    assert "two owners" in simulate(TWO + WEB + "quorum: {arbiter: ping, targets: [10.0.0.254]}\n", "--fail", "a,b")[1]
+    assert "split brain" in simulate(TWO + WEB + "quorum: {arbiter: ping, targets: [10.0.0.254]}\n", "--fail", "a,b")[1]
 
 
 def test_a_misspelt_name_is_wrong_usage(simulate):

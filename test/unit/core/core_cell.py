@@ -1,4 +1,4 @@
-"""Three nodes whose frames arrive at once: what tests of the core's machine begin with."""
+"""A cluster of three nodes whose frames arrive instantly, for tests of the core's state machine."""
 
 from typing import TypeVar
 
@@ -26,14 +26,14 @@ def of(kind: type[Kind], done: list[Effect]) -> list[Kind]:
 
 
 class Cell:
-    """Three nodes whose frames arrive at once, on clocks that agree; starts and stops succeed when asked to."""
+    """Three nodes with synchronised clocks and instant frames. The test submits the results of starts and stops."""
 
     cluster = CLUSTER
 
     def __init__(self) -> None:
         self.now = 0.0
         self.nodes: dict[str, Node] = {}
-        self.runs = dict.fromkeys(NODES, 0)  # of each node's daemon
+        self.runs = dict.fromkeys(NODES, 0)  # the incarnation of each node's coordinator
         self.done: dict[str, list[Effect]] = {name: [] for name in NODES}
         for name in NODES:
             self.boot(name)
@@ -45,7 +45,7 @@ class Cell:
         self.happen(name, events.Adopted({}))
 
     def restart_daemon(self, name: str, found: dict[str, str]) -> None:
-        """The daemon alone: what it stored and what runs are there still."""
+        """Restart only the coordinator. Its stored state and the running groups remain."""
         stored = of(effects.Store, self.done[name])[-1].stored
         self.runs[name] += 1
         self.nodes[name] = Node(self.cluster, name, Boot(f"boot-{name}", self.runs[name], f"host-{name}"), stored)

@@ -1,4 +1,4 @@
-"""Lets the leader behave as one of an earlier version."""
+"""Makes the leader behave like one of an earlier version."""
 
 from sundog.core.ledger import request_codec
 

@@ -1,4 +1,4 @@
-"""500 groups on 32 hosts: each with a pool, a zone and an address, a tenth with relations to others."""
+"""A cluster of 500 groups on 32 nodes. Each group has a pool, a zone and an address, and a tenth have constraints."""
 
 from dataclasses import replace
 from random import Random
@@ -54,7 +54,7 @@ def empty(large):
 
 
 def running(large):
-    """All groups online, each pool known by its GUID, and as many mirrors recorded as there is room for."""
+    """Return a ledger with all groups online, a GUID for each pool, and as many mirror records as fit."""
     draw = Random(3)
     ledger = with_mirrors(forecast.settled(large, empty(large)))
     return ledger.with_groups(
@@ -75,7 +75,7 @@ def with_mirrors(ledger):
 
 
 def without(ledger, hosts):
-    """The ledger at the moment when these hosts are given up."""
+    """Return the ledger at the moment when these nodes are declared lost."""
     return ledger.with_groups(
         {
             name: moves.free(entry, Cause(NODE_SILENT, entry.owner, detail="2 s"))

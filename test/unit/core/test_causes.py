@@ -1,4 +1,4 @@
-"""Causes are data: no text of an operator, a probe or a command changes a decision, in any format."""
+"""Causes are data. In every format, no text from an operator, a health check or a command changes a decision."""
 
 import ast
 import re
@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from sundog.config.model import Monitor, Steps
-from sundog.core.cause import codes, legacy, sentences
+from sundog.core.cause import codes, cutting, legacy, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.group import recovery
 from sundog.core.lead import told
@@ -24,10 +24,10 @@ from unit.core import test_upkeep
 from unit.core.core_cell import of
 
 TOP = Path(__file__).parents[3]
-#: The codes of causes. Those after NO_CAUSE are of refusals, which are not stored.
+#: The codes of causes. Those after NO_CAUSE belong to refusals, which are not stored.
 NAMES = list(takewhile("NO_CAUSE".__ne__, filter(str.isupper, vars(codes))))
 CODES = sorted(getattr(codes, name) for name in NAMES)
-#: Text from outside that reads like Sundog's own.
+#: External text that looks like a sentence of Sundog's earlier formats.
 LOOKALIKES = [
     "x; stays: y",
     "x; it cannot start on n3: y",
@@ -60,7 +60,7 @@ def test_the_reason_of_a_drain_does_not_make_a_group_unhealthy(cell, ledger_form
     if ledger_format == formats.THIRD:
         assert cell.entry().cause.detail == f"{reason} (ann on n1)"
     else:
-        assert "; stays: " not in cell.entry().why  # which an earlier version takes for a failed check
+        assert "; stays: " not in cell.entry().why  # an earlier version would read this as a failed health check
 
 
 @pytest.mark.parametrize("output", LOOKALIKES)
@@ -186,8 +186,10 @@ SEARCHES = {
     "findall",
     "sub",
 }
-#: They read the text of earlier formats, or cut text to size.
-PARSERS = ("cause/legacy.py", "cause/cutting.py", "ledger/findings.py")
+#: These modules parse the text of earlier formats, or truncate text.
+PARSERS = ("legacy.py", Path(cutting.__file__).name, "findings.py")
+#: These modules render the sentence of a stored cause.
+RENDERERS = ("ledger.py", "frames.py")
 
 
 def is_text(node):
@@ -195,7 +197,7 @@ def is_text(node):
 
 
 def is_wording(node):
-    """A string that is not empty, an f-string, a constant, or a collection with any of them."""
+    """Return whether the node is a non-empty string, an f-string, a constant, or a collection that contains one."""
     if isinstance(node, (ast.Tuple, ast.List, ast.Set)):
         return any(map(is_wording, node.elts))
     if isinstance(node, ast.Constant):
@@ -219,11 +221,11 @@ def searches_text(node):
 
 
 def sets_a_sentence(node):
-    """It would leave the stored cause as it was."""
+    """Return whether the node replaces a sentence, which would leave the stored cause unchanged."""
     return (
         isinstance(node, ast.Call)
         and getattr(node.func, "id", "") == "replace"
-        and any(one.arg == "why" for one in node.keywords)
+        and any(one.arg in ("why", "reason") for one in node.keywords)
     )
 
 
@@ -244,11 +246,11 @@ def test_the_check_finds_a_search(line):
 
 def test_nothing_else_in_the_core_searches_a_reason():
     core = TOP / "lib/sundog/core"
-    sources = {str(path.relative_to(core)): path.read_text(encoding="utf-8") for path in core.rglob("*.py")}
     found = [
-        f"{name}:{node.lineno}"
-        for name in sources.keys() - PARSERS
-        for node in ast.walk(ast.parse(sources[name]))
-        if searches_text(node) or (sets_a_sentence(node) and name != "ledger/ledger.py")
+        f"{path.relative_to(core)}:{node.lineno}"
+        for path in core.rglob("*.py")
+        if path.name not in PARSERS
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
+        if searches_text(node) or (sets_a_sentence(node) and path.name not in RENDERERS)
     ]
     assert not found

@@ -1,4 +1,4 @@
-"""The small decisions of the core: where a group goes, what holds it back, who gets a lease, a permit, a place."""
+"""The core's individual decisions: placement, failure records, leases, permits, requests and admission."""
 
 from dataclasses import replace
 
@@ -77,7 +77,9 @@ def test_a_group_without_a_fit_standby_is_told_with_the_reason_of_each_other_nod
         "web": "n2: it is away; n3: no pool tank"
     }
     assert placement.alone([WEB], placement.Nodes({}, unfit), runs) == {}
-    assert placement.alone([replace(WEB, nodes=("n1",))], placement.Nodes(), runs) == {}, "it has none to be unfit"
+    assert placement.alone([replace(WEB, nodes=("n1",))], placement.Nodes(), runs) == {}, (
+        "a group with one node has no standby to report"
+    )
 
 
 @given(situations())
@@ -138,7 +140,9 @@ def test_the_last_failures_of_a_group_keep_their_reasons_cut_to_size() -> None:
         ("n3", 1, "n3 died"),
     ]
     assert 80 < len(entry.failures[-1].reason) <= 100
-    assert recovery.objection("web", "n2", entry) == "failed here once; cleared by 'sundog group clear web'"
+    assert (
+        recovery.objection("web", "n2", entry) == "failed here once; to clear the failure, run 'sundog group clear web'"
+    )
 
 
 def test_a_long_reason_of_a_failure_is_cut_at_a_word_and_keeps_its_remedy() -> None:
@@ -158,7 +162,7 @@ def test_a_failure_is_forgotten_after_the_window_and_not_before() -> None:
     assert recovery.forget(160.0, "web", entry, learned, 60.0).failures == ()
 
 
-# ---- leases, authority, takeover
+# ---- leases, authority, failover
 
 
 @given(st.floats(0, 1e6), st.floats(0, 2), st.floats(-2, 2))
@@ -316,7 +320,7 @@ def test_any_request_in_any_state_makes_a_legal_change_and_asking_again_changes_
 def heard(
     at: float, boot_id: str, *groups: GroupReport, hostid: str = "hn1", until: float = 0.0, incarnation: int = SECOND
 ) -> Membership:
-    """n1's boot b1 is a member, last heard at 10 s; `boot_id` beats from `at` on."""
+    """Return a membership in which n1's boot b1 was last heard at 10 s, and `boot_id` sends heartbeats from `at` on."""
     peers = Membership(NODES, TIMING.timeout_s)
     peers.heard(10.0, "lan", "n1", "b1")
     peers.heard(at, "lan", "n1", boot_id)
@@ -338,7 +342,7 @@ def test_a_clean_reboot_joins_as_soon_as_the_old_boot_is_silent() -> None:
 
 
 def test_a_boot_that_counts_no_further_than_the_member_proves_nothing_about_it() -> None:
-    """Its heartbeat comes late, or its host was put back from a copy."""
+    """Either its heartbeat is delayed, or its host was restored from a backup."""
     assert verdict(10.7, heard(10.3, "b0", incarnation=FIRST)) == join.WAIT
 
 
@@ -355,7 +359,7 @@ def test_another_hostid_under_a_members_name_proves_nothing_about_the_member() -
 def test_a_namesake_is_refused_for_good_once_both_have_spoken_for_the_timeout() -> None:
     peers = heard(10.3, "b2", until=12.0)
     peers.heard(12.4, "lan", "n1", "b1")
-    assert verdict(12.4, peers) == join.WAIT, "after a silence of L it is one late frame"
+    assert verdict(12.4, peers) == join.WAIT, "after a silence of one timeout, this is a single late frame"
     peers = heard(10.3, "b2", until=12.0)
     for at in (11.5, 12.4):
         peers.heard(at, "lan", "n1", "b1")
@@ -395,7 +399,9 @@ def test_a_pulse_on_a_disk_keeps_a_node_its_groups_but_says_nothing_of_its_boot(
 
 @pytest.mark.parametrize("removed", [False, True])
 def test_a_node_that_was_taken_out_of_the_configuration_proves_nothing_of_another(removed: bool) -> None:
-    """The ledger names it for ever. n2 is deposed, and its fence required: nothing is taken from it by force."""
+    """The ledger lists a removed node for ever. n2 is expelled and must be fenced, so nothing is taken from it by
+    force.
+    """
     cluster = Cluster(
         "shop",
         "key",

@@ -1,4 +1,4 @@
-"""Answers to questions reach the asking node as data, from a leader of either format."""
+"""Replies to queries reach the requesting node as data, from a leader of either format."""
 
 import pytest
 

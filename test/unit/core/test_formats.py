@@ -1,4 +1,6 @@
-"""A cluster whose hosts run two versions: each reads what the other writes, and nobody says too much too early."""
+"""In a cluster with mixed versions, each node reads what the others write, and new fields wait until all
+support them.
+"""
 
 from dataclasses import fields, is_dataclass, replace
 from typing import Any, Mapping
@@ -41,7 +43,7 @@ BEAT = Heartbeat(
     ballot=BALLOT,
 )
 
-#: As the first release writes the values above (commit 686187b).
+#: The values above, as the first release (commit 686187b) encodes them.
 OLD_LEDGER = (
     '[7,1,"d1",{"n1":["b1",100,"h1",true],"n2":["b2",100,"h2",false]},{"web":["starting","n1",3,"b1",true,"n2 is off",'
     '"online",null,[["n2",1,"ip: down"]],["pool tank"],false]},{"n1":"a","n2":"b"},{},{},"",["n1:5"]]'
@@ -105,13 +107,14 @@ def test_a_node_shows_what_it_knows_in_words_that_an_earlier_version_passes_over
 
 
 def is_of_the_first(value: Any) -> bool:
-    """Can the first release read it?"""
+    """Return whether the first release can read the value."""
     if is_dataclass(value):
         return formats.reduced(value, formats.FIRST) is value and all(
             is_of_the_first(getattr(value, field.name)) for field in fields(value)
         )
-    inner = value.values() if isinstance(value, Mapping) else value if isinstance(value, tuple) else ()
-    return all(map(is_of_the_first, inner))
+    if isinstance(value, Mapping):
+        return all(map(is_of_the_first, value.values()))
+    return not isinstance(value, tuple) or all(map(is_of_the_first, value))
 
 
 class Upgrade(Cell):

@@ -1,4 +1,4 @@
-"""Stops that are not worth any price: the group goes on where it is when somebody uses it."""
+"""A graceful stop is aborted if the group is in use, and the group stays online on its node."""
 
 from dataclasses import replace
 
@@ -17,7 +17,7 @@ ANN = "process 312 (sh) of ann sits in /tank"
 
 
 class Site(Cell):
-    """web is online on n1, and the ledger may say all that there is."""
+    """A cluster in the newest format, with web online on n1."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -33,7 +33,7 @@ class Site(Cell):
         return self.nodes["n3"].ledger.groups["web"]
 
     def stops(self, name: str = "n1") -> list[bool]:
-        """Whether they are gentle."""
+        """Return, for each stop on the node, whether it was graceful."""
         return [one.gentle for one in of(Deactivate, self.done[name])]
 
     def ends(self, ok: bool = False, kept: bool = False, reason: str = ANN) -> "Site":
@@ -48,8 +48,8 @@ def test_a_group_that_somebody_uses_goes_on_and_its_reason_names_him(op: str) ->
     assert site.stops() == [True] and site.web.state == "stopping"
     site.ends(kept=True)
     assert (site.web.state, site.web.wanted, site.web.owner, site.web.epoch) == ("online", "online", "n1", 1)
-    assert site.web.why == f"its stop was given up: {ANN}" and not site.web.gentle
-    assert site.run(2.0).stops() == [True]  # nobody tries again by himself
+    assert site.web.why == f"stop aborted: {ANN}" and not site.web.gentle
+    assert site.run(2.0).stops() == [True]  # the stop is not retried automatically
     site.asks(op).ends(ok=True)
     assert site.stops() == [True, True] and site.web.state == ("starting" if op == "move" else "offline")
 
@@ -79,7 +79,7 @@ def test_svcadm_disable_of_a_group_costs_no_host_that_somebody_works_on() -> Non
 
 @pytest.mark.parametrize("op", ["leave", "leave-gently"])
 def test_a_group_whose_coordinator_ends_is_moved_by_no_operator(op: str) -> None:
-    assert Site().asks(op).web.why == "the coordinator of n1 ends"
+    assert Site().asks(op).web.why == "coordinator shutdown on n1"
 
 
 @pytest.mark.parametrize("op", ["move-anyway", "offline-anyway"])
@@ -87,7 +87,7 @@ def test_who_insists_has_it_stopped_all_the_same(op: str) -> None:
     assert Site().asks(op).stops() == [False]
     site = Site().asks(op.partition("-")[0]).asks(op)
     assert site.stops() == [True, False]
-    assert site.ends(kept=True).web.state == "stopping"  # that was the answer to the first order
+    assert site.ends(kept=True).web.state == "stopping"  # that result belongs to the first, graceful stop
 
 
 def test_what_has_stopped_may_start_again_while_a_gentle_stop_lasts_and_not_while_another_does() -> None:

@@ -1,4 +1,4 @@
-"""The restart budget, and host recovery when the configuration changes or the results are lost."""
+"""The restart limit, and host recovery when the configuration changes or the check results are lost."""
 
 from dataclasses import replace
 

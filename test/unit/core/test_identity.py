@@ -1,4 +1,4 @@
-"""A pool is known by its GUID from its first start on, wherever its group goes, until an operator says otherwise."""
+"""A pool is identified by its GUID from its first start on, on every node, until an operator accepts another."""
 
 from dataclasses import replace
 from typing import Mapping
@@ -47,7 +47,7 @@ def test_a_pool_that_gets_another_guid_while_it_is_online_is_known_by_that() -> 
     site.run(0.5).happen("n1", Identified("web", {"pool tank": "2222"}))
     assert site.run(0.5).known() == {"pool tank": "2222"}
     told = next(one.text for one in of(Journal, site.done["n1"]) if one.code == "POOL-REGUID")
-    assert told.startswith("pool tank of group web has another GUID now, 2222 and not 1111")
+    assert told.startswith("pool tank of group web has a new GUID, 2222 instead of 1111")
 
 
 def test_another_pool_of_that_name_counts_once_an_operator_accepts_it() -> None:

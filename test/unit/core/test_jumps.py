@@ -1,4 +1,4 @@
-"""Rule 12: two clocks compared, and what a node that doubts its clock does."""
+"""Rule 12: a node detects clock jumps by comparing two clocks, and then waits for a new lease."""
 
 from sundog.config.model import Timing
 from sundog.core.ledger.frames import Grant
@@ -17,7 +17,7 @@ def test_after_a_pause_there_is_no_right_to_start_before_another_heartbeat_is_an
     assert granted(following, 1, 100.0) == 101.8
     following.sent(100.1, 2)
     following.doubt()
-    assert not following.granted(Grant(2, 100.1, (1, "n2"), 3)), "it left before the pause"
+    assert not following.granted(Grant(2, 100.1, (1, "n2"), 3)), "the heartbeat was sent before the pause"
     assert following.right_until(3) is None and following.lease_until == 101.8
     assert granted(following, 3, 100.2) == 102.0 == following.right_until(3)
 

@@ -1,4 +1,4 @@
-"""The ledger of 500 groups on 32 hosts fits into frames and into the slot of a vote disk."""
+"""The ledger of 500 groups on 32 nodes fits into frames, and into the slot of a quorum disk."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""Nodes that come and go: who is out, or was never in, begins no second cluster and keeps nothing that others take."""
+"""Adding and removing nodes never creates a second cluster, or leaves a group active on a removed node."""
 
 from dataclasses import replace
 
@@ -27,7 +27,7 @@ def told(
     newest: int = formats.SECOND,
     state: str = "stopped",
 ) -> Told:
-    """What the leader n1 answers. n1 and n2 vote; n3 says that web is in this `state` there, or is `away`."""
+    """Return the reply of the leader n1. n1 and n2 vote; n3 reports web in this `state`, unless it is `away`."""
     ledger = Ledger(
         1,
         1,
@@ -48,7 +48,7 @@ def told(
 
 
 def asks(*nodes: str, names: tuple[str, ...] = ("n1", "n2")) -> RequestEnvelope:
-    """`nodes`: those of the new configuration, where they are others than before."""
+    """Return a request to apply a configuration. `nodes` lists its nodes if they change."""
     request = ApplyConfiguration("new", nodes=nodes, voters=names, changes_members=bool(nodes))
     return RequestEnvelope("n1:1", request, CLUSTER.digest)
 
@@ -60,7 +60,7 @@ def asks(*nodes: str, names: tuple[str, ...] = ("n1", "n2")) -> RequestEnvelope:
 def test_not_all_who_vote_are_replaced_while_a_node_has_yet_to_start_for_the_first_time(
     nodes: tuple[str, ...], names: tuple[str, ...], ok: bool
 ) -> None:
-    """It would find none that knows of a ledger, and begin a cluster with them."""
+    """The new node would find no voter that has a ledger, and would form a second cluster with the old voters."""
     answer = told(asks(names=names), nodes)
     assert (answer.ok, "second cluster" in answer.text) == (ok, not ok)
 

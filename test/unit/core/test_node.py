@@ -1,4 +1,4 @@
-"""One node's machine, step by step: what it asks for, in which order, and that nothing a peer says upsets it."""
+"""One node's state machine: the effects that it returns, their order, and its robustness against any frame."""
 
 from dataclasses import replace
 
@@ -90,7 +90,7 @@ def test_the_dead_owners_group_starts_elsewhere_by_force_with_what_proves_it() -
     del cell.nodes["n1"]
     cell.run(3.0)
     started = of(effects.Activate, cell.done["n2"])
-    assert started and started[-1].permit.force and "silent" in started[-1].permit.why
+    assert started and started[-1].permit.force and "no heartbeat from n1" in started[-1].permit.why
     assert "NODE-DOWN" in {one.code for name in NODES for one in of(effects.Journal, cell.done[name])}
 
 
@@ -233,7 +233,7 @@ def test_without_a_leader_a_node_beats_to_those_who_may_lead_three_at_a_time(
 ) -> None:
     nodes = {f"n{number}": NodeSpec(f"n{number}", (), int(number <= voting)) for number in range(1, count + 1)}
     node = Node(replace(CLUSTER, nodes=nodes, holders=holders), f"n{count}", Boot("boot", 1, "host"), Stored())
-    node.step(0.0, events.Tick())  # the first has two: what it reports is news
+    node.step(0.0, events.Tick())  # the first round sends two heartbeats, because its report is new
     turns: list[list[str]] = []
     now = node.wake_at(0.0)
     while len(turns) < 3:
@@ -244,7 +244,7 @@ def test_without_a_leader_a_node_beats_to_those_who_may_lead_three_at_a_time(
 
 
 def stands_after_s(name: str, voting: int, count: int) -> float:
-    """Seconds until a node that hears of no leader stands for it, from when its own promise lets it."""
+    """Return the seconds from the expiry of a leaderless node's own promise until it stands for election."""
     nodes = {f"n{number}": NodeSpec(f"n{number}", (), int(number <= voting)) for number in range(1, count + 1)}
     node = Node(replace(CLUSTER, nodes=nodes), name, Boot("boot", 1, "host"), Stored(life="x"))
     now = 0.0
@@ -270,7 +270,7 @@ def test_a_boot_that_another_has_replaced_is_known_by_the_ledger_that_was_stored
 
 @pytest.mark.parametrize("alone_s", [0.0, 5.0])
 def test_a_node_without_a_vote_that_led_last_waits_its_turn_after_a_restart_too(alone_s: float) -> None:
-    """As soon as it hears a candidate it would stand against it, and neither would be elected in time."""
+    """Otherwise it would compete with the first candidate that it hears, and neither would be elected in time."""
     ballot = (5, "n3/n3.1")
     ledger = Ledger(version=7, voters={"n1": "n1.1", "n2": "n2.1"})
     stored = Stored(

@@ -1,4 +1,4 @@
-"""Agreement: whatever is lost, delayed, reordered or doubled, no version of the ledger is chosen with two values."""
+"""Consensus: no ledger version is chosen with two values, whatever is lost, delayed, reordered or duplicated."""
 
 from dataclasses import replace
 from random import Random
@@ -21,7 +21,10 @@ TIMING = Timing(2.0)
 
 
 class Voters:
-    """Three voting nodes and a disk, and whatever is under way between them. Clocks stand unless `wait` is called."""
+    """Voting nodes, quorum disks, and the messages in transit between them.
+
+    Time advances only when a test sets `now`.
+    """
 
     def __init__(self, nodes: int, disks: int) -> None:
         names = [f"n{number}" for number in range(1, nodes + 1)]
@@ -44,7 +47,7 @@ class Voters:
         self.chosen: dict[int, Ledger] = {0: Ledger()}
         self.proposed: list[Ledger] = []
         self.forgotten = 1
-        self.chance: Optional[Random] = None  # where voters change: what decides how
+        self.chance: Optional[Random] = None  # the source of random changes of voters, if there are any
         self.proposals = 0
 
     def started(self, name: str, incarnation: int) -> Voting:
@@ -61,7 +64,7 @@ class Voters:
         return voting
 
     def after(self, name: str) -> None:
-        """What a step ends with: what must be durable is, what was chosen is compared, effects are under way."""
+        """Finish a step: store the durable state, check the chosen ledger, and put the effects in transit."""
         voting = self.voting[name]
         if voting.chosen is not None:
             known = self.chosen.setdefault(voting.chosen.version, voting.chosen)
@@ -78,7 +81,7 @@ class Voters:
         self.out[name].clear()
 
     def beat(self, name: str) -> None:
-        """It hears the others' heartbeats, whatever comes of writes."""
+        """Run one heartbeat interval. The node hears all other nodes, whatever happens to its writes."""
         for other in self.voting:
             self.voting[name]._peers.heard(self.now, "lan", other, f"boot-{other}")
         self.voting[name].check(self.now)
@@ -86,7 +89,7 @@ class Voters:
         self.after(name)
 
     def propose(self, name: str) -> None:
-        """A new ledger, as the leader believes that it may; no two proposals are alike."""
+        """Propose a new ledger if the node believes that it is the leader. No two proposals are equal."""
         voting = self.voting[name]
         if voting.leading(self.now) and not voting.writer.busy:
             self.proposals += 1
@@ -98,7 +101,7 @@ class Voters:
             self.after(name)
 
     def with_voters(self, ledger: Ledger, chance: Random) -> Ledger:
-        """Any legal step of the voters: name them, begin a change to any others, end it, or take it back."""
+        """Take a random legal step with the voters: name them, or begin, complete or withdraw a change."""
         if not ledger.voters:
             return replace(ledger, voters=dict(self.lives))
         if ledger.next_voters:
@@ -107,7 +110,7 @@ class Voters:
         return replace(ledger, next_voters={name: self.lives[name] for name in names})
 
     def forget(self, name: str) -> None:
-        """A node loses its vote file, or a disk is labelled anew, while majorities of all that is proposed do not."""
+        """Lose a node's vote file or re-initialise a disk, if every proposed set of voters keeps a majority."""
         newest = max(self.chosen)
         sets = [
             one
@@ -129,7 +132,7 @@ class Voters:
             self.crash(name)
 
     def crash(self, name: str) -> None:
-        """Only what was stored is left; what was sent may still arrive, answers to it are not let through."""
+        """Keep only the stored state. Frames that the node sent may still arrive, but replies to them are dropped."""
         old = self.voting[name]
         self.under_way = [
             one for one in self.under_way if not (one[1].to == name if isinstance(one[1], Send) else one[0] == name)
@@ -141,7 +144,7 @@ class Voters:
             return
         sender, effect = self.under_way[which % len(self.under_way)]
         if isinstance(effect, WriteDisk):
-            # A disk does what one writer asks of it in the order asked, once.
+            # A disk executes each writer's requests once, in order.
             sender, effect = next(
                 one
                 for one in self.under_way
@@ -172,7 +175,7 @@ class Voters:
 @settings(max_examples=60)
 @given(st.integers(0, 2**32), st.sampled_from([0, 2]), st.sampled_from([0.0, 0.1, 0.4]), st.sampled_from([3, 12, 40]))
 def test_no_interleaving_chooses_two_values_for_a_version(seed: int, disks: int, loss: float, haste: int) -> None:
-    """`haste` is how many frames arrive between two steps of time: few make ballots meet each other half done."""
+    """`haste` is the number of frames that arrive per time step. With few, unfinished ballots overlap."""
     voters = Voters(3, disks)
     chance = Random(seed)
     for _ in range(250):
@@ -189,7 +192,7 @@ def test_no_interleaving_chooses_two_values_for_a_version(seed: int, disks: int,
 def test_no_interleaving_with_changing_and_forgetting_voters_forks_or_makes_two_leaders(
     seed: int, disks: int, loss: float, haste: int
 ) -> None:
-    """Any legal change at any time, and any loss of memory that leaves majorities of all that is proposed."""
+    """Any legal change may happen at any time, and any loss of a store that leaves every proposed set a majority."""
     chance = Random(seed)
     voters = Voters(4, disks)
     voters.chance = chance
@@ -207,7 +210,7 @@ def test_no_interleaving_with_changing_and_forgetting_voters_forks_or_makes_two_
 
 
 def test_a_node_that_has_forgotten_its_ballots_begins_none_of_them_again() -> None:
-    """Both lives know of no ballot at all, and so begin the first."""
+    """Neither store knows any ballot, so both begin with the first number."""
     begun = []
     for life in ("n1.1", "n1.2+"):
         voters = Voters(3, 0)
@@ -220,7 +223,7 @@ def test_a_node_that_has_forgotten_its_ballots_begins_none_of_them_again() -> No
 
 
 def lead(voters: Voters) -> str:
-    """Let time pass and everything arrive until somebody leads."""
+    """Advance time and deliver all frames until there is a leader, and return its name."""
     for _ in range(100):
         voters.now += 0.05
         for name in voters.voting:
@@ -231,7 +234,7 @@ def lead(voters: Voters) -> str:
         if leaders:
             assert len(leaders) == 1
             return leaders[0]
-    raise AssertionError("nobody leads")
+    raise AssertionError("no leader was elected")
 
 
 def test_somebody_leads_soon_after_the_start() -> None:
@@ -241,7 +244,7 @@ def test_somebody_leads_soon_after_the_start() -> None:
 
 
 def test_a_leader_that_begins_another_ballot_changes_nothing_until_it_knows_who_answers() -> None:
-    """It has lost n3 to a candidate. By what answers then, itself, it would name voters that never make a majority."""
+    """The leader has lost n3 to a candidate. Counting only itself, it would name voters that never form a majority."""
     voters = Voters(3, 0)
     voting = voters.voting[lead(voters)]
     voting._stand(voters.now)
@@ -309,7 +312,7 @@ def test_a_holder_that_refused_before_it_gave_its_promise_is_none_that_a_majorit
     candidate = voters.voting["n1"]
 
     def asked(holder: str) -> int:
-        """The number of the last write to it."""
+        """Return the number of the last write to this voter."""
         return next(
             one.body.request
             for sender, one in reversed(voters.under_way)

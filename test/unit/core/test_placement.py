@@ -1,4 +1,4 @@
-"""The laws of placement and of balancing, on clusters drawn by chance."""
+"""Properties of placement and balancing, on randomly generated clusters."""
 
 from dataclasses import replace
 
@@ -22,7 +22,7 @@ law = settings(max_examples=60, deadline=None, derandomize=True, suppress_health
 
 @st.composite
 def failures(draw):
-    """A cluster, the nodes that have just died, and its ledger at that moment."""
+    """Generate a cluster, the nodes that have just failed, and the ledger at that moment."""
     chance = draw(st.randoms(use_true_random=True))
     groups = {}
     for number in range(draw(st.integers(2, 12))):

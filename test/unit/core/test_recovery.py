@@ -1,4 +1,4 @@
-"""What is done about resources that are ill: restarts that age, one move, and no last working copy given up."""
+"""Recovery of unhealthy resources: local restarts, one failover, and never giving up the last working copy."""
 
 from dataclasses import replace
 
@@ -39,7 +39,7 @@ def care(ills: Ills, now: float, may_restart: bool = True, stays: bool = False) 
 
 
 def in_vain(ills: Ills, now: float, resource: str = "db") -> None:
-    """It is restarted, and still ill after that."""
+    """Restart the resource, which is still unhealthy afterwards."""
     assert care(ills, now).restart == resource
     ills.restarted(now, Restarted("web", 1, resource, True), WEB)
     ills.fell_ill(ill(resource))
@@ -62,7 +62,7 @@ def test_the_leader_hears_of_it_when_restarts_do_not_help_and_until_it_is_well()
     in_vain(ills, 0.0)
     assert care(ills, 1.0) == Care("db", found(SILENT))
     ills.restarted(2.0, Restarted("web", 1, "db", True), WEB)
-    assert care(ills, 2.0) == Care()  # whether that has helped is not known yet
+    assert care(ills, 2.0) == Care()  # it is not yet known whether the restart has helped
     ills.fell_ill(ill("db"))
     assert care(ills, 3.0).cure == MOVE
     assert care(ills, 602.0).cure == WAIT
@@ -75,7 +75,7 @@ def test_the_leader_hears_of_it_when_restarts_do_not_help_and_until_it_is_well()
 def test_what_was_restarted_is_well_if_nobody_says_otherwise_for_long() -> None:
     ills = Ills(2.0)
     ills.gave_up(0.0, GroupFailed("web", "db", "the process died"))
-    assert care(ills, 0.0) == Care(finding=found("the process died"), cure=RESTART)  # a better place comes first
+    assert care(ills, 0.0) == Care(finding=found("the process died"), cure=RESTART)  # a failover is tried first
     assert care(ills, 0.1, stays=True).restart == "db"
     ills.restarted(1.0, Restarted("web", 1, "db", True), WEB)
     assert care(ills, 80.9).cure == WAIT and care(ills, 81.0) == Care()
@@ -174,7 +174,10 @@ def test_when_a_fault_outside_is_over_the_health_check_gets_time_and_then_all_re
 
 
 class Site(Cell):
-    """Starts, stops and restarts succeed at once, but for starts on hosts in `bad`; what is ill stays so."""
+    """Starts, stops and restarts succeed at once, except starts on the nodes in `bad`.
+
+    Unhealthy resources stay unhealthy.
+    """
 
     def __init__(
         self,
@@ -186,7 +189,7 @@ class Site(Cell):
         self.bad: set[str] = set()
         groups = {"web": Group("web", nodes, resources or WEB.resources), "mail": Group("mail", ("n1", "n3"), ())}
         self.cluster = replace(CLUSTER, groups=groups, recovery=Recovery(window_s, on_stop_failed))
-        self.sick: dict[str, str] = {}  # resource -> cure
+        self.sick: dict[str, str] = {}  # resource -> recovery action
         super().__init__()
         self.run(3.0)
 
@@ -224,7 +227,7 @@ class Site(Cell):
         return max((node.ledger for node in self.nodes.values()), key=lambda one: one.version).groups["web"]
 
     def made(self, kind: type, group: str = "web") -> list[str]:
-        """On which nodes, in order."""
+        """Return the node of each effect of this kind, in order."""
         return [
             name
             for name in NODES
@@ -237,10 +240,14 @@ def test_a_group_whose_restarts_do_not_help_moves_once_and_stays_where_it_is_ill
     site = Site().falls_ill("db")
     assert site.made(Restart) == ["n1", "n1", "n2", "n2"] and site.made(Activate) == ["n1", "n2"]
     assert (site.web.state, site.web.owner) == ("online", "n2")
-    assert site.web.why == f"ill on n2: db: {SILENT}; stays: db has failed on n1 as well, so a failover would not help"
+    assert (
+        site.web.why
+        == f"health check failed on n2: db: {SILENT}; no failover: db has failed on n1 as well, so a failover would "
+        "not help"
+    )
     site.sick.clear()
     site.happen("n2", ResourceWell("web", "db"))
-    assert site.run(1.0).web.why == "it was ill, and serves again"
+    assert site.run(1.0).web.why == "recovered after a failed health check"
 
 
 def test_a_group_that_is_ill_everywhere_moves_later_each_time() -> None:
@@ -259,7 +266,7 @@ def test_a_group_that_no_other_node_can_run_stays_and_goes_when_one_can() -> Non
     for name in ("n2", "n3"):
         site.happen(name, Preflight({"web": "the pool's disks are not there"}))
     site.run(0.5).falls_ill("ip", MOVE)
-    assert (site.web.state, site.web.owner) == ("online", "n1") and "stays: n2: the pool's disks" in site.web.why
+    assert (site.web.state, site.web.owner) == ("online", "n1") and "no failover: n2: the pool's disks" in site.web.why
     assert not site.made(Deactivate) and not site.made(Restart)
     site.happen("n3", Preflight({}))
     assert site.run(1.0).web.owner == "n3"
@@ -273,7 +280,7 @@ def test_a_group_goes_back_to_where_it_ran_when_it_can_start_nowhere_else() -> N
 
 
 def test_a_group_that_failed_on_all_nodes_at_once_is_tried_again_before_its_failures_age() -> None:
-    """After a power cut of the site: what it needs from outside comes up later than the hosts."""
+    """After a site-wide power cut, an external dependency may come up later than the hosts."""
     site = Site()
     site.bad = set(NODES)
     site.happen("n3", events.Requested("n3:1", parse_command("offline", "web", "")))
@@ -282,7 +289,7 @@ def test_a_group_that_failed_on_all_nodes_at_once_is_tried_again_before_its_fail
     assert site.run(15.0).made(Activate) == ["n1", "n1", "n1", "n2", "n3"]
     site.bad.clear()
     assert site.run(100.0).web.state == "offline"
-    assert (site.run(25.0).web.state, site.web.owner) == ("online", "n2") and "tried again" in site.web.why
+    assert (site.run(25.0).web.state, site.web.owner) == ("online", "n2") and "retried after" in site.web.why
 
 
 def test_what_smf_has_given_up_moves_and_is_restarted_where_no_other_node_takes_it() -> None:
@@ -301,7 +308,7 @@ def test_a_host_is_reset_for_a_group_that_another_can_take_with_all_that_is_besi
     assert [one.code for one in of(Journal, site.done["n1"])][-1] == "SELF-FENCING"
     site.sick.clear()
     assert site.without("n1").web.owner == "n2"
-    assert "silent" in site.web.why and "pool" in site.web.why
+    assert "no heartbeat from n1" in site.web.why and "pool" in site.web.why
 
 
 @pytest.mark.parametrize("policy, why", [("fence", "group mail there has no other node"), ("block", "is block")])

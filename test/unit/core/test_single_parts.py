@@ -1,4 +1,7 @@
-"""A suspended resource or monitor leads to nothing; a single host has no deadline but that of its own reset."""
+"""A suspended resource or monitor starts no recovery.
+
+A single-node cluster has no deadline, except for its own reset.
+"""
 
 from dataclasses import replace
 

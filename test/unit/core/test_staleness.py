@@ -1,4 +1,4 @@
-"""Which devices of a pool are current, which may be imported, and how the ledger keeps that."""
+"""Determining the current devices of a pool, judging an import, and recording the devices in the ledger."""
 
 from dataclasses import replace
 

@@ -1,9 +1,10 @@
-"""Maintenance: a drained host is emptied and stays empty; what is suspended runs on, and nothing is done about it."""
+"""Maintenance: a drained node is emptied and stays empty, and a suspended group keeps running without recovery."""
 
 from dataclasses import replace
 
 from sundog.config.model import Group, Resource
 from sundog.core.cause import codes
+from sundog.core.group.objections import Nodes
 from sundog.core.lead import upkeep
 from sundog.core.ledger import effects, events, formats
 from sundog.core.ledger.check_result import failed_check
@@ -24,7 +25,7 @@ def group(name: str, size: int) -> Group:
 
 
 class Site(Cell):
-    """Three groups of other sizes, all of which start on n1; starts and stops succeed at once."""
+    """Three groups of different sizes, which all start on n1. Starts and stops succeed at once."""
 
     cluster = replace(CLUSTER, groups={one.name: one for one in (group("big", 3), group("web", 1), group("mid", 2))})
 
@@ -84,7 +85,7 @@ def test_a_drained_node_is_emptied_the_largest_group_last_and_stays_so_until_it_
     cell.dies("n1").boot("n1")
     cell.run(3.0)
     assert cell.ask(MoveGroup("web", "n1"))[0] is False
-    cell.dies("n3")  # n1 and n2 are left, and n2 has all of it
+    cell.dies("n3")  # n1 and n2 remain, and n2 runs all groups
     assert [entry.owner for entry in cell.nodes["n2"].ledger.groups.values()] == ["n2"] * 3
     assert cell.ask(EndMaintenance(node="n1")) == (True, "node n1 is in service again")
     assert cell.ask(MoveGroup("web", "n1"))[0]
@@ -141,7 +142,7 @@ def test_nothing_is_suspended_in_the_middle_of_a_move() -> None:
     cell.happen("n1", events.Requested("n1:9", parse_command("move", "web", "n2")))
     moving = replace(cell.entry(), state="stopping", target="n2")
     ledger = cell.nodes["n2"].ledger.with_group("web", moving)
-    said = upkeep.carry_out(BeginMaintenance(PATCHING), cell.cluster, ledger, upkeep.placement.Nodes())
+    said = upkeep.carry_out(BeginMaintenance(PATCHING), cell.cluster, ledger, Nodes())
     assert not said.ok and said.text.startswith("web: starting or moving") and said.ledger is ledger
 
 
@@ -157,5 +158,5 @@ def test_the_end_of_one_suspension_does_not_end_the_next() -> None:
 def test_the_ledger_travels_with_it_and_no_host_of_the_first_release_is_asked_to_read_it() -> None:
     ledger = Ledger(format=formats.SECOND, upkeep={"node n1": PATCHING})
     assert unpack(Ledger, pack(ledger)) == ledger
-    said = upkeep.carry_out(BeginMaintenance(PATCHING), CLUSTER, Ledger(), upkeep.placement.Nodes())
+    said = upkeep.carry_out(BeginMaintenance(PATCHING), CLUSTER, Ledger(), Nodes())
     assert not said.ok and said.ledger.upkeep == {}

@@ -1,4 +1,4 @@
-"""Who votes: what counts as a majority of which sets, and by which steps the leader changes them."""
+"""Voters: which responses form a majority, and the steps by which the leader changes the set of voters."""
 
 from dataclasses import replace
 
@@ -127,7 +127,7 @@ def test_another_boot_that_counts_no_further_than_the_admitted_one_is_put_back()
     ledger = LEDGER.with_member("n1", Member("boot2", admitted, "host"))
     assert not join.is_restored("n1", "boot3", incarnation.following(admitted, booted=True), ledger)
     put_back = incarnation.following(backed_up, booted=True)
-    for _ in range(9):  # its daemon may be started as often as it likes
+    for _ in range(9):  # however often its coordinator is restarted
         assert join.is_restored("n1", "boot3", put_back, ledger)
         put_back = incarnation.following(put_back, booted=False)
     assert not join.is_restored("n1", "boot2", admitted, ledger) and not join.is_restored("n2", "boot", 1, ledger)

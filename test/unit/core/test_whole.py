@@ -1,4 +1,4 @@
-"""A cluster that is stopped: all groups together, and none before it is started."""
+"""A cluster stop takes all groups offline, and none starts until the cluster is started."""
 
 from dataclasses import replace
 

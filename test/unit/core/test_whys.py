@@ -1,4 +1,4 @@
-"""The reason that the ledger gives is the one of the present state, never one of an earlier."""
+"""The reason in the ledger always describes the group's present state, never an earlier one."""
 
 import pytest
 
@@ -11,7 +11,7 @@ from unit.core.core_cell import NODES, Cell
 
 
 class Site(Cell):
-    """web is online on n1; `asks` for one thing after the other, each carried out."""
+    """A cluster with web online on n1. `asks` carries out several requests in turn."""
 
     def asks(self, *ops: str) -> "Site":
         for op in ops:
@@ -41,10 +41,10 @@ class Site(Cell):
     [
         ((), "online", "first start"),
         (("offline",), "offline", "an operator took it offline"),
-        (("offline", "online"), "online", "an operator asked for it"),
-        (("move n2",), "online", "an operator moved it from n1"),
-        (("leave",), "online", "the coordinator of n1 ends"),
-        (("leave-gently",), "online", "the coordinator of n1 ends"),
+        (("offline", "online"), "online", "started by an operator"),
+        (("move n2",), "online", "switchover from n1 by an operator"),
+        (("leave",), "online", "coordinator shutdown on n1"),
+        (("leave-gently",), "online", "coordinator shutdown on n1"),
     ],
 )
 def test_every_state_has_its_own_reason(ops: tuple[str, ...], state: str, why: str) -> None:
@@ -69,7 +69,7 @@ def test_what_kept_a_group_from_starting_is_forgotten_when_it_starts() -> None:
         ("move", ("n2",), "n1", "it cannot start on n2: /tank is not empty"),
         ("move", ("n1", "n2"), "n3", "it cannot start on n2: /tank is not empty"),
         ("online", ("n2",), "n1", "it cannot start on n2: /tank is not empty"),
-        ("leave", ("n1", "n2"), "n3", "the coordinator of n1 ends; it cannot start on n2: /tank is not empty"),
+        ("leave", ("n1", "n2"), "n3", "coordinator shutdown on n1; it cannot start on n2: /tank is not empty"),
     ],
 )
 def test_a_move_whose_target_becomes_unfit_during_the_stop_keeps_the_cause(op, unfit, owner, why) -> None:
@@ -87,14 +87,14 @@ def test_a_move_that_the_operator_takes_back_is_not_called_a_move() -> None:
     site = Site().settled()
     site.happen("n3", Requested("n3:1", parse_command("move", "web", "n2")))
     site.run(0.5).asks("online n1")
-    assert (site.web.state, site.web.owner, site.web.why) == ("online", "n1", "an operator asked for it on n1")
+    assert (site.web.state, site.web.owner, site.web.why) == ("online", "n1", "started on n1 by an operator")
 
 
 def test_a_stop_that_has_worked_at_last_is_not_said_to_fail() -> None:
     cause = codes.Cause(codes.STOP_FAILED_RESET, "n1", detail="the pool is busy")
     entry = GroupEntry("stop-failed", "n1").because(cause)
-    assert entry.why == "it does not stop on n1, which resets itself: the pool is busy"
-    assert entry.because(*whys.after_stop(entry)).why == "it has stopped on n1, which had failed at first"
+    assert entry.why == "stop failed on n1, which resets itself: the pool is busy"
+    assert entry.because(*whys.after_stop(entry)).why == "stopped on n1 after a failed stop"
 
 
 def test_a_long_reason_keeps_its_end_where_commands_say_what_is_wrong() -> None:

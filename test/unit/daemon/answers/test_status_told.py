@@ -21,7 +21,7 @@ def test_a_vote_disk_that_was_removed_is_no_lost_link():
 @pytest.mark.parametrize(
     "state, why, ill",
     [
-        ("online", STAYS, "ill on n1: db: refused"),
+        ("online", STAYS, "health check failed on n1: db: refused"),
         ("offline", STAYS, ""),
         ("online", "first start", ""),
         ("online", "ill on n2: db: refused", ""),

@@ -124,7 +124,7 @@ def test_the_leader_tells_at_once_which_groups_have_lost_their_standby(asker):
     assert alone("first") == {}
     shop.ask(MoveGroup("web", "n2"))
     shop.run(2.0)
-    assert alone("second") == {"db": "n2: too little cpu is free"}
+    assert alone("second") == {"db": "n2: not enough cpu is free"}
 
 
 def test_a_drain_spares_the_partner_of_a_group_in_use_until_it_is_asked_for_again():
