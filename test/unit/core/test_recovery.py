@@ -251,7 +251,7 @@ def test_a_group_whose_restarts_do_not_help_moves_once_and_stays_where_it_is_ill
 
 
 def test_a_group_that_is_ill_everywhere_moves_later_each_time() -> None:
-    """What else is in it serves, and each move interrupts that."""
+    """The group's other resources still work, and each failover interrupts them."""
     site = Site(window_s=20.0).falls_ill("db")
     moved = []
     for _ in range(170):
