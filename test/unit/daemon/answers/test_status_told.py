@@ -4,6 +4,7 @@ from unittest.mock import MagicMock
 
 import pytest
 
+from sundog.config.model import Group
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.daemon.answers import status
 
@@ -28,4 +29,5 @@ def test_a_vote_disk_that_was_removed_is_no_lost_link():
     ],
 )
 def test_a_group_is_ill_while_it_stays_online_and_not_when_it_has_moved_for_that(state, why, ill):
-    assert status._group(MagicMock(), "web", GroupEntry(state, "n1", why=why), MagicMock())["ill"] == ill
+    load = MagicMock(entries={"web": GroupEntry(state, "n1", why=why)})
+    assert status._group(MagicMock(), Group("web", ("n1",), ()), load, MagicMock(), [], None)["ill"] == ill
