@@ -47,18 +47,28 @@ def forward(old_path: str) -> None:
     """Load the successor of a module into a process that still runs an earlier release.
 
     A daemon imports a few modules only when it needs them, which can be after pkg(1) has replaced its files.
-    The package has pkg/forward.py at those paths. The successor may use present names of modules that the daemon has
-    loaded in their earlier form, so these modules get the present names first.
+    The package has pkg/forward.py at those paths.
     """
     if _FINDER not in sys.meta_path:
-        for old, new in read_table().items():
-            path, _, name = old.partition(":")
-            if name and ":" not in new and path in sys.modules:
-                namespace = vars(sys.modules[path])
-                if name in namespace:
-                    namespace.setdefault(new, namespace[name])
+        _add_present_names(old_path)
         install()
     sys.modules[old_path] = _import(read_table()[old_path])
+
+
+def _add_present_names(forwarder: str) -> None:
+    """Make the loaded modules of the earlier release available under their present paths and names.
+
+    Newly loaded code then shares their classes, so that both sides catch the same exceptions.
+    """
+    table = read_table()
+    for old_path, new_path in table.items():
+        if old_path in sys.modules and old_path != forwarder:
+            sys.modules.setdefault(new_path, sys.modules[old_path])
+    for old, new_name in table.items():
+        path, _, old_name = old.partition(":")
+        namespace = vars(sys.modules[path]) if path in sys.modules else {}
+        if old_name in namespace and ":" not in new_name:
+            namespace.setdefault(new_name, namespace[old_name])
 
 
 def read_table() -> dict[str, str]:
