@@ -1,11 +1,11 @@
-"""Explore the models (ledger, authority and lease; forced quorum) whole, with every guard and with each one left out.
+"""Model-checks the protocol exhaustively with spin, with all guards and with each guard left out.
 
     python test/model/check.py [--deep] [--record] [--jobs N] [GUARD ...]
 
-Needs Debian's spin and gcc. With all guards no assertion may fail; with any one left out, one must. Exit status 1 if
-that is not so; the shortest story of an unexpected failure is printed. --deep explores larger instances (minutes,
-some GB of memory). --record notes what was found in explored.txt, by which the tests know a model that has not changed
-since it was explored.
+sundog.pml models the ledger, authority and leases; forced.pml models forced quorum. Debian's spin and gcc are needed.
+With all guards, no assertion may fail. With any one guard left out, an assertion must fail. Otherwise the exit status
+is 1, and the trail of an unexpected failure is printed. --deep explores larger instances, which takes minutes and
+several GB of memory. --record writes the results to explored.txt, so that the tests can skip an unchanged model.
 """
 
 import argparse
@@ -22,18 +22,18 @@ from pathlib import Path
 from typing import Optional
 
 MODEL = Path(__file__).with_name("sundog.pml")
-#: The instances that name FORCES are of this model.
+#: Instances that define FORCES use this model.
 FORCED_MODEL = Path(__file__).with_name("forced.pml")
 SMALL = {"L": 3, "A": 1, "DELAY": 1}
 LARGE = {"L": 4, "A": 2, "DELAY": 2}
-#: A line for each instance that was explored: its digest, "holds" or "fails", its number of states, what it was.
+#: One line for each explored instance: its digest, "holds" or "fails", its number of states, and its description.
 EXPLORED = Path(__file__).with_name("explored.txt")
 SPIN = ["spin", "-a"]
 COMPILE = ["gcc", "-w", "-O2", "-DSAFETY", "-DCOLLAPSE", "-DMEMLIM=8000", "-o", "pan", "pan.c"]
-#: -w: size of the hash table; breadth does not matter, depth does: no branch may be cut off.
+#: -m is the depth limit, which must cut off no branch. -w is the size of the hash table.
 EXPLORE = ["./pan", "-m1000000", "-w24"]
 
-#: What is explored whole: changes of the ledger, restarts, ballots.
+#: The instances that are explored with all guards. They limit the ledger changes, restarts and ballots.
 WHOLE: list[dict[str, int]] = [
     {**SMALL, "VERSIONS": 1, "CRASHES": 1, "BALLOTS": 2},
     {**SMALL, "VERSIONS": 2, "CRASHES": 0, "BALLOTS": 2},
@@ -50,30 +50,30 @@ _CRASH = {**SMALL, "VERSIONS": 1, "CRASHES": 1, "BALLOTS": 2}
 _SLOW = {**LARGE, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 2}
 _FORCED = {"FORCES": 1, "BALLOTS": 2, "CHANGES": 3}
 
-#: Each guard, what it says, and an instance that is large enough to miss it.
+#: For each guard: its rule, and an instance that is large enough to fail without it.
 GUARDS: dict[str, tuple[str, dict[str, int]]] = {
-    "NEWEST_BLOCK": ("rule 1: a new ballot carries on what may have been chosen", _MOVE),
-    "BALLOTS": ("rule 1: a holder refuses an older ballot", _MOVE),
-    "PROMISE": ("rule 2: a holder refuses another ballot for A after an acknowledgement", _MOVE),
+    "NEWEST_BLOCK": ("rule 1: a new ballot inherits the ledger that may have been chosen", _MOVE),
+    "BALLOTS": ("rule 1: a voter refuses an older ballot", _MOVE),
+    "PROMISE": ("rule 2: a voter refuses another ballot for A after an acknowledgement", _MOVE),
     "PROBE_TIME": ("rule 2: authority counts from when the probe left", _SLOW),
-    "RESTART_WAIT": ("rule 2: a holder that has just started refuses everybody for A", _CRASH),
+    "RESTART_WAIT": ("rule 2: a voter that has just started refuses everybody for A", _CRASH),
     "SEND_TIME": ("rule 3: a lease counts from when the heartbeat left", _SLOW),
     "ORDER": ("rule 3: a majority acknowledges a probe after the heartbeat that gets a lease", _SLOW),
     "GUARD": ("rule 3: a lease ends a guard earlier, for clocks that differ", _MOVE),
     "FENCING": ("rule 4: without a lease nothing stays active", _MOVE),
     "SILENCE": ("rule 5: a node must have been silent for L", _MOVE),
-    "PREDECESSORS": ("rule 5: leases of earlier leaders must be over", _MOVE),
-    "DEPOSED": ("rule 5: a node that is being deposed gets no lease", _MOVE),
-    "CONFIRMED_STOP": ("rule 6: the owner has said that it has stopped", _MOVE),
+    "PREDECESSORS": ("rule 5: leases of earlier leaders must have expired", _MOVE),
+    "DEPOSED": ("rule 5: a node that is being evicted gets no lease", _MOVE),
+    "CONFIRMED_STOP": ("rule 6: the owner has confirmed the stop", _MOVE),
     "PERMIT": ("rule 7: only the owner by the ledger may start", _MOVE),
     "BOOT_ID": ("rule 7: a permit is for one boot of the owner", _CRASH),
     "NEWEST": ("rule 7: an outdated ledger starts nothing", _MOVE),
     "FIRST_GRANT": ("rule 8: a daemon that has just started waits for a grant of its own", _CRASH),
     "OUTDATED": ("rule 16: a frame of an earlier generation is ignored", _FORCED),
     "SUPERSEDED": ("rule 16: a node that has heard of a later generation starts nothing", _FORCED),
-    "DURABLE": ("rule 16: that it has heard of one outlasts a reboot", _FORCED),
-    "RESET": ("rule 16: what runs by an earlier generation ends at once", _FORCED),
-    "DROP": ("rule 16: what a holder has accepted in an earlier generation is dropped", _FORCED),
+    "DURABLE": ("rule 16: knowledge of a later generation survives a reboot", _FORCED),
+    "RESET": ("rule 16: groups of an earlier generation end at once", _FORCED),
+    "DROP": ("rule 16: blocks of an earlier generation are dropped", _FORCED),
 }
 
 
@@ -94,54 +94,57 @@ def model_of(defines: dict[str, int]) -> Path:
 
 
 def words_of(defines: dict[str, int], without: Optional[str] = None) -> list[str]:
-    words = [f"-D{name}={value}" for name, value in defines.items()]
+    flags = [f"-D{name}={value}" for name, value in defines.items()]
     if without == "GUARD":
-        words.append("-DGUARD=0")
+        flags.append("-DGUARD=0")
     elif without is not None:
-        words.append(f"-DWITHOUT_{without}")
-    return words
+        flags.append(f"-DWITHOUT_{without}")
+    return flags
 
 
 def digest(defines: dict[str, int], without: Optional[str] = None) -> str:
-    """Of all that an exploration's result depends on."""
+    """Return a digest of everything that the result of an exploration depends on."""
     commands = [*SPIN, *words_of(defines, without), *COMPILE, *EXPLORE]
     return hashlib.sha256(model_of(defines).read_bytes() + "\0".join(commands).encode()).hexdigest()[:16]
 
 
 def recorded(defines: dict[str, int], without: Optional[str] = None) -> Optional[bool]:
-    """Did an assertion fail when just this was explored? None: it has changed since, or never was."""
+    """Return whether an assertion failed in the recorded exploration, or None if this exact instance is not
+    on record.
+    """
     rows = [line.split() for line in EXPLORED.read_text().splitlines()] if EXPLORED.exists() else []
     return next((row[1] == "fails" for row in rows if row[0] == digest(defines, without)), None)
 
 
 def explore(defines: dict[str, int], without: Optional[str] = None, within_s: float = 1800, brief: bool = False) -> Run:
-    """Explore one instance. Raises RuntimeError when it could not be explored to its end.
+    """Explore one instance. Raises RuntimeError if the exploration is incomplete.
 
-    `brief`: it has so few states that optimising, and a large table for them, would take longer than exploring.
+    `brief` is for an instance with so few states that optimising the verifier and allocating a large hash table would
+    take longer than the exploration.
     """
-    words = words_of(defines, without)
+    flags = words_of(defines, without)
     model = model_of(defines)
-    with tempfile.TemporaryDirectory() as place:
+    with tempfile.TemporaryDirectory() as directory:
         began = time.monotonic()
-        shutil.copy(model, place)  # spin looks for a trail beside the model
-        _run(place, [*SPIN, *words, model.name])
-        _run(place, [*COMPILE, "-O0"] if brief else COMPILE)
-        said = _run(place, [*EXPLORE, "-w20"] if brief else EXPLORE, within_s)
-        errors = re.search(r"errors: (\d+)", said)
-        states = re.search(r"(\d+(?:\.\d+e\+\d+)?) states, stored", said)
-        if errors is None or states is None or "max search depth too small" in said or "out of memory" in said:
-            raise RuntimeError(f"spin did not come to an end with {' '.join(words)}:\n{said}")
-        story = _run(place, ["spin", "-t", "-g", "-p", *words, model.name]) if errors[1] != "0" else ""
+        shutil.copy(model, directory)  # spin looks for a trail beside the model
+        _run(directory, [*SPIN, *flags, model.name])
+        _run(directory, [*COMPILE, "-O0"] if brief else COMPILE)
+        output = _run(directory, [*EXPLORE, "-w20"] if brief else EXPLORE, within_s)
+        errors = re.search(r"errors: (\d+)", output)
+        states = re.search(r"(\d+(?:\.\d+e\+\d+)?) states, stored", output)
+        if errors is None or states is None or "max search depth too small" in output or "out of memory" in output:
+            raise RuntimeError(f"spin did not finish with {' '.join(flags)}:\n{output}")
+        story = _run(directory, ["spin", "-t", "-g", "-p", *flags, model.name]) if errors[1] != "0" else ""
         return Run(errors[1] != "0", int(float(states[1])), time.monotonic() - began, story)
 
 
-def _run(place: str, argv: list[str], within_s: float = 600) -> str:
-    done = subprocess.run(
-        argv, cwd=place, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=within_s, check=False
+def _run(directory: str, argv: list[str], within_s: float = 600) -> str:
+    result = subprocess.run(
+        argv, cwd=directory, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=within_s, check=False
     )
-    if done.returncode != 0 and argv[0] != "./pan":
-        raise RuntimeError(f"{' '.join(argv)}: {done.stdout}")
-    return done.stdout
+    if result.returncode != 0 and argv[0] != "./pan":
+        raise RuntimeError(f"{' '.join(argv)}: {result.stdout}")
+    return result.stdout
 
 
 def whole(defines: dict[str, int]) -> tuple[bool, str]:
@@ -158,13 +161,13 @@ def missed(guard: str) -> tuple[bool, str]:
     text, defines = GUARDS[guard]
     run = explore(defines, guard)
     FOUND.append(f"{digest(defines, guard)} {'fails' if run.failed else 'holds'} {run.states} without {guard}")
-    verdict = "missed at once" if run.failed else "NOT MISSED"
+    verdict = "fails, as expected" if run.failed else "DOES NOT FAIL"
     return run.failed, f"without {guard} ({text}): {verdict}; {run.states} states, {run.took_s:.0f} s"
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("guards", nargs="*", metavar="GUARD", help="only these, left out")
+    parser.add_argument("guards", nargs="*", metavar="GUARD", help="check only these guards, each left out in turn")
     parser.add_argument("--deep", action="store_true")
     parser.add_argument("--record", action="store_true")
     parser.add_argument("--jobs", type=int, default=2)

@@ -1,10 +1,11 @@
 /*
- * Forced quorum (docs/developer/timing.md, Forced quorum): generations of the ledger, without time.
+ * Forced quorum (docs/developer/timing.md): generations of the ledger, without time.
  *
- * Three nodes vote, lead, and own one group. An operator forces quorum at any moment, also while the other nodes run
- * on. Any frame may be lost: a node that nothing reaches is cut off or switched off. That a group has one owner within
- * a generation is what sundog.pml shows; here an owner changes only when the last one has stopped. A vote comes back by
- * one change of the ledger, where the product takes two. -DWITHOUT_X must make an assertion fail: check.py tries each.
+ * Three nodes vote, can lead, and can own the one group. An operator may force quorum at any moment, even while the
+ * other nodes keep running. Any frame may be lost, so a node that receives nothing stands for one that is cut off or
+ * powered off. sundog.pml shows that a group has one owner within a generation; here the owner changes only after the
+ * last one has stopped. A vote is restored by one change of the ledger, where the product takes two.
+ * Leaving out a guard with -DWITHOUT_X must make an assertion fail, and check.py tries each.
  */
 #ifndef FORCES
 #define FORCES 1
@@ -29,7 +30,7 @@
 #define MAJORITY(set, v) (2 * COUNT((set) & VOTERS(v)) > COUNT(VOTERS(v)))
 #define BIT(n) (1 << (n))
 
-/* What a node keeps: its chosen ledger, the latest generation that it has heard of, and its part as a holder. */
+/* A node's stored state: its chosen ledger, the latest generation that it has heard of, and its voter state. */
 short ledger[3], accepted[3];
 byte heard[3], mbal[3], bal[3];
 bit runs[3];
@@ -41,7 +42,7 @@ bit runs[3];
 byte phase[3], ballot[3], answered[3], found_bal[3];
 short value[3];
 
-/* The world. `told`: the latest generation that a frame has shown the node, whatever it has made of that. */
+/* The world. `told`: the latest generation that a frame has shown the node, however it reacted. */
 byte ballots, changes, forces, told[3];
 short chosen[8 * (FORCES + 1)];
 
@@ -59,14 +60,14 @@ inline idle(n) {
 inline hear_of(n, g) {
     told[n] = (g > told[n] -> g : told[n]);
     heard[n] = g; idle(n);
-#ifndef WITHOUT_RESET                   /* what runs by an earlier generation ends at once */
+#ifndef WITHOUT_RESET                   /* a group of an earlier generation ends at once */
     runs[n] = 0
 #endif
 }
 
 inline enter(n, v) {
     ledger[n] = v;
-#ifndef WITHOUT_DROP                    /* what a holder has accepted in an earlier generation is dropped */
+#ifndef WITHOUT_DROP                    /* a voter drops its blocks of an earlier generation */
     mbal[n] = 0; bal[n] = 0; accepted[n] = 0;
 #endif
     if
@@ -88,7 +89,7 @@ inline accept(n, at) {
     mbal[at] = ballot[n]; bal[at] = ballot[n]; accepted[at] = value[n]; answered[n] = answered[n] | BIT(at);
     if
     :: MAJORITY(answered[n], value[n]) ->
-        assert(GENERATION(value[n]) == OF_BALLOT(ballot[n]));                   /* nothing from before is carried on */
+        assert(GENERATION(value[n]) == OF_BALLOT(ballot[n]));                   /* no earlier generation is inherited */
         assert(chosen[AGE(value[n])] == 0 || chosen[AGE(value[n])] == value[n]);        /* one chain of versions */
         chosen[AGE(value[n])] = value[n];
         ledger[n] = (AGE(value[n]) > AGE(ledger[n]) -> value[n] : ledger[n])
@@ -96,7 +97,7 @@ inline accept(n, at) {
     fi
 }
 
-/* What may happen, for each node i and each other node or holder j. */
+/* The possible steps, for each node i and each other node or voter j. */
 #define BEGIN(i) \
     :: d_step { ballots <= BALLOTS && !SUPERSEDED(i) -> \
         idle(i); ballots++; ballot[i] = BALLOT(heard[i], ballots); phase[i] = PREPARING; promise(i, i) }
@@ -124,9 +125,9 @@ inline accept(n, at) {
 #define LEARN(i, j) \
     :: d_step { SUPERSEDED(i) && GENERATION(ledger[j]) == heard[i] -> enter(i, ledger[j]) } \
     :: d_step { COUNTS(i, GENERATION(ledger[j])) && VERSION(ledger[j]) > VERSION(ledger[i]) -> \
-        assert(GENERATION(ledger[j]) == GENERATION(ledger[i])); /* nobody is taken back */ ledger[i] = ledger[j] }
+        assert(GENERATION(ledger[j]) == GENERATION(ledger[i])); /* no node goes back */ ledger[i] = ledger[j] }
 #define PAIR(i, j) PROMISE(i, j) ACCEPT(i, j) VOTE_BACK(i, j) HEAR(i, j) LEARN(i, j)
-#ifdef WITHOUT_SUPERSEDED               /* a node that has heard of a later generation starts nothing by its own */
+#ifdef WITHOUT_SUPERSEDED               /* a node that has heard of a later generation starts nothing from its old ledger */
 #define MAY_START(i) true
 #else
 #define MAY_START(i) (!SUPERSEDED(i))
@@ -135,14 +136,14 @@ inline accept(n, at) {
 #define START(i) \
     :: d_step { !runs[i] && MAY_START(i) && OWNER(ledger[i]) == i && !BESIDE(i, (i + 1) % 3) && \
         !BESIDE(i, (i + 2) % 3) -> runs[i] = 1 }
-#ifdef WITHOUT_DURABLE                  /* what it has heard outlasts a reboot */
+#ifdef WITHOUT_DURABLE                  /* knowledge of a later generation survives a reboot */
 #define KEPT(i) GENERATION(ledger[i])
 #else
 #define KEPT(i) heard[i]
 #endif
 #define REBOOT(i) \
     :: d_step { runs[i] || heard[i] != KEPT(i) -> runs[i] = 0; idle(i); heard[i] = KEPT(i) }
-/* Typed on i; j is the other survivor, or i again. No survivor has a lease. */
+/* The command runs on i; j is the other survivor, or i again. No survivor has a lease. */
 #define BEST(i) (AGE(accepted[i]) > AGE(ledger[i]) -> accepted[i] : ledger[i])
 #define FORCE(i, j) \
     :: d_step { forces < FORCES && !runs[i] && !runs[j] -> forces++; \

@@ -1,18 +1,17 @@
 /*
- * Ledger, authority and lease of Sundog (docs/developer/timing.md), small enough to be explored whole.
+ * Sundog's ledger, authority and leases (docs/developer/timing.md), small enough to be explored exhaustively.
  *
- * Two nodes may lead and own one group; three holders vote: one in each node, and a third. Time passes in ticks; every
- * instant is kept as an age or as a rest, so that states repeat. It begins with node 0 as an acknowledged leader.
- * What was sent DELAY ticks ago arrives now, or what is sent now, or nothing: a message is no state of its own.
- * Node 1's clock may miss a tick. A guard that is left out with -DWITHOUT_X must make an assertion fail: check.py tries
- * each.
+ * Two nodes can lead and can own the one group. There are three voters: one on each node, and a third. Time passes in
+ * ticks. Every time is kept as an age or a remainder, so that states repeat. Node 0 begins as the acknowledged leader.
+ * Messages have no state: one that was sent now or DELAY ticks ago may arrive, or none. Node 1's clock may miss a tick.
+ * Leaving out a guard with -DWITHOUT_X must make an assertion fail, and check.py tries each.
  *
- * Not in here: several groups, joining by hostid, disks (a holder that is watched instead of asked), fencing devices,
- * a change of the holders. The simulator has those (test/simulation).
+ * Not modelled: several groups, joining by hostid, quorum disks (voters that are watched instead of asked), fence
+ * devices, and changes of the voters. The simulator covers those (test/simulation).
  */
 #ifndef L
 #define L 4                             /* timeout */
-#define A 2                             /* promise of a holder; the product has 0.4 L */
+#define A 2                             /* a voter's promise; the product has 0.4 L */
 #endif
 #ifndef GUARD
 #define GUARD 1
@@ -21,7 +20,7 @@
 #define DELAY 2
 #endif
 #ifndef BALLOTS
-#define BALLOTS 3                       /* begun in all, with the first leader's */
+#define BALLOTS 3                       /* in total, including the first leader's */
 #endif
 #ifndef VERSIONS
 #define VERSIONS 2                      /* changes of the ledger */
@@ -32,7 +31,7 @@
 #define OLD L                           /* ages stop counting here */
 #define UNSET 15
 
-/* A value of the ledger: the group is one node's, in one of its boots, active or stopping. */
+/* A ledger value: the group belongs to one boot of one node, and is active or stopping. */
 #define NONE 0
 #define ON(n, in) (1 + 2 * (n) + (in))
 #define STOPPING(n, in) (5 + 2 * (n) + (in))
@@ -41,10 +40,10 @@
 #define OWNER(v) ((((v) - 1) >> 1) & 1)
 #define BOOT(v) (((v) - 1) & 1)
 
-/* Holders. */
+/* Voters. */
 byte h_mbal[3], h_bal[3], h_version[3], h_value[3];
-byte h_leader[3];                       /* whom it acknowledged last, since its start: node + 1, or 0 */
-byte h_age[3];                          /* since then, or since its start */
+byte h_leader[3];                       /* last leader acknowledged since its start: node + 1, or 0 */
+byte h_age[3];                          /* time since that acknowledgement, or since its start */
 
 /* Nodes as candidates and leaders. */
 #define IDLE 0
@@ -52,19 +51,19 @@ byte h_age[3];                          /* since then, or since its start */
 #define WRITING 2
 #define NOT_YET 3
 byte phase[2], ballot[2];
-byte promised[2];                       /* another holder that has begun the ballot, or NOT_YET; the own comes last */
+byte promised[2];                       /* another voter that has promised, or NOT_YET; the own voter is last */
 byte found_bal[2], found_version[2], found_value[2];
 byte led_age[2];                        /* since another leader can last have been acknowledged */
 byte version[2], value[2], chosen_value[2];
 bit committed[2], elected[2];
-byte assured_age[2];                    /* since the newest probe left that a majority acknowledged, by its clock */
-byte probe_age[2];                      /* the same in truth: what left before it and what after is no clock's matter */
+byte assured_age[2];                    /* age of the newest probe that a majority acknowledged, by its clock */
+byte probe_age[2];                      /* its true age: the order of messages depends on no clock */
 byte heard_age[2];                      /* since the leader heard the other node */
 
 /* Nodes as owners. */
-byte lease[2];                          /* what is left of it; failfast holds the same deadline */
-bit current[2];                         /* there was a grant since this daemon started */
-byte up_age[2];                         /* since this daemon started, up to DELAY */
+byte lease[2];                          /* remaining time; failfast has the same deadline */
+bit current[2];                         /* there was a grant since this coordinator started */
+byte up_age[2];                         /* since this coordinator started, up to DELAY */
 byte known[2], known_value[2], newest[2];
 bit runs[2], boot[2];
 
@@ -79,7 +78,7 @@ bit lost_tick;                          /* node 1's clock has missed one */
 #define LEAST(x, y) ((x) < (y) -> (x) : (y))
 #define MOST(x, y) ((x) > (y) -> (x) : (y))
 
-#ifdef WITHOUT_PROMISE                  /* rule 2: a holder refuses another ballot for A */
+#ifdef WITHOUT_PROMISE                  /* rule 2: a voter refuses another ballot for A */
 #define LETS_IN(h, i) true
 #else
 #define LETS_IN(h, i) (h_leader[h] == (i) + 1 || h_age[h] >= A)
@@ -104,12 +103,12 @@ bit lost_tick;                          /* node 1's clock has missed one */
 #else
 #define SILENT(i) (heard_age[i] >= L)
 #endif
-#ifdef WITHOUT_PREDECESSORS             /* rule 5: what earlier leaders may have granted is over */
+#ifdef WITHOUT_PREDECESSORS             /* rule 5: leases of earlier leaders have expired */
 #define ALONE(i) true
 #else
 #define ALONE(i) (led_age[i] >= L)
 #endif
-#ifdef WITHOUT_CONFIRMED_STOP           /* rule 6: the owner says that it has stopped */
+#ifdef WITHOUT_CONFIRMED_STOP           /* rule 6: the owner has confirmed the stop */
 #define STOPPED(i, j) true
 #else
 #define STOPPED(i, j) (!runs[j] && known[j] == version[i])
@@ -129,12 +128,12 @@ bit lost_tick;                          /* node 1's clock has missed one */
 #else
 #define UP_TO_DATE(j) (known[j] >= newest[j])
 #endif
-#ifdef WITHOUT_FIRST_GRANT              /* a daemon that has just started does not trust its old lease */
+#ifdef WITHOUT_FIRST_GRANT              /* a coordinator that has just started does not trust its old lease */
 #define CURRENT(j) true
 #else
 #define CURRENT(j) current[j]
 #endif
-#ifdef WITHOUT_DEPOSED                  /* no lease for a node that is being deposed */
+#ifdef WITHOUT_DEPOSED                  /* no lease for a node that is being evicted */
 #define DEPOSED(i, j) false
 #else
 #define DEPOSED(i, j) (!committed[i] && IS_ON(chosen_value[i]) && OWNER(chosen_value[i]) == (j) && OWNER(value[i]) != (j))
@@ -144,7 +143,7 @@ bit lost_tick;                          /* node 1's clock has missed one */
 #else
 #define RESET(j) runs[j] = (lease[j] > 0 -> runs[j] : 0)
 #endif
-#ifdef WITHOUT_RESTART_WAIT             /* after its own start a holder refuses everybody for A */
+#ifdef WITHOUT_RESTART_WAIT             /* after its own start a voter refuses all ballots for A */
 #define AT_START OLD
 #else
 #define AT_START 0
@@ -170,7 +169,7 @@ inline begin_ballot(n) {
 inline begun_at(n, at) {
     h_mbal[at] = ballot[n];
     led_age[n] = LEAST(h_age[at], led_age[n]);
-#ifndef WITHOUT_NEWEST_BLOCK            /* rule 1: carry on what may have been chosen */
+#ifndef WITHOUT_NEWEST_BLOCK            /* rule 1: inherit the ledger that may have been chosen */
     if
     :: h_bal[at] > found_bal[n] || (h_bal[at] == found_bal[n] && h_version[at] >= found_version[n]) ->
         found_bal[n] = h_bal[at]; found_version[n] = h_version[at]; found_value[n] = h_value[at]
@@ -211,7 +210,7 @@ inline assure(n, since) {
     :: else
     fi;
     assert(!LEADS(n) || !LEADS(1-n) || lost_tick);              /* one leader at a time */
-    /* The leader's own lease, by the same reckoning. */
+    /* The leader's own lease, by the same rule. */
     current[n] = 1;
     lease[n] = MOST(lease[n], REST(L, PROBED(since)))
 }
@@ -246,20 +245,20 @@ inline time_of_node(n) {
     RESET(n)
 }
 
-/* What may happen, for each node i, holder h and delay d. */
+/* The possible steps, for each node i, voter h and delay d. */
 #define BEGIN(i) \
     :: d_step { ballots < BALLOTS -> begin_ballot(i) }
-/* Another holder begins the ballot, then the own one. */
+/* Another voter promises the ballot first, then the node's own. */
 #define PROMISE(i, h) \
     :: d_step { phase[i] == PREPARING && promised[i] == NOT_YET && ballot[i] > h_mbal[h] && LETS_IN(h, i) -> \
         begun_at(i, h); promised[i] = h }
 #define OWN_PROMISE(i) \
     :: d_step { promised[i] != NOT_YET && ballot[i] > h_mbal[i] && LETS_IN(i, i) -> begun_at(i, i); write_on(i) }
-/* A change reaches one holder and no other yet, the own one first. */
+/* A change reaches a single voter, the node's own first. */
 #define WRITE(i, h) \
     :: d_step { phase[i] == WRITING && !committed[i] && NOT_BELOW(i, h) && LETS_IN(h, i) && \
         (h == i || OWN_HAS(i)) && !HAS(i, h) -> accept(i, h, 0) }
-/* A write is acknowledged by a majority: by the own holder when it left, d ticks ago, and by another now. */
+/* A write is acknowledged by a majority: by the own voter when it was sent, d ticks ago, and by another now. */
 #define ACKNOWLEDGE(i, h, d) \
     :: d_step { phase[i] == WRITING && NOT_BELOW(i, h) && LETS_IN(h, i) && NOT_BELOW(i, i) && LETS_IN(i, i) && \
         (d == 0 || (d <= up_age[i] && OWN_HAS(i))) && (!committed[i] || PROBED(d) < assured_age[i]) -> \
@@ -267,13 +266,13 @@ inline time_of_node(n) {
 #define STOP(i) \
     :: d_step { LEADS(i) && committed[i] && version[i] < VERSIONS && IS_ON(value[i]) -> \
         propose(i, STOPPING(OWNER(value[i]), BOOT(value[i]))) }
-/* Give the group to node j: it has stopped, its owner has booted again, or been silent for long enough. */
+/* Give the group to node j: it has stopped, or its owner has rebooted or been silent for long enough. */
 #define GIVE(i, j) \
     :: d_step { LEADS(i) && committed[i] && version[i] < VERSIONS && MAY_GIVE(i, j) -> propose(i, ON(j, boot[j])) }
 /* A heartbeat that left d ticks ago, or with the last acknowledged probe, is answered. */
 #define GRANT(i, d) \
     :: d_step { LEADS(i) && d <= up_age[1-(i)] && !DEPOSED(i, 1-(i)) -> grant(i, 1-(i), d) }
-/* An answer that was given d ticks ago arrives; nothing that the leader did since speaks against it. */
+/* A grant that was sent d ticks ago arrives, and is consistent with the leader's steps since. */
 #define LATE_GRANT(i, d) \
     :: d_step { phase[i] == WRITING && elected[i] && assured_age[i] >= d && assured_age[i] < A + d && \
         d <= up_age[i] && d <= up_age[1-(i)] && OWNER(value[i]) == 1-(i) && !DEPOSED(i, 1-(i)) -> \

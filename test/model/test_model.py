@@ -1,6 +1,7 @@
-"""The model of ledger, authority and lease: nothing reachable breaks it, and no guard can be left out.
+"""No reachable state breaks the protocol models, and every guard in them is necessary.
 
-An instance that has not changed since it was explored (explored.txt) is not explored again, but for one of each kind.
+An instance that is unchanged since it was recorded in explored.txt is not explored again, except for one passing and
+one failing sample.
 """
 
 import pytest

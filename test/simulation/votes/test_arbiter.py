@@ -1,4 +1,4 @@
-"""Two nodes whose ping targets break the tie (rule 9): what they do alone, and what comes of two that went on alone."""
+"""Two nodes with ping targets as the tie-breaker (rule 9): running alone, and resolving a split brain."""
 
 import os
 from dataclasses import replace
@@ -46,7 +46,7 @@ def test_the_node_that_does_not_reach_its_targets_resets_itself(world: World) ->
 
 
 def test_a_host_that_booted_without_a_network_has_time_to_find_the_other(world: World) -> None:
-    """Pings that waited for ARP are answered all at once, and the other node is found a second after the target."""
+    """Pings that waited for ARP are all answered at once, and the other node is found a second after the target."""
     world.settle().run(5)
     assert world.pings is not None
     world.pings.unreached.add("n1")
@@ -62,7 +62,9 @@ def test_a_host_that_booted_without_a_network_has_time_to_find_the_other(world: 
 
 
 def test_who_was_frozen_gives_way_to_no_run_of_the_other_that_is_over() -> None:
-    """What n1 said before its power was cut waits for n2; n1 comes back without having led, and hears that n2 has."""
+    """A heartbeat from before n1's power cut is still queued at n2. n1 returns without having led, and learns that n2
+    has.
+    """
     faults = (
         Fault(428.752, "cut off", ["n1", 0.5071, 1.1, 1.048]),
         Fault(436.403, "cut pair", [["n1", "n2"], 0.5278, 3.0, 0.9398]),
@@ -78,7 +80,7 @@ def test_who_was_frozen_gives_way_to_no_run_of_the_other_that_is_over() -> None:
 def test_targets_that_change_sides_let_the_other_in_when_the_leases_by_them_are_over(
     world: World, booted: bool
 ) -> None:
-    """n1, still cut off from n2, comes to the targets at the moment in which n2 loses them; also without a boot."""
+    """n1, still cut off from n2, reaches the targets at the moment at which n2 loses them, with or without a reboot."""
     world.settle().run(5)
     assert world.pings is not None
     if not booted:
@@ -93,7 +95,7 @@ def test_targets_that_change_sides_let_the_other_in_when_the_leases_by_them_are_
 
 
 def test_what_the_survivor_did_alone_is_not_lost_when_its_daemon_dies_as_the_other_comes_back(world: World) -> None:
-    """The targets remember nothing: while the other is heard it is asked itself, not they in its place."""
+    """The ping targets store nothing. While the other node is heard, its own vote is needed, not theirs."""
     world.settle().run(5).power_off("n1").run(until=lambda: world.online("web") == "n2", within_s=5)
     world.ask("offline", "db", at="n2")
     world.run(5).boot("n1").run(until=lambda: world.is_up("n1"), within_s=40).kill_daemon("n2").run(30)
@@ -106,7 +108,7 @@ def test_of_two_that_lost_their_power_the_one_that_comes_back_runs_what_it_can_a
 
 
 def test_who_comes_back_with_a_ledger_made_alone_gives_way_to_the_one_that_runs_everything(world: World) -> None:
-    """n2 did not know what n1 had done alone, and has done something else since."""
+    """n2 never learned of the changes that n1 made alone, and has made different ones since."""
     world.settle().run(5).power_off("n2").run(until=lambda: world.online("db") == "n1", within_s=5)
     world.run(3).power_off("n1").boot("n2")
     world.run(until=lambda: world.online("web") == world.online("db") == "n2", within_s=60)
@@ -136,7 +138,7 @@ def test_two_that_reach_the_targets_but_not_each_other_leave_alone_what_answers(
 
 @pytest.mark.parametrize("seed", [1, 2, 3, 4])
 def test_two_that_would_shoot_each_other_do_not_both_go_dark(seed: int) -> None:
-    """The device of the first by name is asked later, as the configuration has it where nobody says otherwise."""
+    """The fence device of the first node by name acts later, as in the default configuration."""
     world = two(seed, honest=False).fence("n1", delay_s=HEAD_START_S, after="stay-off").fence("n2", after="stay-off")
     world.settle().run(5).cut("n1").run(until=lambda: not world.is_up("n2"), within_s=5)
     world.run(30)
@@ -189,14 +191,14 @@ def test_both_owners_stop_also_where_the_one_that_gives_way_hears_the_other_firs
     world.run(until=lambda: world.joined("n2"))
 
 
-def unfit(world: World, **why: str) -> None:
+def unfit(world: World, **reasons: str) -> None:
     for machine in world.machines.values():
-        machine.happen(Preflight(why))
+        machine.happen(Preflight(reasons))
 
 
 @pytest.mark.parametrize("leaves", [False, True])
 def test_an_arbiter_that_is_to_be_replaced_is_as_safe_as_one_that_stays(leaves: bool) -> None:
-    """A disk that does not answer yet is to take its place: until it does the arbiter's vote counts."""
+    """A quorum disk that does not respond yet is to replace the arbiter, whose vote counts until then."""
     world = World(seed=3).nodes("n1", "n2").arbiter(True, "stop-both").group("web", on="n1").settle().run(5)
     assert world.pings is not None
     world.answered(world.ask("offline", "web"))
@@ -213,12 +215,12 @@ def test_an_arbiter_that_is_to_be_replaced_is_as_safe_as_one_that_stays(leaves: 
     world.cut("n1").run(5)
     unfit(world)
     world.run(until=lambda: world.online("web") == "n1", within_s=10).run(3)
-    world.pings.unreached = {"n1"}  # they change sides: at no time both reach them
+    world.pings.unreached = {"n1"}  # the targets change sides; both nodes never reach them at once
     world.run(until=lambda: [machine.key for machine in world.active_on("web")] == ["n2"])
 
 
 def test_what_the_dead_node_started_alone_is_taken_from_it_by_force() -> None:
-    """The other has not heard of that, but knows that its lease is over."""
+    """The other node does not know of that start, but knows that the dead node's lease has expired."""
     world = World(seed=3).nodes("n1", "n2").arbiter(True, "stop-both").group("web", on="n1").settle().run(5)
     world.answered(world.ask("offline", "web"))
     world.run(until=lambda: not world.active_on("web")).run(3).power_off("n2").run(5)
@@ -230,7 +232,7 @@ def test_what_the_dead_node_started_alone_is_taken_from_it_by_force() -> None:
 
 
 def both_own(seed: int = 6) -> World:
-    """Each has carried on alone, and has both groups; the links are there again."""
+    """Return a cluster in which each node has continued alone and runs both groups. The links work again."""
     world = two(seed, honest=False).settle().run(5)
     assert world.pings is not None
     world.pings.hidden = True
@@ -243,12 +245,12 @@ def both_own(seed: int = 6) -> World:
 
 @pytest.mark.parametrize(("gives", "stays"), [("n1", "n2"), ("n2", "n1")])
 def test_nobody_gives_way_to_one_that_gives_way(gives: str, stays: str) -> None:
-    """While one stops what it has, the daemon of the other is started again, and has not led since then."""
+    """While the loser stops its groups, the winner's coordinator restarts, and so has not led in its new run."""
     world = both_own()
     world.slowness = 20.0
     one = world.machines[gives]
     if gives == "n1":
-        world.kill_daemon("n1", back_in_s=0.05)  # it is the first named, and gives way as it has not led
+        world.kill_daemon("n1", back_in_s=0.05)  # n1 comes first, and yields only because it has not led
     world.run(until=lambda: one.node is not None and bool(one.node._fork.gives_way)).run(0.3)
     world.kill_daemon(stays, back_in_s=0.3).run(1)
     world.slowness = 1.0
@@ -266,7 +268,7 @@ def test_one_that_gives_way_comes_back_also_when_the_other_has_stopped_what_both
 
 @pytest.mark.parametrize("late_s", [0.05 * step for step in range(8)])
 def test_a_host_whose_network_comes_back_hears_the_other_before_it_goes_on_alone(late_s: float) -> None:
-    """It has booted while it was cut off, and the targets answer a moment before the other node says anything."""
+    """The host has booted while it was cut off, and the targets answer just before the other node is heard."""
     world = World(seed=1).nodes("n1", "n2").arbiter(honest=False).group("web", on="n1").group("db", on="n2").settle()
     assert world.pings is not None
     world.pings.unreached.add("n1")
@@ -278,7 +280,9 @@ def test_a_host_whose_network_comes_back_hears_the_other_before_it_goes_on_alone
 
 
 def test_two_that_have_both_given_way_do_not_both_forget() -> None:
-    """n1 hears that n2 has led, and has not since its daemon started; n2 hears what n1 said before that."""
+    """n1 learns that n2 has led, and has not led itself since its coordinator restarted. n2 gets an older heartbeat of
+    n1.
+    """
     world = World(seed=3).nodes("n1", "n2").arbiter(False, "yield").group("web", on="n2").settle().run(5)
     assert world.pings is not None
     world.cut("n1").run(15)
@@ -297,7 +301,7 @@ def test_two_that_have_both_given_way_do_not_both_forget() -> None:
 
 
 def test_what_was_assigned_alone_and_never_started_waits_for_the_leases_of_the_other() -> None:
-    """n2 takes g0 by the targets' word and dies in that step; n1 does the same, and runs it when n2 leads again."""
+    """n2 takes g0 with the arbiter's vote and dies in that step. n1 does the same, and runs g0 when n2 leads again."""
     faults = (
         Fault(88.276, "cut pair", [["n2", "n1"], 0.971, 1.5, 1.1547]),
         Fault(93.271, "cut off", ["n2", 0.0139, 8.0, 0.898]),

@@ -1,4 +1,4 @@
-"""The judge of the ledger must see a fork when there is one, and none where there is none."""
+"""The simulator's Paxos checker reports a diverged ledger, and raises no false alarm."""
 
 from dataclasses import replace
 
@@ -92,7 +92,7 @@ def test_a_ballot_binds_when_the_first_other_holder_accepts_it() -> None:
     ballots = Ballots(("a", "b", "c"), lambda before, after: None, binds=bound.append)
     ballots.accept("a", "a.1", Block("x", (2, "x"), (1, "x"), ONE, 1), (2, "x"))
     accept(ballots, "x", block("x", 2, ONE))
-    assert not bound  # begun only, and by itself
+    assert not bound  # only begun, and accepted only by its own writer
     accept(ballots, "a", block("x", 2, ONE))
     accept(ballots, "b", block("x", 2, ONE))
     accept(ballots, "b", block("y", 3, ONE))

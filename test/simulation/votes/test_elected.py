@@ -1,4 +1,6 @@
-"""What a new leader has yet to hear: who votes, and of a host that has booted again and stops what came up with it."""
+"""A new leader acts safely before it has heard from the voters, or from a rebooted host that is still
+stopping a group.
+"""
 
 import pytest
 
@@ -11,7 +13,7 @@ FIVE = ("n1", "n2", "n3", "n4", "n5")
 
 
 def came_up(world: World) -> World:
-    """web came up with n3, whose earlier boot had it, and takes long to stop there."""
+    """Reboot n3, the owner of web, so that web comes up with the host and takes long to stop."""
     world.power_off("n3").run(0.5)
     world.slowness = 600.0
     world.boot("n3", active=("web",)).run(5)
@@ -41,7 +43,7 @@ def test_it_takes_nothing_from_a_host_that_may_still_stop_it(late_s: float) -> N
 
 @pytest.mark.parametrize("seed, late_s", [(1, 0.0), (1, 0.5), (7, 0.0)])
 def test_nor_where_it_had_not_heard_of_that_boot_before(seed: int, late_s: float) -> None:
-    """Of 24 nodes each beats to the leader alone."""
+    """In a cluster of 24 nodes, each node sends heartbeats only to the leader."""
     world = World(seed, drift=0.0).nodes("n1", "n2", "n4").nodes("n3", *(f"m{number}" for number in range(20)), votes=0)
     world.group("web", on="n3", nodes=("n3", "n2", "n4", "n1")).settle().run(5)
     another_leads(late_from_n3(came_up(world), late_s).run(seed * 0.3))
@@ -49,7 +51,7 @@ def test_nor_where_it_had_not_heard_of_that_boot_before(seed: int, late_s: float
 
 @pytest.mark.parametrize("late_s", [0.0, 0.5, 0.9])
 def test_nor_does_it_start_elsewhere_what_is_offline_by_the_ledger(late_s: float) -> None:
-    """No node could take it when the earlier boot was deposed."""
+    """No node could take the group when the earlier boot was evicted."""
     world = World(1, drift=0.0).nodes(*FIVE).group("web", on="n3", nodes=("n3", "n2")).settle().run(5)
     world.lead_elsewhere("n3").power_off("n2").power_off("n3").run(8)
     assert world.entry("web").state == "offline"
@@ -68,7 +70,9 @@ def test_nor_does_it_have_the_host_shot() -> None:
 
 
 def test_it_names_no_voters_of_a_new_cluster_that_could_never_choose() -> None:
-    """Another has stood in the same instant: the leader begins a new ballot, and knows nobody yet who answers."""
+    """Another node was a candidate at the same time, so the leader begins a new ballot and knows no responding voter
+    yet.
+    """
     world = World(1).nodes("n1", "n2", "n3").group("web", on="n1").build()
     for machine in world.machines.values():
         machine.power_on()

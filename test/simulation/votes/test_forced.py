@@ -1,4 +1,4 @@
-"""Forced quorum: the survivors go on alone, and whatever returns from before joins them and disturbs nobody."""
+"""Forced quorum: the survivors continue alone, and returning nodes join them without disturbing any group."""
 
 from dataclasses import replace
 from typing import Callable
@@ -15,7 +15,7 @@ from sundog.core.ledger.requests import BeginMaintenance
 from sundog.core.ledger.upkeep import Upkeep
 
 L = 2.0
-#: How a cluster is made, and which nodes survive the loss of all other votes.
+#: For each kind of cluster: how it is built, and the nodes that survive the loss of all other votes.
 SITES: dict[str, tuple[Callable[[World], World], tuple[str, ...]]] = {
     "two nodes": (lambda world: world.nodes("n1", "n2"), ("n2",)),
     "vote disk": (lambda world: world.nodes("n1", "n2").disk(), ("n2",)),
@@ -43,7 +43,7 @@ def lose_all_but(world: World, *survivors: str) -> World:
 
 
 def refusal(world: World, at: str) -> str:
-    """Type the command, and wait while it listens. The cause of its refusal; empty if quorum was forced."""
+    """Run the command, and wait while it listens. Return the cause of its refusal, or "" if quorum was forced."""
     while True:
         objection = world.run(until=lambda: world.is_up(at)).invariants.generations.force(at)
         if objection is None or objection.cause != forcing.LISTENING:
@@ -61,7 +61,7 @@ def activations(world: World) -> object:
 
 
 def all_return(world: World) -> None:
-    """Every vote comes back. No host is reset for that, and no group is touched."""
+    """Bring every voter back, and assert that no host is reset and no group is touched."""
     resets = world.resets
     groups = activations(world)
     world.heal()
@@ -73,7 +73,7 @@ def all_return(world: World) -> None:
 
 
 def makes_history(world: World, without: str) -> World:
-    """The others elect leaders and change the ledger while one node is off."""
+    """Let the other nodes elect leaders and change the ledger while one node is off."""
     world.power_off(without).run(until=lambda: not world.invariants.online_once())
     for _ in range(6):
         world.kill_daemon(world.run(until=world.leader).leader(), 0.1).run(2 * L)
@@ -106,7 +106,10 @@ def test_a_majority_with_higher_ballots_and_versions_returns_and_joins() -> None
 
 
 def test_the_second_of_two_nodes_returns_after_it_led_and_the_vote_disk_was_labelled_anew() -> None:
-    """Its slot brings a higher ballot and the old voters to the disk. A cluster begun by hand lost its leader so."""
+    """Its slot brings a higher ballot and the old voters to the disk.
+
+    That cost a manually restarted cluster its leader.
+    """
     world = World(1).nodes("n1", "n2").disk().group("db", on="n1").settle().run(5)
     for _ in range(4):
         world.kill_daemon("n1", 0.3).run(5)
@@ -117,7 +120,7 @@ def test_the_second_of_two_nodes_returns_after_it_led_and_the_vote_disk_was_labe
 
 
 def test_the_last_leader_returns_to_a_vote_disk_that_the_survivors_use() -> None:
-    """It hears no survivor, and its slot has the highest ballot of the old generation."""
+    """The former leader hears no survivor, and its slot has the highest ballot of the old generation."""
     world = World(1).nodes("n1", "n2", "n3", "n4").disk().group("db", on="n1").settle().run(5)
     world = lose_all_but(makes_history(world, "n4")).boot("n4")
     force(world, "n4").cut("n4")

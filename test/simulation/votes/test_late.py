@@ -1,4 +1,4 @@
-"""What comes late, or is asked for at the worst moment: it is told from what is so now."""
+"""Delayed frames, pauses and badly timed requests are not mistaken for the current state."""
 
 from typing import Any
 
@@ -10,7 +10,10 @@ from sundog.core.ledger.frames import LedgerIs
 
 
 def test_what_a_dead_leader_said_comes_late_and_leads_nobody_astray() -> None:
-    """Its last answers arrive when another one leads already: who followed them would beat to the dead."""
+    """Its last replies arrive after another node has been elected.
+
+    A node that followed them would send heartbeats to the dead.
+    """
     world = World(seed=1, drift=0.0).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n5").settle().run(5)
     leader = world.leader()
     assert leader not in (None, "n5")
@@ -29,7 +32,7 @@ def test_what_a_dead_leader_said_comes_late_and_leads_nobody_astray() -> None:
 
 
 def test_a_group_taken_offline_and_online_at_once_comes_back_where_it_was() -> None:
-    """The owner's word that it has stopped is of the epoch before: it says nothing of the new one."""
+    """The owner's report of the stop belongs to the previous epoch, and says nothing about the new one."""
     world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n3").settle().run(5)
     leader = world.leader()
     assert leader not in (None, "n3")
@@ -44,7 +47,9 @@ def test_a_group_taken_offline_and_online_at_once_comes_back_where_it_was() -> N
 
 @pytest.mark.usefixtures("first_release")
 def test_a_start_method_run_by_hand_after_a_failure_that_the_leader_has_not_heard_of_is_refused() -> None:
-    """The ledger has the group here yet, and the lease lasts: but here it has been stopped, and so it will say."""
+    """The ledger still has the group here and the lease is valid, but the node has stopped the group and will report
+    that.
+    """
     world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n3").group("db", on="n3").settle().run(5)
     assert world.leader() != "n3"
     world.cut("n3").smf("n3").fail("web")
@@ -56,13 +61,13 @@ def test_a_start_method_run_by_hand_after_a_failure_that_the_leader_has_not_hear
 
 
 def half_started(world: World, node: str) -> None:
-    """Move web to the node, until half of it is up there."""
+    """Move web to the node, and run until half of its resources are up there."""
     world.ask("move", "web", node)
     world.run(until=lambda: world.smf(node).groups["web"].states == {"data": "on", "ip": "starting"})
 
 
 def test_a_node_that_was_paused_past_its_lease_and_hears_nobody_starts_nothing_more() -> None:
-    """By its own clock its lease lasts: what it was about to start has been started elsewhere."""
+    """By its own clock its lease is still valid, but the group that it was starting now runs elsewhere."""
     world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5)
     victim = next(node for node in ("n2", "n3") if node != world.leader())
     half_started(world, victim)
@@ -71,7 +76,7 @@ def test_a_node_that_was_paused_past_its_lease_and_hears_nobody_starts_nothing_m
 
 
 def test_a_node_that_is_heard_again_while_it_is_being_deposed_gets_no_lease() -> None:
-    """It never heard that web was given to it; the round that takes it back is under way for a while."""
+    """The node never learned that web was assigned to it, and the change that takes web back is slow to be chosen."""
     world = World(seed=1, drift=0.0).nodes("n1", "n2", "n3").nodes("n4", votes=0).group("web", on="n1")
     leader = world.settle().run(5).leader() or ""
     world.ask("move", "web", "n4")
@@ -100,7 +105,10 @@ def test_a_host_that_is_paused_a_second_time_soon_after_is_judged_by_how_it_goes
 
 
 def test_a_lease_that_ran_out_on_its_way_is_not_judged() -> None:
-    """From a leader that was paused with its clock, which nothing shows: its wall clock was set back by as much."""
+    """The leader was paused with its clock.
+
+    Nothing shows that, because its wall clock was set back by the same time.
+    """
     world = World(seed=1).nodes("n1", "n2").group("web", on="n1").settle().run(5)
     leader = world.leader() or ""
     other = "n2" if leader == "n1" else "n1"
@@ -109,7 +117,7 @@ def test_a_lease_that_ran_out_on_its_way_is_not_judged() -> None:
 
 
 def lose_ledgers(world: World, to: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """From now on no ledger reaches the node."""
+    """Drop every ledger that is sent to the node from now on."""
     send = world.wire.send
 
     def lossy(sender: Any, receiver: str, body: Any) -> None:
@@ -123,7 +131,7 @@ def lose_ledgers(world: World, to: str, monkeypatch: pytest.MonkeyPatch) -> None
 def test_a_node_that_knows_of_a_newer_ledger_than_it_has_starts_nothing_by_its_own(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Its daemon has forgotten that it stopped web, and that web has gone elsewhere is lost on the way."""
+    """Its restarted coordinator does not know that it stopped web, and the ledger that moves web is lost in transit."""
     world = World(seed=1).nodes("n1", "n2", "n3").nodes("n4", votes=0).group("web", on="n1").settle().run(5)
     world.ask("move", "web", "n4")
     world.run(until=lambda: world.online("web") == "n4").run(2)
@@ -134,7 +142,7 @@ def test_a_node_that_knows_of_a_newer_ledger_than_it_has_starts_nothing_by_its_o
 
 
 def test_a_host_that_was_paused_and_is_not_admitted_is_reset_and_stops_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its group is active elsewhere: a stop would write. That it was deposed it learns from the refusal alone."""
+    """Its group is active elsewhere, and a stop would write. Only the refusal tells the host that it was evicted."""
     world = World(seed=1).nodes("n1", "n2", "n3").nodes("n4", votes=0).group("web", on="n4").settle().run(5)
     lose_ledgers(world, "n4", monkeypatch)
     world.suspend("n4").run(15)
@@ -153,7 +161,7 @@ def test_a_pause_is_known_though_the_wall_clock_was_set_back_shortly_before(set_
 
 
 def test_an_answer_from_before_a_pause_gives_no_lease_after_it() -> None:
-    """It lay in the socket meanwhile, and the clock has not moved: by that the heartbeat was sent just now."""
+    """The grant waited in the socket while the clock stood still, so the heartbeat seems to have just been sent."""
     for seed in range(8):
         world = World(seed).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5)
         victim = next(node for node in ("n2", "n3") if node != world.leader())
@@ -165,7 +173,7 @@ def test_an_answer_from_before_a_pause_gives_no_lease_after_it() -> None:
 
 
 def test_clocks_that_run_as_far_apart_as_is_allowed_leave_no_time_in_which_two_own() -> None:
-    """The owner's is 5 % slow, the leader's 5 % fast; the last that is heard of the owner has been answered."""
+    """The owner's clock is 5 % slow and the leader's 5 % fast. The owner's last heartbeat has earned a lease."""
     for seed in range(4):
         world = World(seed, drift=0.0).nodes("n1", "n2", "n3").group("web", on="n1")
         world.build()
@@ -173,13 +181,16 @@ def test_clocks_that_run_as_far_apart_as_is_allowed_leave_no_time_in_which_two_o
             world.machines[node].clock.rate = rate
         leader = world.settle().run(5).lead_elsewhere("n1").cut("n1").leader() or ""
         for _ in range(125):
-            # Whatever is asked has the leader think again: not only when it expects to take over.
+            # Every request triggers a plan, so the leader also plans before the failover is due.
             world.run(0.02).ask("clear", "web", at=leader)
         assert world.owner("web") != "n1" and world.resets == 1
 
 
 def test_a_holder_that_asked_for_the_ledger_before_it_acknowledged_one_has_forgotten_nothing() -> None:
-    """Its request for what its new vote file lacks comes when it has acknowledged it: it is no loss of anything."""
+    """Its request for the ledger, which its new vote file lacks, arrives after its acknowledgement.
+
+    It has lost nothing.
+    """
     world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5)
     leader = world.leader() or ""
     anew = next(node for node in ("n2", "n3") if node != leader)
@@ -192,7 +203,7 @@ def test_a_holder_that_asked_for_the_ledger_before_it_acknowledged_one_has_forgo
 
 
 def test_a_lease_that_is_under_way_in_a_pause_too_short_to_be_seen_counts() -> None:
-    """The guard is there for that."""
+    """The guard covers such a pause."""
     world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n3").settle().run(5).lead_elsewhere("n3")
     for quality in world.wire.qualities.values():
         quality.shortest_s = 0.08

@@ -1,4 +1,4 @@
-"""A cluster while it has no leader: who gets to lead, and how the others learn it."""
+"""Elections: which node becomes the leader, how soon, and how the others learn of it."""
 
 import pytest
 
@@ -8,7 +8,9 @@ from sundog.core.ledger.frames import Elected
 
 
 def test_a_node_that_missed_the_announcement_is_told_again_by_a_leader_that_it_does_not_beat_to() -> None:
-    """Voters out of each other's reach leave it to a node without a vote to lead, and nobody beats to that."""
+    """The voters cannot reach each other, so a node without a vote leads, and no node sends heartbeats to such a
+    candidate.
+    """
     world = World(seed=2).nodes("n1", "n2", "n3").nodes("n4", "n5", "n6", votes=0).group("web", on="n5")
     world.settle().run(5)
     for one, other in (("n1", "n2"), ("n2", "n3"), ("n1", "n3")):
@@ -30,7 +32,7 @@ def test_candidates_let_each_other_through_where_to_store_a_promise_takes_three_
 @pytest.mark.parametrize("for_s", [5.3, 0.6, 0.1])
 @pytest.mark.parametrize("disk", [True, False])
 def test_a_node_that_hears_nobody_keeps_no_others_from_electing_a_leader_in_time(disk: bool, for_s: float) -> None:
-    """All hear n2, and it hears none: the leader dies, and a sound owner is not reset."""
+    """All nodes hear n2, which hears none of them. The leader dies, and no healthy owner is reset."""
     for seed in range(1, 7):
         world = World(seed).nodes("n1", "n2", "n3", "n4", *(() if disk else ("n5",)))
         if disk:
@@ -46,7 +48,7 @@ def test_a_node_that_hears_nobody_keeps_no_others_from_electing_a_leader_in_time
 
 
 def test_a_leader_that_was_paused_past_its_authority_tells_nobody_that_it_leads() -> None:
-    """They would wait for it again, and the next leader would come too late for their leases."""
+    """The others would wait for it again, and the next leader would be elected too late to renew their leases."""
     world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5)
     leader = world.leader() or ""
     with tapped(world, lambda sender, to, body: sender.key == leader and type(body) is Elected) as told:
@@ -56,7 +58,7 @@ def test_a_leader_that_was_paused_past_its_authority_tells_nobody_that_it_leads(
 
 @pytest.mark.parametrize("seed", range(3))
 def test_a_change_that_slow_disks_take_long_to_store_does_not_cost_the_leader_its_authority(seed: int) -> None:
-    """What a majority acknowledges meanwhile, of before the change, still renews it."""
+    """In the meantime, acknowledgements of the previous ledger still renew the authority."""
     world = World(seed).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n2").settle().run(10)
     world.store_s = 0.12 * world.cluster.timing.timeout_s
     for _ in range(10):

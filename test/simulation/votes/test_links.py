@@ -1,4 +1,6 @@
-"""A link that is silent while another works is told, on both sides and of any pair; nothing else is."""
+"""A link that is silent while another works is logged on both sides, for any pair of nodes, and without
+false alarms.
+"""
 
 from simulation.world import World
 

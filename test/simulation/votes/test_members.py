@@ -1,4 +1,4 @@
-"""Nodes are added to the cluster, and taken out of it, while groups run: nobody's group stops for that."""
+"""Nodes are added to and removed from the cluster without stopping the groups of other nodes."""
 
 from dataclasses import replace
 
@@ -25,10 +25,10 @@ def without_node(cluster: Cluster, name: str) -> Cluster:
 
 
 def applied(world: World, cluster: Cluster, at: str = "n1") -> tuple[bool, str]:
-    """And in force there, as who applies it waits for."""
-    told = world.answered(world.apply(cluster, at))
+    """Apply the configuration, and wait until it is active on that node, as the command does."""
+    reply = world.answered(world.apply(cluster, at))
     world.run(1)
-    return told.ok, told.text
+    return reply.ok, reply.text
 
 
 def add(world: World, name: str) -> None:
@@ -90,7 +90,7 @@ def test_a_leader_that_was_taken_out_leads_no_longer_though_a_disk_alone_decides
     remove(world, leader, at=other)
     world.run(until=lambda: world.machines[other].node.leader not in (None, leader), within_s=3).run(10)
     assert world.resets == 0
-    # Nor does it stand when who leads now is dead.
+    # Nor does it become a candidate when the new leader dies.
     world.power_off(str(world.machines[other].node.leader)).run(10)
     assert world.leader() not in (None, leader) and all(map(world.online, world.cluster.groups))
 

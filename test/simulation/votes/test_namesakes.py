@@ -1,4 +1,4 @@
-"""Two hosts of one name, or of one hostid: the second takes nothing from the first, and learns that it must leave."""
+"""Two hosts with the same name or hostid: the second takes nothing from the first, and is refused."""
 
 import pytest
 
@@ -22,7 +22,7 @@ def test_a_second_host_with_a_nodes_name_leaves(world: World, name: str) -> None
 
 @pytest.mark.parametrize("name", ["n1", "n2"])
 def test_a_copy_of_a_host_that_lives_takes_nothing_from_it(world: World, name: str) -> None:
-    """A virtual machine was copied: even its hostid is the same, as after a reboot of the host itself."""
+    """A virtual machine was cloned, so even its hostid is the same, as it would be after a reboot."""
     world.settle().run(5)
     copy = world.add_machine("copy", name, f"hostid-{name}")
     copy.power_on()

@@ -1,4 +1,4 @@
-"""A witness beside two nodes, and an ensemble that votes alone."""
+"""Quorum devices: a witness or disk beside two nodes, and a ZooKeeper ensemble as the only voter."""
 
 import pytest
 
@@ -48,7 +48,7 @@ def test_nodes_that_neither_lead_nor_stand_leave_an_ensemble_alone() -> None:
 
     partition.exchange = counted  # type: ignore[method-assign]
     world.run(10)
-    assert set(asked) <= {world.leader(), "n1", "n2"}, "only the leader and the two who stand first ask the ensemble"
+    assert set(asked) <= {world.leader(), "n1", "n2"}, "only the leader and the first two candidates poll the ensemble"
     assert max(asked.values()) <= 10 / world.cluster.timing.beat_s + 2
 
 
@@ -59,7 +59,7 @@ def test_nodes_that_neither_lead_nor_stand_leave_an_ensemble_alone() -> None:
 def test_who_stood_in_vain_against_a_leader_that_a_disk_still_showed_stands_as_soon_as_that_is_dead(
     seed: int, cut_s: float
 ) -> None:
-    """n2 alone can lead after n3, and has not heard it for a while when it dies; n1 needs a leader in time."""
+    """Only n2 can succeed n3, and it has not heard n3 for a while when n3 dies. n1 needs a new leader in time."""
     world = World(seed).nodes("n1", votes=0).nodes("n2", "n3").disk().group("web", on="n1").settle().run(5)
     world.kill_daemon("n2", back_in_s=3).run(until=lambda: world.leader() == "n3").run(5)
     world.cut("n2", "n3").run(cut_s).power_off("n3")
@@ -68,7 +68,9 @@ def test_who_stood_in_vain_against_a_leader_that_a_disk_still_showed_stands_as_s
 
 @pytest.mark.parametrize("seed", [17, 62, 105])
 def test_a_disk_that_takes_its_time_costs_no_owner_when_the_leader_dies(seed: int) -> None:
-    """Nothing waits behind what is asked twice, and who beat to the candidate has its lease with the election."""
+    """No request queues behind a repeated one, and heartbeats sent to the candidate earn their leases with the
+    election.
+    """
     world = World(seed).nodes("n1", "n2").nodes("n3", votes=0).disk().group("web", on="n3").settle().run(3)
     world.lead_elsewhere("n3").partitions["disk1"].slowest_s = 0.1
     leader = world.run(5 + 0.03 * seed).leader()

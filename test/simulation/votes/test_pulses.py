@@ -1,4 +1,6 @@
-"""The pulse that a peer shows on a shared partition: loss and return are told once, never for one's own disk."""
+"""Disk heartbeats: a peer's loss and return are logged once, and a node's own disk failure is not blamed on
+its peers.
+"""
 
 import asyncio
 from dataclasses import replace
@@ -13,11 +15,11 @@ from sundog.errors import NotPermitted
 
 
 class Watched:
-    """A world whose nodes look at the pulses as their daemons do."""
+    """A world whose nodes check the disk heartbeats as their coordinators do."""
 
     def __init__(self, world: World) -> None:
         self.world = world
-        self.told: list[tuple[str, str, str]] = []  # code, who tells, of whom
+        self.told: list[tuple[str, str, str]] = []  # code, reporting node, reported node
         self._pulses: dict[str, Pulses] = {}
 
     def run(self, for_s: float) -> "Watched":
@@ -44,21 +46,21 @@ class Watched:
         return machine.node.link_states(machine.clock.read(), peer).get(link, "")
 
     def silent(self, node: str) -> dict[str, float]:
-        """What its heartbeats say of the disk."""
+        """Return the disk links that the node's heartbeats report as lost."""
         machine = self.world.machines[node]
         assert machine.node is not None
         said = machine.node.links.silent(machine.clock.read())
         return {way: for_s for way, for_s in said.items() if "disk:" in way}
 
     def rows(self, node: str, link: str = "disk:disk1") -> dict[str, tuple[str, Optional[int]]]:
-        """What `sundog link list` is told there: "TO FROM" -> state, and whole seconds of silence."""
+        """Return the rows of `sundog link list` on this node: "TO FROM" -> state, and whole seconds of silence."""
         machine = self.world.machines[node]
         known = machine.node
         assert known is not None
 
         async def request(query: LeaderRequest) -> Any:
             if known.leader is None:
-                raise NotPermitted("nobody leads")
+                raise NotPermitted("no quorum")
             return vars(self.world.answered(machine.request(query)).findings)
 
         daemon: Any = SimpleNamespace(
@@ -83,7 +85,7 @@ def two(seed: int = 3) -> Watched:
 
 
 def without_a_leader() -> Watched:
-    """Two of five live, and reach the partition."""
+    """Return a cluster in which two of five nodes are up and reach the partition."""
     watched = Watched(World(seed=4).nodes("n1", "n2", "n3", "n4", "n5").disk("disk1").settle().run(10)).run(10)
     for key in ("n3", "n4", "n5"):
         watched.world.power_off(key)
@@ -91,7 +93,7 @@ def without_a_leader() -> Watched:
 
 
 def never_seen() -> Watched:
-    """n2 has had no path to the partition since it was switched on."""
+    """Return a cluster in which n2 has had no path to the partition since it was switched on."""
     world = World(seed=5).nodes("n1", "n2").disk("disk1").group("web", on="n1").build()
     world.partitions["disk1"].unreachable.add("n2")
     return Watched(world.settle()).run(30)

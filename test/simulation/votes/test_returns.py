@@ -1,4 +1,4 @@
-"""A host that comes back: with something running, from a backup, or when another has been taken for it."""
+"""A host rejoins: with a group still active, from a backup, or after another host has taken its name."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from simulation.world import World
 
 @pytest.mark.parametrize("stops_s", [0.5, 8.0])
 def test_what_came_up_with_a_host_is_stopped_before_another_takes_it(stops_s: float) -> None:
-    """However long that takes: its earlier boot is silent meanwhile, and the lease of that has run out."""
+    """The stop may take any time, although the earlier boot is silent and its lease has expired."""
     world = three().group("web", on="n3").settle().run(5)
     if world.leader() == "n3":
         world.lead_elsewhere("n3")
@@ -20,7 +20,7 @@ def test_what_came_up_with_a_host_is_stopped_before_another_takes_it(stops_s: fl
 
 
 def test_it_is_waited_for_also_when_the_earlier_boot_was_deposed_before() -> None:
-    """And so it is where no node could take the group until then."""
+    """This also holds if no node could take the group until then."""
     world = World(seed=1, drift=0.0).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n3", nodes=("n3", "n2"))
     world.settle().run(5).lead_elsewhere("n3").power_off("n2").power_off("n3").run(8)
     assert world.entry("web").state == "offline"
@@ -32,7 +32,7 @@ def test_it_is_waited_for_also_when_the_earlier_boot_was_deposed_before() -> Non
 
 
 def two_with_disks() -> World:
-    """n1 is put back from a backup of everything, and n2 is off: n1 leads with the disks."""
+    """Return a cluster in which n1 was restored from a full backup and n2 is off, so that n1 leads with the disks."""
     world = World(seed=1, drift=0.0).nodes("n1", "n2").disk("d1").disk("d2").disk("d3").group("web", on="n1")
     world.settle().run(5)
     put_back = backup(world, "n1")
@@ -53,7 +53,7 @@ def test_where_it_leads_it_is_a_member_when_the_other_comes() -> None:
 
 
 def test_an_operators_word_frees_what_the_earlier_boot_of_the_leaders_own_host_had() -> None:
-    """Its fence is required, but its device would end the boot that leads."""
+    """Fencing is required, but the device would end the boot that now leads."""
     world = World(seed=1, drift=0.0).nodes("n1", "n2").disk("d1").disk("d2").disk("d3").group("web", on="n1")
     world.recovery(fencing="required").fence("n1").settle().run(5)
     put_back = backup(world, "n1")
@@ -67,7 +67,7 @@ def test_an_operators_word_frees_what_the_earlier_boot_of_the_leaders_own_host_h
 
 
 def test_a_host_put_back_with_something_running_stops_it_and_joins() -> None:
-    """Its pulse on the disks, which does not tell of which boot it is, ends with that."""
+    """Its disk heartbeat, which does not identify the boot, ends with that stop."""
     world = three().disk("d1").disk("d2").group("web", on="n3", nodes=("n3",)).settle().run(5)
     world.lead_elsewhere("n3")
     put_back = backup(world, "n3")
@@ -94,7 +94,9 @@ def test_a_host_that_another_was_taken_for_is_told_to_reboot_and_joins_then() ->
 def test_what_does_not_stop_there_keeps_no_other_group_from_going_elsewhere(
     policy: str, fencing: str, off_s: float
 ) -> None:
-    """Nor where its fence is required: the earlier boot is over when the same host has booted again."""
+    """This also holds where fencing is required, because a new boot of the same host proves that the earlier one has
+    ended.
+    """
     world = three().group("web", on="n3").group("db", on="n3").recovery(on_stop_failed=policy, fencing=fencing)
     world.fence("n3").settle().run(5).lead_elsewhere("n3")
     world.devices["n3"].failing = True

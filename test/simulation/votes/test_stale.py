@@ -1,4 +1,4 @@
-"""What is of an earlier boot, or of an earlier time, and is told now: nothing is taken from anybody for it."""
+"""Frames from an earlier boot or an earlier leadership cost no node its groups or its vote."""
 
 import pytest
 
@@ -9,12 +9,15 @@ from sundog.core.ledger.frames import NO_BALLOT, Heartbeat, Refused
 
 
 def beats(node: str, to: str = "") -> Wanted:
-    """Heartbeats of a node, to one other or to any."""
+    """Return a filter for the heartbeats of a node, to one recipient or to any."""
     return lambda sender, other, body: sender.key == node and to in ("", other) and type(body) is Heartbeat
 
 
 def booted_again(world: World) -> Frame:
-    """web runs on the second boot of n3, n1 leads; a heartbeat of the first boot is still on its way."""
+    """Run web on the second boot of n3, with n1 as leader.
+
+    Return a heartbeat of the first boot that is still in transit.
+    """
     world.group("web", on="n3").settle().run(5)
     assert world.leader() == "n1"
     world.ask("move", "web", "n2", at="n1")
@@ -52,7 +55,10 @@ def test_nor_does_it_take_the_place_of_a_fence_that_fails() -> None:
 
 @pytest.mark.usefixtures("first_release")
 def test_a_new_leader_acts_on_no_heartbeat_from_before_it_led() -> None:
-    """n2 has one in which web has stopped on n3; it has been adopted, started again and run for long since."""
+    """n2 has a heartbeat that reports web as stopped on n3.
+
+    Since then, web was adopted, restarted, and has run for long.
+    """
     world = three().group("web", on="n3").settle().run(5)
     assert world.leader() == "n1"
     world.slowness = 0.2
@@ -108,7 +114,7 @@ def test_nor_does_it_cost_the_later_boot_its_vote_when_that_has_been_deposed() -
 
 
 def copy_of_the_owner(world: World) -> None:
-    """n3 runs web and is frozen; a copy of its host, with all that it kept, is switched on in its place."""
+    """Freeze n3 while it runs web, and switch on a clone of its host, with all its files, in its place."""
     world.group("web", on="n3").settle().run(5)
     if world.leader() == "n3":
         world.lead_elsewhere("n3")
@@ -139,7 +145,10 @@ def test_nor_once_its_daemon_has_been_started_as_often_as_the_owners() -> None:
 
 
 def test_a_heartbeat_that_was_meant_for_the_leaders_earlier_leadership_admits_nobody() -> None:
-    """n5 has been deposed, with web, and is suspended: admitted by it, n5 would have a lease when it goes on."""
+    """n5 was evicted while it ran web, and is paused.
+
+    If the heartbeat admitted it, n5 would hold a lease when it resumes.
+    """
     world = World(seed=1, drift=0.0).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n2", nodes=("n2", "n5"))
     world.settle().run(5)
     assert world.leader() == "n1"
@@ -170,7 +179,10 @@ def test_a_refusal_for_good_from_before_a_node_was_admitted_does_not_make_it_lea
 
 
 def test_a_late_frame_of_the_boot_before_does_not_make_a_host_leave() -> None:
-    """n4 has booted while there was no leader, and n1 has heard it for long when it leads; who does is up to chance."""
+    """n4 has rebooted while there was no leader, and n1 has heard it for long when n1 is elected.
+
+    The winner is random.
+    """
     led = 0
     for apart_s in (2.5, 3.0, 3.5, 4.0, 4.5, 5.0):
         world = three().nodes("n4", votes=0).settle().run(5)
@@ -190,7 +202,7 @@ def test_a_late_heartbeat_of_a_boot_that_was_never_admitted_costs_nobody_a_vote(
     world.power_off("n3").run(5)
     with tapped(
         world, lambda sender, to, body: beats("n3")(sender, to, body) and body.ballot > NO_BALLOT, lost=True
-    ) as kept:  # those before tell the leader that it is there
+    ) as kept:  # the earlier ones tell the leader that n3 is up
         world.boot("n3").run(until=lambda: bool(kept)).power_off("n3")
     late = kept[0]
     world.boot("n3").run(until=lambda: world.joined("n3")).run(5).cut("n3").run(5)

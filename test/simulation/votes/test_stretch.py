@@ -1,4 +1,4 @@
-"""Time-outs change, and coordinators end, while groups run: nobody is reset for it, and nothing runs twice."""
+"""Timeouts change, and coordinators are detached, while groups run. No host is reset, and no group runs twice."""
 
 from dataclasses import replace
 
@@ -32,7 +32,7 @@ def is_plain(world):
 
 
 def detached(world, node):
-    """Its coordinator has ended, and then the suspension."""
+    """Detach the node, end its coordinator, and then end the suspension."""
     machine = world.machines[node]
     assert world.answered(suspend(machine)).ok and world.answered(detach(machine)).ok
     world.run(until=lambda: machine.deadline is None).kill_daemon(node, None)
@@ -83,7 +83,7 @@ def test_a_host_that_was_off_while_the_timeout_changed_gets_the_new_one():
 
 def test_a_node_that_carries_on_alone_gives_itself_no_longer_lease():
     world = site("pings").power_off("n2")
-    stretch(world.machines["n1"], 5)  # before it has noticed
+    stretch(world.machines["n1"], 5)  # before it has noticed that n2 is down
     world.run(3 * L)
     assert world.machines["n1"].leased_by == Timing(L)
     assert "alone" in world.answered(stretch(world.machines["n1"], 3)).text

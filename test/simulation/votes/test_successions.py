@@ -1,4 +1,4 @@
-"""The death of a leader alone costs nobody a group but the leader, whoever had not heard it before."""
+"""The death of a leader costs no other node its groups, even if some nodes had lost contact with that leader."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Nodes with another `timing.timeout` than the rest: they hear each other no more, and no group has two owners."""
+"""Nodes with different values of `timing.timeout` no longer hear each other, and still no group has two owners."""
 
 import pytest
 
@@ -10,14 +10,14 @@ SHORT_S = 2.0
 
 
 class Site(World):
-    """All have LONG_S at first."""
+    """A world in which all nodes begin with the timeout LONG_S."""
 
     def __init__(self, seed: int, *nodes: str) -> None:
         super().__init__(seed, LONG_S)
         self.nodes(*nodes)
 
     def restarted(self, timeout_s: float, *keys: str) -> "Site":
-        """An operator writes another timeout into the file of these nodes and restarts their coordinators."""
+        """Write another timeout into the file of these nodes and restart their coordinators, as an operator might."""
         for key in keys:
             self.machines[key].timeout_s = timeout_s
             self.kill_daemon(key)
@@ -53,7 +53,7 @@ def test_what_a_disk_keeps_tells_of_a_longer_timeout_that_a_node_has_missed(seed
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("forgotten", ["n1", "n3"])
 def test_a_majority_with_a_shorter_timeout_waits_for_the_lease_of_who_was_forgotten(forgotten: str, seed: int) -> None:
-    """n1 leads before."""
+    """n1 is the leader before the change."""
     world = Site(seed, "n1", "n2", "n3")
     world.group("web", on=forgotten).settle().run(5)
     world.restarted(SHORT_S, *{"n1", "n2", "n3"} - {forgotten})
@@ -73,7 +73,7 @@ def test_of_two_with_a_ping_arbiter_only_the_one_with_the_earlier_timeout_goes_o
 
 @pytest.mark.parametrize("seed", range(8))
 def test_a_leader_that_loses_its_disk_keeps_its_groups_for_the_whole_of_its_longer_lease(seed: int) -> None:
-    """n2 may lead before that is over, and takes nothing yet."""
+    """n2 may be elected before that lease expires, but takes no group yet."""
     world = Site(seed, "n1", "n2")
     world.disk("third").group("web", on="n1").settle().run(5)
     world.lead_elsewhere("n2").restarted(SHORT_S, "n2").run(10)
@@ -83,7 +83,9 @@ def test_a_leader_that_loses_its_disk_keeps_its_groups_for_the_whole_of_its_long
 
 @pytest.mark.parametrize("seed", range(8))
 def test_leases_by_the_longer_timeout_are_waited_for_before_a_ballot_and_not_only_after(seed: int) -> None:
-    """n1 starts again and shows that it leads no more; n2, which may lead then, starts again and finds its own L."""
+    """n1 restarts and shows that it no longer leads. n2, which may then lead, restarts and finds only its
+    own timeout.
+    """
     world = Site(seed, "n1", "n2")
     world.disk().group("web", on="n1").settle().run(5)
     world.lead_elsewhere("n2").restarted(SHORT_S, "n2").run(10)
@@ -106,7 +108,10 @@ def test_two_with_a_ping_arbiter_begin_with_a_new_timeout_though_one_has_lost_it
 
 @pytest.mark.parametrize("seed", range(6))
 def test_who_has_promised_its_vote_to_another_timeout_does_not_go_on_alone_with_the_old_one(seed: int) -> None:
-    """Of two with a new L one gives the other its vote, dies before it accepts the ledger, and gets its old L back."""
+    """Both nodes get a new timeout.
+
+    One promises the other its vote, dies before it accepts the ledger, and gets the old timeout back.
+    """
     world = Site(seed, "n1", "n2")
     world.arbiter(honest=False).group("web", on="n1").group("db", on="n2").settle().run(5)
     assert world.pings is not None
@@ -125,7 +130,7 @@ def test_who_has_promised_its_vote_to_another_timeout_does_not_go_on_alone_with_
 
 @pytest.mark.parametrize("rate", [0.95, 1.0, 1.05])
 def test_a_host_paused_past_its_lease_has_until_the_deadline_that_its_longer_timeout_set(rate: float) -> None:
-    """Failfast keeps that deadline when the coordinator starts again with a shorter L, whatever the clock is off."""
+    """Failfast keeps that deadline when the coordinator restarts with a shorter timeout, whatever the clock's drift."""
     world = Site(0, "n1", "n2", "n3").group("web", on="n1").build()
     world.machines["n1"].clock.rate = rate
     world.settle().run(5).restarted(SHORT_S, "n1").run(1)

@@ -1,4 +1,4 @@
-"""Who votes, changed while groups run; and holders that have lost what they kept: no vote until they are taken in."""
+"""The voters change while groups run, and a voter that has lost its store has no vote until it is added again."""
 
 from dataclasses import replace
 
@@ -26,9 +26,9 @@ def with_voters(cluster: Cluster, nodes: tuple[str, ...], disks: tuple[str, ...]
 
 
 def change(world: World, nodes: tuple[str, ...], disks: tuple[str, ...] = (), at: str = "n1") -> None:
-    """Apply it, and wait until the ledger names these holders alone."""
-    told = world.answered(world.apply(with_voters(world.cluster, nodes, disks), at))
-    assert told.ok, told.text
+    """Apply a configuration with these voters, and wait until the ledger names only them."""
+    reply = world.answered(world.apply(with_voters(world.cluster, nodes, disks), at))
+    assert reply.ok, reply.text
     world.run(until=lambda: set(world.voters()) == {*nodes, *disks} and world.voters_are_whole())
 
 
@@ -64,7 +64,7 @@ REPLACED = (("disk1",), ("disk1", "disk2"), ("disk2",))
 
 
 def replaced(seed: int, stage: int) -> World:
-    """Two nodes, and a disk that is being replaced: the new one is added, then the old one removed."""
+    """Return two nodes at a stage of replacing their quorum disk: the new one is added, then the old one is removed."""
     world = World(seed).nodes("n1", "n2").disk("disk1").group("web", on="n1").settle().run(5)
     for disks in REPLACED[1 : stage + 1]:
         change(world, ("n1", "n2"), disks)
@@ -74,7 +74,7 @@ def replaced(seed: int, stage: int) -> World:
 
 
 def survives(world: World, dead: str) -> None:
-    """The other node goes on with the group, and nothing is reset."""
+    """Power off one node, and assert that the other runs the group and that no host is reset."""
     alive = "n2" if dead == "n1" else "n1"
     world.power_off(dead).run(until=lambda: world.online("web") == alive, within_s=6.0)
     world.run(10)
@@ -121,8 +121,8 @@ def test_a_dead_disk_is_replaced_while_groups_run() -> None:
 
 def test_a_set_of_which_no_majority_answers_is_refused_with_the_reason() -> None:
     world = World(1).nodes("n1", "n2").disk().group("web", on="n1").settle().run(5).power_off("n2").run(5)
-    told = world.answered(world.apply(with_voters(world.cluster, ("n1", "n2")), "n1"))
-    assert not told.ok and "silent: n2" in told.text
+    reply = world.answered(world.apply(with_voters(world.cluster, ("n1", "n2")), "n1"))
+    assert not reply.ok and "silent: n2" in reply.text
 
 
 def test_a_set_of_new_holders_that_never_answer_is_waited_for_and_nothing_stops() -> None:
@@ -141,7 +141,10 @@ def test_a_node_whose_vote_file_is_lost_is_taken_in_again_with_its_new_life(worl
 
 
 def test_a_node_that_forgot_gives_a_cut_off_one_no_majority(world: World) -> None:
-    """n3 acknowledged what n1 and n2 agreed on; without its memory it must not help n2 to another truth."""
+    """n3 acknowledged the ledger that n1 and n2 agreed on.
+
+    Without its store, it must not help n2 to choose a different one.
+    """
     world.settle().run(5).kill_daemon("n3", None)
     world.machines["n3"].lose_vote_file()
     world.power_off("n1").run(1).boot("n3").machines["n3"].start_daemon()
@@ -197,14 +200,16 @@ def test_a_disk_labelled_anew_is_taken_in_again() -> None:
 def test_a_holder_that_has_forgotten_the_first_ledger_gives_no_majority_to_one_that_never_had_it() -> None:
     world = World(1).nodes("n1", "n2", "n3").group("web", on="n2").settle()
     world.power_off("n1").power_off("n2").power_off("n3").machines["n3"].lose_vote_file()
-    world.machines["n1"].stored = Stored(life="n1.anew")  # the host was installed anew
+    world.machines["n1"].stored = Stored(life="n1.anew")  # the host was reinstalled
     world.invariants.forgot(world.machines["n1"])
     world.boot("n1").boot("n3").run(30)
     assert world.leader() is None and not world.active_on("web")
 
 
 def test_while_a_change_of_voters_waits_those_of_now_stand_for_leader_without_delay(world: World) -> None:
-    """Whom the configuration wants no more has its vote until the change is in force: no owner may lose its lease."""
+    """A node that the configuration no longer names keeps its vote until the change is complete, so that no owner loses
+    its lease.
+    """
     world.settle().run(5).lead_elsewhere("n1")
     leader = world.leader() or ""
     ask = world.apply(with_voters(world.cluster, (leader,), ("disk1", "disk2")), leader)
@@ -218,7 +223,7 @@ def test_while_a_change_of_voters_waits_those_of_now_stand_for_leader_without_de
 
 @pytest.mark.parametrize("again", ["host", "daemon"])
 def test_a_host_put_back_as_a_whole_gives_no_majority_to_one_that_has_missed_a_change(world: World, again: str) -> None:
-    """n1 and n3 have moved web while n2 was cut off; n1 dies, and n3 comes back from before that."""
+    """n1 and n3 take web offline while n2 is cut off. Then n1 dies, and n3 returns from an earlier backup."""
     put_back = backup(world.settle().run(5), "n3")
     if again == "host":
         world.power_off("n3").boot("n3").run(10)
@@ -235,7 +240,7 @@ def test_a_host_put_back_as_a_whole_gives_no_majority_to_one_that_has_missed_a_c
 
 
 def test_a_node_that_missed_that_disks_vote_leads_alone_with_them() -> None:
-    """It has the configuration that names them, and no ledger that does; the others are off."""
+    """Its configuration names the disks, but its ledger does not. The other nodes are off."""
     world = World(1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5).lead_elsewhere("n1")
     world.disk_fails("disk1").disk_fails("disk2")
     assert world.answered(world.apply(with_voters(world.cluster, ("n1", "n2", "n3"), ("disk1", "disk2")), "n2")).ok
