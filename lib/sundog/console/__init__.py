@@ -1,1 +1,1 @@
-"""The web console: an API over the control sockets of clusters, and pages on it. No cluster function needs it."""
+"""The web console: an HTTP API over the control sockets of clusters, and a web page. The cluster works without it."""

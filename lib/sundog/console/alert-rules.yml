@@ -8,10 +8,10 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Prometheus has no metrics of Sundog
-          description: No console is scraped. Check 'svcs -x sundog/console', the token and the certificate.
+          summary: Prometheus receives no metrics from Sundog
+          description: No console is being scraped. Check 'svcs -x sundog/console', the token and the certificate.
 
-      # After a cluster is removed on purpose, this ends by itself in a day.
+      # After a cluster is removed on purpose, this alert resolves after a day.
       - alert: SundogClusterMetricsAbsent
         expr: |
           max by (cluster) (count_over_time(sundog_cluster_reachable[1d]))
@@ -21,14 +21,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The metrics of cluster {{ $labels.cluster }} have stopped
-          description: No console of this cluster is scraped. Check 'svcs -x sundog/console' on its hosts.
+          description: No console of this cluster is being scraped. Check 'svcs -x sundog/console' on its nodes.
 
       - alert: SundogClusterUnreachable
         expr: max by (cluster) (sundog_cluster_reachable) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No coordinator of cluster {{ $labels.cluster }} answers
+          summary: No coordinator of cluster {{ $labels.cluster }} responds
           description: The cluster's health is unknown. Run 'svcs -x sundog' on its nodes.
 
       - alert: SundogHealthUnknown
@@ -36,7 +36,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Cluster {{ $labels.cluster }} reports no health
+          summary: Cluster {{ $labels.cluster }} does not report its health
           description: Its coordinator runs an earlier version of Sundog. Upgrade it; until then its problems raise no alert here.
 
       - alert: SundogScrapeIncomplete
@@ -45,7 +45,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Cluster {{ $labels.cluster }} does not report its {{ $labels.part }} in time
-          description: Those metrics are missing. Check the load of the nodes, and 'sundog log'.
+          description: These metrics are missing. Check the load of the nodes, and 'sundog log'.
 
   - name: sundog-health
     rules:
@@ -65,7 +65,7 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: Cluster {{ $labels.cluster }} has one critical problem after another
+          summary: Cluster {{ $labels.cluster }} has recurring critical problems
           description: Run 'sundog health' and 'sundog incident list' on a node.
 
       # Lost redundancy, and checks or daemons whose state is unknown.
@@ -97,5 +97,5 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Cluster {{ $labels.cluster }} does not deliver to its alert channel {{ $labels.alert }}
+          summary: Cluster {{ $labels.cluster }} has undelivered alerts for channel {{ $labels.alert }}
           description: Run 'sundog alert list' for the cause.

@@ -1,4 +1,7 @@
-"""The web API: clusters, their operations and their events. The coordinator that is asked decides on rights."""
+"""The web API's routes for clusters, operations and events.
+
+The coordinator that receives a request checks the rights.
+"""
 
 import asyncio
 import time
@@ -24,11 +27,11 @@ from sundog.text import clean
 from sundog.version import VERSION
 
 READ_WITHIN_S = 120.0
-#: The slowest fence device, or a preflight on all hosts.
+#: Long enough for the slowest fence device, or for a preflight on all nodes.
 ACT_WITHIN_S = 900.0
 MOST_STREAMS_OF_A_USER = 32
 _KEEP_ALIVE_S = 5.0
-#: Words that say what was asked for; others may hold a configuration.
+#: The request fields that are written to the journal. Other fields may hold a configuration.
 _JOURNALLED = ("request", "group", "groups", "node", "name", "monitor", "user", "rights", "remove", "reason")
 
 
@@ -48,34 +51,39 @@ async def openapi(request: Request) -> Response:
 
 async def clusters(request: Request) -> Response:
     console = console_of(request)
-    told = [console.feeds[name].told(one) for name, one in (await console.rights(request.state.session.user)).items()]
-    return Response(b'{"ok":true,"clusters":[' + b",".join(told) + b"]}", media_type="application/json")
+    summaries = [console.feeds[name].told(rights) for name, rights in (await console.rights(request.state.session.user)).items()]
+    return Response(b'{"ok":true,"clusters":[' + b",".join(summaries) + b"]}", media_type="application/json")
 
 
 async def operate(request: Request) -> Response:
-    named = request.path_params
-    answer = await ask(request, named["cluster"], {**await body(request), "op": named["op"]})
+    path_params = request.path_params
+    answer = await ask(request, path_params["cluster"], {**await body(request), "op": path_params["op"]})
     if answer.get("code") == "rate-limited":
         raise Refusal(429, answer["error"], answer["remedy"], fields=answer["fields"], **answer["fields"])
-    return answered(answer, 200 if answer["ok"] else 403 if answer.get("denied") else 409)
+    if answer["ok"]:
+        return answered(answer)
+    return answered(answer, 403 if answer.get("denied") else 409)
 
 
 async def ask(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answer:
-    """The cluster's answer to the request's user, which may be a refusal. Raises Refusal."""
+    """Send a request to a cluster on behalf of the logged-in user, and return the reply, which may be an error.
+
+    Raise `Refusal` if the request is invalid or the cluster is unreachable.
+    """
     console = console_of(request)
     user = request.state.session.user
     token = request.state.token
     feed = console.feed(cluster)
     name = _checked(asked)
     person = request.state.session.person
-    way = f"token {token.name}" if token else "console"
-    origin = f"{address_of(request)} ({way}, {person})" if person else f"{address_of(request)} ({way})"
+    channel = f"token {token.name}" if token else "console"
+    origin = f"{address_of(request)} ({channel}, {person})" if person else f"{address_of(request)} ({channel})"
     if name in ("diff", "apply") and asked.get("source"):
-        wrong = await run_in_threadpool(tolerated_error, {**(asked.get("files") or {}), FILE: asked["source"]})
-        if wrong:
-            raise Refusal(409, f"{wrong['file']}:{wrong['line']}: {wrong['text']}", wrong["remedy"])
-    acts = OPERATIONS[name].right != READ
-    outcome = "no answer"
+        problem = await run_in_threadpool(tolerated_error, {**(asked.get("files") or {}), FILE: asked["source"]})
+        if problem:
+            raise Refusal(409, f"{problem['file']}:{problem['line']}: {problem['text']}", problem["remedy"])
+    is_action = OPERATIONS[name].right != READ
+    outcome = "no reply"
     is_refused = False
     try:
         too_large = earlier_refusal(texts(asked["source"], asked.get("files") or {})) if name == "apply" else None
@@ -84,41 +92,44 @@ async def ask(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answe
             outcome = f"refused: {too_large.what}"
             is_refused = True
             raise Refusal(409, too_large.what, too_large.remedy)
-        answer = await feed.ask({**asked, "as_user": user, "origin": origin}, ACT_WITHIN_S if acts else READ_WITHIN_S)
-        is_refused = not answer["ok"]
-        outcome = "accepted" if answer["ok"] else f"refused: {answer.get('error')}"
-        return answer
+        reply = await feed.ask({**asked, "as_user": user, "origin": origin}, ACT_WITHIN_S if is_action else READ_WITHIN_S)
+        is_refused = not reply["ok"]
+        outcome = "accepted" if reply["ok"] else f"refused: {reply.get('error')}"
+        return reply
     except Unreachable as error:
         is_refused = isinstance(error, NotSent)
-        unsure = "; the request may have been carried out" if acts and not isinstance(error, NotSent) else ""
-        raise Refusal(502, f"cluster {cluster}: {error.what}{unsure}", error.remedy) from None
+        caveat = "; the request may have been carried out" if is_action and not isinstance(error, NotSent) else ""
+        raise Refusal(502, f"cluster {cluster}: {error.what}{caveat}", error.remedy) from None
     finally:
-        if acts:
-            words = "".join(f" {key}={clean(str(asked[key]), 100)}" for key in _JOURNALLED if asked.get(key))
+        if is_action:
+            details = "".join(f" {key}={clean(str(asked[key]), 100)}" for key in _JOURNALLED if asked.get(key))
             console.tell(
                 "CONSOLE-ACTION",
                 "notice",
-                f"{cluster}: {name}{words}: {outcome}",
+                f"{cluster}: {name}{details}: {outcome}",
                 user,
                 origin,
                 {"op": name, "refused": is_refused},
             )
 
 
-def _checked(asked: Mapping[str, Any]) -> str:
-    """The operation's name. A misspelt word is refused: left out, `group` would mean the whole cluster."""
-    name = str(asked["op"])
-    known = offered()
-    if name not in known:
-        raise Refusal(404, f"there is no operation {name[:80]}", f"one of {', '.join(sorted(known))}")
-    takes = f"{name} takes {', '.join(known[name].words) or 'no words'}"
-    for key in asked:
-        if key not in ("op", "by", *known[name].words) and (key, asked[key]) != ("follow", False):
-            raise Refusal(400, f"unknown word {key[:80]!r}", takes)
+def _checked(payload: Mapping[str, Any]) -> str:
+    """Validate a request, and return the operation's name.
+
+    An unknown field is refused: if a misspelt `group` were ignored, the request would apply to the whole cluster.
+    """
+    name = str(payload["op"])
+    operations = offered()
+    if name not in operations:
+        raise Refusal(404, f"there is no operation {name[:80]}", f"one of {', '.join(sorted(operations))}")
+    usage = f"{name} takes {', '.join(operations[name].words) or 'no fields'}"
+    for key in payload:
+        if key not in ("op", "by", *operations[name].words) and (key, payload[key]) != ("follow", False):
+            raise Refusal(400, f"unknown field {key[:80]!r}", usage)
     try:
-        understood(dict(asked))
+        understood(dict(payload))
     except BadRequest as error:
-        raise Refusal(400, error.what, takes) from None
+        raise Refusal(400, error.what, usage) from None
     return name
 
 
@@ -126,57 +137,57 @@ async def events(request: Request) -> Response:
     console = console_of(request)
     session = request.state.session
     if len(console.streams.get(session.user, ())) >= MOST_STREAMS_OF_A_USER:
-        raise Refusal(429, f"{session.user} has {MOST_STREAMS_OF_A_USER} pages open", "close some")
+        raise Refusal(429, f"{session.user} has {MOST_STREAMS_OF_A_USER} pages open", "close some of them")
     return StreamingResponse(
         _events(console, session), media_type="text/event-stream", headers={"X-Accel-Buffering": "no"}
     )
 
 
 async def _events(console: Console, session: Session) -> AsyncIterator[bytes]:
-    """Nothing is queued: a slow reader gets the newest state when it reads again."""
-    news = asyncio.Event()
+    """Yield server-sent events. Nothing is queued: a slow client gets the latest state when it reads again."""
+    changed = asyncio.Event()
     sent: dict[str, tuple[int, Any]] = {}
-    console.streams.setdefault(session.user, set()).add(news)
+    console.streams.setdefault(session.user, set()).add(changed)
     try:
         yield b"retry: 1000\n\n"
         await console.rights(session.user)
         alive_at = time.monotonic()
         while True:
-            news.clear()
+            changed.clear()
             if not console.sessions.lasts(session):
                 yield b"event: ended\ndata: {}\n\n"
                 return
             for name, feed in console.feeds.items():
                 rights = feed.known_rights(session.user)
-                lost = rights is not None and not rights.some
-                state = 0 if lost else feed.serial, rights
-                if sent.get(name, state if lost else None) != state:
+                has_no_rights = rights is not None and not rights.some
+                state = 0 if has_no_rights else feed.serial, rights
+                if sent.get(name, state if has_no_rights else None) != state:
                     sent[name] = state
                     yield b"event: cluster\ndata: " + feed.told(rights) + b"\n\n"
             if time.monotonic() >= alive_at:
                 alive_at = time.monotonic() + _KEEP_ALIVE_S
-                # A comment would not reach the page's script.
+                # This is an event, because the page's script cannot see an SSE comment.
                 yield f'event: alive\ndata: {{"version":"{VERSION}"}}\n\n'.encode()
             with suppress(asyncio.TimeoutError):
-                await within(news.wait(), alive_at - time.monotonic())
+                await within(changed.wait(), alive_at - time.monotonic())
     finally:
-        console.streams[session.user].discard(news)
+        console.streams[session.user].discard(changed)
 
 
 async def relay(request: Request) -> Response:
-    """For another console: one request to the coordinator of this host, and the lines of its answer."""
+    """Forward another console's request to the local coordinator, and stream the lines of its reply."""
     console = console_of(request)
-    asked = await body(request)
+    payload = await body(request)
     endpoint = console.feed(request.path_params["cluster"]).endpoints[0]
-    name = str(asked.get("op"))
+    name = str(payload.get("op"))
     if not isinstance(endpoint, Local):
-        raise Refusal(404, "this console's host is not in that cluster", "name the consoles of the cluster's own hosts")
-    if name not in (*offered(), "watch") or "as_user" not in asked and OPERATIONS[name].right != READ:
-        raise Refusal(403, f"a console may not ask for {name[:80]} here")
-    asked["origin"] = f"{asked.get('origin', '')!s:.80} by way of {request.state.token.name} at {address_of(request)}"
+        raise Refusal(404, "this console's host is not in that cluster", "list the consoles on the cluster's own nodes in console.yaml")
+    if name not in (*offered(), "watch") or "as_user" not in payload and OPERATIONS[name].right != READ:
+        raise Refusal(403, f"a console may not relay {name[:80]}")
+    payload["origin"] = f"{payload.get('origin', '')!s:.80} by way of {request.state.token.name} at {address_of(request)}"
     stack = AsyncExitStack()
     try:
-        reader = await stack.enter_async_context(endpoint.open(asked))
+        reader = await stack.enter_async_context(endpoint.open(payload))
     except Unreachable as error:
         raise Refusal(502, error.what, error.remedy) from None
 

@@ -1,4 +1,4 @@
-"""The console's application, and the HTTPS server that runs it."""
+"""The console's ASGI application, and the HTTPS server that runs it."""
 
 import asyncio
 import socket
@@ -43,19 +43,19 @@ async def _refused(request: Request, error: Any) -> Response:
 
 
 async def _defect(request: Request, error: Exception) -> Response:
-    response = Refusal(500, "a defect of the console has ended the request", "see 'svcs -L sundog/console'").response()
-    # Starlette sends this answer from outside of all middleware.
+    response = Refusal(500, "internal error in the console", "see 'svcs -L sundog/console'").response()
+    # Starlette sends this response from outside all middleware.
     response.headers.update(HEADERS)
     return response
 
 
 class _Connection(H11Protocol):
-    """uvicorn by itself waits for ever for a request, and lets one address take all connections."""
+    """A connection with a request timeout and a limit for each client address. uvicorn has neither."""
 
     def connection_made(self, transport: Any) -> None:
         super().connection_made(transport)
         self._patience = self.loop.call_later(REQUEST_WITHIN_S, self._overdue)
-        addresses = [one.client and one.client[0] for one in self.connections if isinstance(one, _Connection)]
+        addresses = [connection.client and connection.client[0] for connection in self.connections if isinstance(connection, _Connection)]
         if addresses.count(self.client and self.client[0]) > MOST_OF_AN_ADDRESS:
             transport.abort()
 
@@ -90,12 +90,12 @@ class Server(uvicorn.Server):
             )
         )
         self.config.load()
-        # The key was read as root, and its file may be closed to this process now.
+        # The key was read as root, and this process may no longer be able to read its file.
         self.config.ssl = certificate
         self._console = console
 
     async def live(self, listener: socket.socket) -> None:
-        """Until `should_exit`, which SIGTERM sets. A feed that fails ends the console, and SMF restarts it."""
+        """Serve until SIGTERM sets `should_exit`. If a cluster feed fails, the console exits and SMF restarts it."""
         tasks = [
             asyncio.ensure_future(work)
             for work in (self.serve([listener]), *(feed.follow() for feed in self._console.feeds.values()))
@@ -107,7 +107,7 @@ class Server(uvicorn.Server):
                 task.cancel()
 
     async def shutdown(self, sockets: Optional[list[socket.socket]] = None) -> None:
-        # Streams never end by themselves.
+        # Event streams never end on their own.
         for connection in list(self.server_state.connections):
             connection.transport.abort()
         await super().shutdown(sockets)

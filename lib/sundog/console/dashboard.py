@@ -1,4 +1,4 @@
-"""The dashboard for Grafana, as `sundog-console --dashboard` prints it. Pure."""
+"""Builds the Grafana dashboard that `sundog-console --dashboard` prints."""
 
 from typing import Any
 
@@ -12,7 +12,7 @@ _PLOT_HEIGHT = 8
 
 
 def _of(metric: str, by: str = "", only: str = "") -> str:
-    """Several consoles may show one cluster: `max` counts it once."""
+    """Return the PromQL query for a metric. `max` counts a cluster once even if several consoles export it."""
     labels = ", ".join(["cluster", *by.split()])
     filters = ", ".join(['cluster=~"$cluster"', *only.split()])
     return f"max by ({labels}) (sundog_{metric}{{{filters}}})"
@@ -25,31 +25,31 @@ def _count_in_state(metric: str, by: str, state: str) -> str:
 
 _MONITOR = "group monitor node"
 _DAY = 'window="1d"'
-#: Title -> a count that is 0 while all is well.
+#: The query of each counter panel by title. Every count is 0 in a healthy cluster.
 _COUNTS = {
     "Clusters critical": _count_in_state("cluster_health", "", "critical"),
     "Clusters degraded": _count_in_state("cluster_health", "", "degraded"),
     "Clusters stopped": _count_in_state("cluster_health", "", "stopped"),
     "Clusters unreachable": f"sum(1 - {_of('cluster_reachable')})",
     "Clusters without a leader": f"sum(1 - {_of('cluster_has_leader')})",
-    "Hosts down": f"sum(1 - {_of('node_up', 'node')})",
-    "Groups away": f"sum({_of('group_wanted', 'group')} > bool {_of('group_online', 'group')})",
+    "Nodes down": f"sum(1 - {_of('node_up', 'node')})",
+    "Groups down": f"sum({_of('group_wanted', 'group')} > bool {_of('group_online', 'group')})",
     "Groups unhealthy": f"sum({_of('group_ill', 'group')})",
-    "Link paths down": f"sum(1 - {_of('link_up', 'link from to')})",
+    "Heartbeat paths down": f"sum(1 - {_of('link_up', 'link from to')})",
     "Monitors failing": _count_in_state("monitor_state", _MONITOR, "bad"),
     "Monitors unknown": _count_in_state("monitor_state", _MONITOR, "unknown"),
     "Alerts waiting": f"sum({_of('alert_waiting', 'alert')} - {_of('alert_held', 'alert')})",
 }
-#: Title -> query, labels of the legend, unit.
+#: The query, legend labels and unit of each plot by title.
 _PLOTS = {
     "Problems by severity": (_of("cluster_problems", "severity"), "severity", "none"),
-    "Groups by host": (_of("node_groups", "node"), "node", "none"),
-    "Votes to spare": (f"sum by (cluster) ({_of('vote_answering', 'holder')}) - {_of('votes_needed')}", "", "none"),
+    "Groups by node": (_of("node_groups", "node"), "node", "none"),
+    "Votes above quorum": (f"sum by (cluster) ({_of('vote_answering', 'holder')}) - {_of('votes_needed')}", "", "none"),
     "Age of the health reports": (_of("report_age_seconds", "node"), "node", "s"),
-    "Failovers within a day": (f"topk(10, {_of('group_failovers', 'group', _DAY)})", "group", "none"),
-    "Time away within a day": (f"topk(10, {_of('group_away_seconds', 'group cause', _DAY)})", "group cause", "s"),
+    "Failovers in the last day": (f"topk(10, {_of('group_failovers', 'group', _DAY)})", "group", "none"),
+    "Downtime in the last day": (f"topk(10, {_of('group_away_seconds', 'group cause', _DAY)})", "group cause", "s"),
     "Slowest monitors": (f"topk(10, {_of('monitor_duration_seconds', _MONITOR)})", _MONITOR, "s"),
-    "Monitors nearest to their limit": (
+    "Monitors closest to their timeout": (
         f"topk(10, {_of('monitor_duration_seconds', _MONITOR)} / {_of('monitor_limit_seconds', _MONITOR)})",
         _MONITOR,
         "percentunit",
@@ -89,7 +89,7 @@ def dashboard() -> dict[str, Any]:
 
 def _count_panels() -> list[Panel]:
     alarming = {"mode": "absolute", "steps": [{"color": "green", "value": None}, {"color": "red", "value": 1}]}
-    # Grafana gives "No data" the colour of the first step: all would be green while the console is down.
+    # Grafana gives "No data" the colour of the first step, so every panel would be green while the console is down.
     unknown = {"type": "special", "options": {"match": "null+nan", "result": {"text": "No data", "color": "#808080"}}}
     width = _GRID_WIDTH // _COUNTS_IN_A_ROW
     panels = []

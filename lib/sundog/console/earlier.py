@@ -1,6 +1,6 @@
-"""Adds today's fields to the answers of a coordinator of an earlier version, which had them only as text.
+"""Adds the current fields to replies from coordinators of earlier versions, which had that data only as text.
 
-The texts of released versions never change. No health is derived here: such a cluster's health is unknown.
+The texts of released versions never change. Health is not derived here: the health of such a cluster is unknown.
 """
 
 from sundog.core.cause.legacy import causes_of
@@ -8,7 +8,7 @@ from sundog.json_types import Answer
 
 
 def complete(answer: Answer) -> Answer:
-    """Fill in the missing fields of a status or of the voters, in place, and return the answer."""
+    """Add the missing fields to a `status` or `quorum` reply in place, and return the reply."""
     status = answer.get("status", {})
     for group in status.get("groups", {}).values():
         if "cause" not in group:
@@ -38,7 +38,10 @@ def _scope(row: Answer) -> dict[str, str]:
 
 
 def is_unhealthy(group: Answer) -> bool:
-    """For `sundog_group_ill` as it was: every node has the ledger's word, and only the owner has the results."""
+    """Return whether a group of an earlier version is unhealthy, for `sundog_group_ill`.
+
+    Every node knows the failure that the ledger records, but only the owner has the check results.
+    """
     results = (*group.get("watch", {}).values(), *group.get("monitors", {}).values())
-    has_failed = any(one["state"] == "bad" and one.get("acts", True) for one in results)
+    has_failed = any(result["state"] == "bad" and result.get("acts", True) for result in results)
     return group["state"] == "online" and (bool(group.get("ill")) or has_failed)

@@ -1,4 +1,7 @@
-"""Ways to a coordinator: its control socket on this host, or the console of its host. Both speak JSON lines."""
+"""Connections to a coordinator: through the local control socket, or through the console on its host.
+
+Both carry JSON lines.
+"""
 
 import asyncio
 import json
@@ -22,15 +25,15 @@ Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
 class Unreachable(SundogError):
-    """No answer came."""
+    """No reply arrived."""
 
 
 class NotSent(Unreachable):
-    """The request has not reached a coordinator, so another one may be asked."""
+    """The request did not reach a coordinator, so it is safe to send it to another one."""
 
 
 async def within(work: Awaitable[T], limit_s: float) -> T:
-    """As asyncio.wait_for, which before Python 3.12 may lose a cancellation."""
+    """Wait like `asyncio.wait_for`, which may lose a cancellation before Python 3.12."""
     task = asyncio.ensure_future(work)
     try:
         await asyncio.wait({task}, timeout=limit_s)
@@ -42,13 +45,14 @@ async def within(work: Awaitable[T], limit_s: float) -> T:
 
 
 def drop(tasks: "Iterable[asyncio.Future[Any]]") -> None:
-    """Cancel them; how they end is of no interest."""
+    """Cancel the tasks, and ignore their results and exceptions."""
     for task in tasks:
         task.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
         task.cancel()
 
 
 class Endpoint:
+    """One way to reach a coordinator. `name` and `remedy` appear in error messages."""
     name: str
     remedy: str
 
@@ -60,11 +64,14 @@ class Endpoint:
 
     @asynccontextmanager
     async def open(self, request: Mapping[str, Any]) -> AsyncIterator[asyncio.StreamReader]:
-        """Send the request; `next` reads its answers. Raises Unreachable."""
+        """Send the request, and yield the stream from which `next` reads the replies.
+
+        Raise `Unreachable` on failure.
+        """
         try:
             reader, writer = await within(self.connect(), CONNECT_S)
         except (OSError, asyncio.TimeoutError) as error:
-            raise NotSent(f"{self.name} does not answer: {_cause(error)}", self.remedy) from None
+            raise NotSent(f"{self.name} does not respond: {_cause(error)}", self.remedy) from None
         try:
             await self.send(json.dumps(request).encode() + b"\n", reader, writer)
             yield reader
@@ -72,7 +79,7 @@ class Endpoint:
             writer.transport.abort()
 
     async def next(self, reader: asyncio.StreamReader) -> Answer:
-        """Raises Unreachable."""
+        """Read the next reply line. Raise `Unreachable` if the connection has closed."""
         try:
             answer = json.loads(await reader.readline())
         except (OSError, ValueError):
@@ -82,11 +89,14 @@ class Endpoint:
         return answer
 
     async def ask(self, request: Mapping[str, Any], within_s: float) -> Answer:
-        """The last line of the answer; those before it are in `entries` or `lines`. Raises Unreachable."""
+        """Send a request, and return the last line of the reply, with earlier lines under `entries` or `lines`.
+
+        Raise `Unreachable` on failure or timeout.
+        """
         try:
             return await within(self._gather(request), within_s)
         except asyncio.TimeoutError:
-            raise Unreachable(f"{self.name} has not answered within {within_s:g} s", self.remedy) from None
+            raise Unreachable(f"{self.name} did not reply within {within_s:g} s", self.remedy) from None
 
     async def _gather(self, request: Mapping[str, Any]) -> Answer:
         before: Answer = {"entries": []} if request["op"] == "log" else {}
@@ -108,7 +118,7 @@ class Local(Endpoint):
 
 
 class Remote(Endpoint):
-    remedy = "see 'svcs -x sundog/console' on that host, and console.yaml on both"
+    remedy = "see 'svcs -x sundog/console' on that host, and console.yaml on both hosts"
 
     def __init__(self, url: str, cluster: str, token: str, trust: ssl.SSLContext) -> None:
         self.name = str(url)
@@ -123,7 +133,7 @@ class Remote(Endpoint):
         )
 
     async def send(self, line: bytes, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        # With HTTP/1.0 the body comes without chunks, as the lines of the control socket do.
+        # With HTTP/1.0 the body is not chunked, so it reads like the lines of the control socket.
         writer.write(
             f"POST /api/v1/relay/{self._cluster} HTTP/1.0\r\nHost: {self._url.netloc}\r\n"
             f"Authorization: Bearer {self._token}\r\nContent-Type: application/json\r\n"
@@ -136,7 +146,7 @@ class Remote(Endpoint):
                 refusal = await within(self.next(reader), CONNECT_S)
                 raise NotSent(f"{self.name}: {refusal.get('error')}", str(refusal.get("remedy", "")))
         except (OSError, EOFError, asyncio.LimitOverrunError, asyncio.TimeoutError) as error:
-            raise Unreachable(f"{self.name} does not answer: {_cause(error)}", self.remedy) from None
+            raise Unreachable(f"{self.name} does not respond: {_cause(error)}", self.remedy) from None
 
 
 def _cause(error: Exception) -> str:
@@ -145,7 +155,7 @@ def _cause(error: Exception) -> str:
     if isinstance(error, socket.gaierror):
         return "its name cannot be resolved"
     if isinstance(error, (FileNotFoundError, ConnectionRefusedError)):
-        return "it does not run, or listens elsewhere"
+        return "it is not running, or listens on another address"
     if isinstance(error, OSError) and not isinstance(error, ssl.SSLError) and (error.errno or 0) > 0:
         return os.strerror(error.errno or 0)
     return str(error) or "timed out"

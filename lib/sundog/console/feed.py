@@ -1,4 +1,7 @@
-"""One cluster as the console knows it: one watch serves all browsers, and moves to another host when its own fails."""
+"""Follows the status of one cluster.
+
+One subscription serves all browsers, and moves to another node if its node fails.
+"""
 
 import asyncio
 import json
@@ -13,26 +16,26 @@ from sundog.json_types import Answer
 PROBE_EACH_S = 0.4
 PROBE_WITHIN_S = 5.0
 ALIVE_WITHIN_S = 10.0
-#: Ages in the status grow without a change that a watcher would hear of.
+#: Ages in the status grow without any change that the subscription would report.
 REFRESH_EACH_S = 5.0
 RIGHTS_KEPT_S = 5.0
 RIGHTS_WITHIN_S = 10.0
-#: The coordinator takes 32 connections of one uid; the watch, probes and other consoles need some.
+#: The coordinator accepts 32 connections for each uid. The subscription, probes and other consoles need some.
 MOST_REQUESTS = 16
 _AGAIN_S = 0.5
-#: The health of a cluster that does not answer, or whose coordinator is too old to report one.
+#: The health of a cluster that is unreachable, or whose coordinator is too old to report it.
 UNKNOWN = "unknown"
 
 
 class Feed:
-    """`changed` is called when `told` may give something else."""
+    """The console's view of one cluster. `changed` is called whenever the result of `told` may have changed."""
 
     def __init__(self, name: str, endpoints: list[Endpoint], changed: Callable[[], None]) -> None:
         self.name = name
         self.endpoints = endpoints
         self._changed = changed
-        self.status: Optional[Answer] = None  # the last one, also when the cluster is unreachable
-        self.error: Optional[str] = "the console has just started, and has no answer yet"
+        self.status: Optional[Answer] = None  # the last status, kept while the cluster is unreachable
+        self.error: Optional[str] = "the console has just started, and has no reply from the cluster yet"
         self.serial = 0  # grows with each change
         self._current = endpoints[0]
         self._whole: Optional[bytes] = None
@@ -41,9 +44,9 @@ class Feed:
         self._room = asyncio.Semaphore(MOST_REQUESTS)
 
     def told(self, rights: Optional[Rights]) -> bytes:
-        """As JSON, for a user with these rights; None: they are not known."""
+        """Return the cluster's state as JSON, filtered for these rights. `rights` is None if they are unknown."""
         if rights is None:
-            return self._json(None, self.error or "the cluster has not told your rights")
+            return self._json(None, self.error or "the cluster has not reported your rights yet")
         if not rights.some:
             return self._json(None, "you have no rights in this cluster")
         if not rights.read:
@@ -57,8 +60,8 @@ class Feed:
         return json.dumps(cluster, separators=(",", ":")).encode()
 
     async def ask(self, request: Mapping[str, Any], within_s: float) -> Answer:
-        """A request is sent at most once. Raises Unreachable."""
-        *others, last = sorted(self.endpoints, key=lambda one: one is not self._current)
+        """Send a request at most once, trying the current endpoint first. Raise `Unreachable` if no reply arrives."""
+        *others, last = sorted(self.endpoints, key=lambda candidate: candidate is not self._current)
         async with self._room:
             for endpoint in others:
                 try:
@@ -68,7 +71,10 @@ class Feed:
             return await self._ask_while_alive(last, request, within_s)
 
     async def _ask_while_alive(self, endpoint: Endpoint, request: Mapping[str, Any], within_s: float) -> Answer:
-        """An operation may take minutes; nobody should wait that long for a host that has lost power."""
+        """Send a request, and give up early if the node stops responding.
+
+        An operation may take minutes, which is too long to wait for a host that has lost power.
+        """
         answer = asyncio.ensure_future(endpoint.ask(request, within_s))
         try:
             while not (await asyncio.wait({answer}, timeout=PROBE_EACH_S))[0]:
@@ -77,21 +83,24 @@ class Feed:
                         await endpoint.ask({"op": "rights"}, ALIVE_WITHIN_S)
                     except Unreachable as error:
                         if not answer.done():
-                            # Never NotSent: the request itself may have arrived.
+                            # Never raise `NotSent` here: the request itself may have arrived.
                             raise Unreachable(error.what, error.remedy) from None
             return complete(answer.result())
         finally:
             drop([answer])
 
     def known_rights(self, user: str) -> Optional[Rights]:
-        """As the cluster has told them last; None: it never has. Old ones are asked for again, without waiting."""
-        at, asking = self._asked.get(user, (float("-inf"), None))
-        if self.error is None and time.monotonic() >= at + RIGHTS_KEPT_S and (asking is None or asking.done()):
+        """Return the user's rights as the cluster last reported them, or None if it never has.
+
+        Expired rights are refreshed in the background.
+        """
+        requested_at, pending = self._asked.get(user, (float("-inf"), None))
+        if self.error is None and time.monotonic() >= requested_at + RIGHTS_KEPT_S and (pending is None or pending.done()):
             self._asked[user] = time.monotonic(), asyncio.ensure_future(self._learn(user))
         return self._rights.get(user)
 
     async def rights(self, user: str) -> Optional[Rights]:
-        """The same, but waits for the answer."""
+        """Return the user's rights like `known_rights`, but wait for a refresh that is under way."""
         self.known_rights(user)
         if user in self._asked and self.error is None:
             await asyncio.shield(self._asked[user][1])
@@ -114,7 +123,7 @@ class Feed:
         self._changed()
 
     async def follow(self) -> None:
-        """Until it is cancelled."""
+        """Follow the cluster's status until cancelled."""
         while True:
             began = time.monotonic()
             try:
@@ -126,7 +135,7 @@ class Feed:
             await asyncio.sleep(began + _AGAIN_S - time.monotonic())
 
     async def _stay(self) -> None:
-        """Follow the current host until it fails or another is better. Raises Unreachable if it never answered."""
+        """Follow the current node until it fails or another is better. Raise `Unreachable` if it never replied."""
         serial = self.serial
         tasks = [asyncio.ensure_future(work(self._current)) for work in (self._watch, self._probe)]
         try:
@@ -138,32 +147,39 @@ class Feed:
             drop(tasks)
 
     async def _best(self) -> tuple[Endpoint, bool]:
-        """The first host that answers and has a leader (True), else any that answers. Raises Unreachable."""
+        """Return the first endpoint that replies and has a leader, or else any that replies, and whether it has a
+        leader.
+
+        Raise `Unreachable` if none replies.
+        """
 
         async def probe(endpoint: Endpoint, after_s: float) -> tuple[Endpoint, bool]:
             await asyncio.sleep(after_s)
             return endpoint, bool(status_of(await endpoint.ask({"op": "status"}, PROBE_WITHIN_S))["leader"])
 
-        # Earlier hosts get a head start, so that the same one is taken while all are well.
-        tasks = [asyncio.ensure_future(probe(one, min(0.1 * index, 1))) for index, one in enumerate(self.endpoints)]
-        found = None
+        # Earlier endpoints get a head start, so that the same one is chosen while all are healthy.
+        tasks = [asyncio.ensure_future(probe(item, min(0.1 * index, 1))) for index, item in enumerate(self.endpoints)]
+        best = None
         errors = []
         try:
             for task in asyncio.as_completed(tasks):
                 try:
-                    found = await task
+                    best = await task
                 except Unreachable as error:
                     errors.append(error)
-                if found and (found[1] or found[0] is not self._current and self._leads()):
+                if best and (best[1] or best[0] is not self._current and self._leads()):
                     break
         finally:
             drop(tasks)
-        if found is None:
-            raise Unreachable("; ".join(sorted({one.what for one in errors})[:3]), errors[0].remedy)
-        return found
+        if best is None:
+            raise Unreachable("; ".join(sorted({item.what for item in errors})[:3]), errors[0].remedy)
+        return best
 
     def _leads(self) -> bool:
-        """The last status names a leader: any host's present word is then better than waiting for a dead one."""
+        """Return whether the last status names a leader.
+
+        If so, the current status of any node is better than waiting for a dead node.
+        """
         return bool(self.status and self.status["leader"])
 
     async def _watch(self, endpoint: Endpoint) -> None:
@@ -172,7 +188,10 @@ class Feed:
                 self._publish(status_of(await endpoint.next(reader)), None)
 
     async def _probe(self, endpoint: Endpoint) -> None:
-        """A host without power closes no connection, and one that is cut off shows an old picture."""
+        """Probe the node, and return when another is better.
+
+        A host without power closes no connection, and a partitioned node reports a stale status.
+        """
         refreshed_at = time.monotonic()
         while True:
             await asyncio.sleep(PROBE_EACH_S if len(self.endpoints) > 1 else 5 * PROBE_EACH_S)
@@ -188,7 +207,7 @@ class Feed:
                     self._refresh(status)
 
     def _refresh(self, status: Answer) -> None:
-        """Take a status that the watch has not sent. Browsers get it only if more than its ages differ."""
+        """Store a polled status. Browsers receive it only if its health or its problems have changed."""
         if _verdict(status) == _verdict(self.status or {}):
             self.status = status
             self._whole = None
@@ -207,12 +226,12 @@ class Feed:
 
 
 def _verdict(status: Answer) -> Any:
-    problems = [(one["code"], one["severity"], one["subject"], one["node"]) for one in status.get("problems", ())]
+    problems = [(problem["code"], problem["severity"], problem["subject"], problem["node"]) for problem in status.get("problems", ())]
     return status.get("health"), problems
 
 
 def status_of(answer: Answer) -> Answer:
-    """The status in a coordinator's answer. Raises Unreachable if the answer is a refusal."""
+    """Return the status in a coordinator's reply. Raise `Unreachable` if the reply is an error."""
     if not answer.get("ok"):
         raise Unreachable(str(answer.get("error")), str(answer.get("remedy", "")))
     return dict(complete(answer)["status"])

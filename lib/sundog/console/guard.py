@@ -1,4 +1,4 @@
-"""What every request passes: who it is, its CSRF token and its size. Every answer gets the security headers."""
+"""Middleware that checks each request's authentication, CSRF token and size, and adds security headers to responses."""
 
 from typing import Optional
 
@@ -23,7 +23,7 @@ HEADERS = {
 }
 _PUBLIC = (("POST", "/api/v1/session"), ("GET", "/api/v1/openapi.json"))
 _RELAY = "/api/v1/relay/"
-#: Routes whose requests carry configurations, by the beginning and by the end of their path.
+#: The path prefixes and suffixes of routes whose requests carry configurations.
 _LARGE_BELOW = (_RELAY, "/api/v1/builder/")
 _LARGE_OPERATIONS = ("/apply", "/diff", "/check")
 
@@ -50,51 +50,63 @@ class Guard:
 
 
 def _admit(request: Request) -> None:
-    """Sets request.state.session, .token and the name of the .cookie. Raises Refusal."""
-    # The router's own path: request.url is made with the Host header, which the client chooses.
+    """Check a request, and set `session`, `token` and the name of the `cookie` in its state.
+
+    Raise `Refusal` to reject it.
+    """
+    # Use the router's path: `request.url` is built from the Host header, which the client controls.
     console = console_of(request)
     path = request.scope["path"]
     reads = request.method in ("GET", "HEAD")
     guarded = path.startswith(("/api/", "/metrics")) and (request.method, path) not in _PUBLIC
     cookie = request.state.cookie = cookie_name(request.headers.get("host", ""))
     token = request.state.token = _token(request) if guarded else None
-    session = request.state.session = (
-        console.sessions.find(request.cookies.get(cookie, ""))
-        if token is None
-        else Session(token.user)
-        if token.access == USER
-        else None
-    )
+    session: Optional[Session] = None
+    if token is None:
+        session = console.sessions.find(request.cookies.get(cookie, ""))
+    elif token.access == USER:
+        session = Session(token.user)
+    request.state.session = session
     if not reads and request.headers.get("sec-fetch-site", "none") not in ("same-origin", "none"):
-        raise Refusal(403, "the request comes from a page of another site")
+        raise Refusal(403, "the request comes from a page on another site")
     if token is not None:
-        if token.access not in (
-            (CONSOLE,) if path.startswith(_RELAY) else (METRICS, USER) if path == "/metrics" else (USER,)
-        ):
-            raise Refusal(403, f"token {token.name} has access '{token.access}', which does not cover this")
+        if token.access not in _allowed_access(path):
+            raise Refusal(403, f"token {token.name} has access '{token.access}', which does not allow this request")
     elif guarded:
         if session is None:
             raise console.login_needed(
                 "the session has ended" if cookie in request.cookies else "you are not logged in"
             )
         if path.startswith(_RELAY):
-            raise Refusal(403, "this takes a token with access 'console'")
+            raise Refusal(403, "this route requires a token with access 'console'")
         if not reads and not same(request.headers.get("x-csrf-token", ""), session.csrf):
             raise Refusal(
                 403,
-                "the header X-CSRF-Token is missing, or of another session",
-                "GET /api/v1/session tells it",
+                "the header X-CSRF-Token is missing, or belongs to another session",
+                "GET /api/v1/session returns the token",
                 code="csrf-token",
             )
-        # What a page fetches by itself shows no user at work.
+        # Background requests of a page do not count as user activity.
         if path != "/api/v1/events" and "x-background" not in request.headers:
             console.sessions.touch(session)
     if "transfer-encoding" in request.headers:
         raise Refusal(411, "the request has no Content-Length")
-    large = path.startswith(_LARGE_BELOW) or path.endswith(_LARGE_OPERATIONS)
-    largest = LARGEST_BEFORE_LOGIN if not guarded else MAX_MESSAGE_BYTES if large else LARGEST_BODY
-    if int(request.headers.get("content-length", 0)) > largest:
-        raise Refusal(413, f"the request is larger than {largest} bytes")
+    max_bytes = _max_body_bytes(path) if guarded else LARGEST_BEFORE_LOGIN
+    if int(request.headers.get("content-length", 0)) > max_bytes:
+        raise Refusal(413, f"the request is larger than {max_bytes} bytes")
+
+
+def _allowed_access(path: str) -> tuple[str, ...]:
+    """Return the access levels with which a token may use this path."""
+    if path.startswith(_RELAY):
+        return (CONSOLE,)
+    return (METRICS, USER) if path == "/metrics" else (USER,)
+
+
+def _max_body_bytes(path: str) -> int:
+    """Return the size limit of an authenticated request to this path."""
+    is_large = path.startswith(_LARGE_BELOW) or path.endswith(_LARGE_OPERATIONS)
+    return MAX_MESSAGE_BYTES if is_large else LARGEST_BODY
 
 
 def _token(request: Request) -> Optional[Token]:
@@ -105,7 +117,7 @@ def _token(request: Request) -> Optional[Token]:
     for token in console.settings.tokens:
         if same(given.strip(), token.secret):
             return token
-    # A token is too long to be guessed: the limit only spares the journal.
+    # A token is too long to guess. The rate limit only protects the journal from flooding.
     if not console.attempts.begin("(token)", address_of(request)):
         console.tell("LOGIN-FAILED", "warning", "unknown token", "", address_of(request))
     raise console.login_needed("the token is not known", "see 'tokens' in console.yaml")

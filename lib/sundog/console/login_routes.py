@@ -1,4 +1,4 @@
-"""Logging in and out."""
+"""The routes for logging in and out, with a password or with OpenID Connect."""
 
 import asyncio
 import math
@@ -39,7 +39,7 @@ async def show(request: Request) -> Response:
             "ok": True,
             "user": session.user,
             "csrf": session.csrf,
-            "rights": {name: (one or Rights()).plain() for name, one in rights.items()},
+            "rights": {name: (granted or Rights()).plain() for name, granted in rights.items()},
         }
     )
 
@@ -48,32 +48,32 @@ async def log_in(request: Request) -> Response:
     console = console_of(request)
     address = address_of(request)
     if PASSWORD not in console.settings.logins:
-        raise console.login_needed("this console takes no passwords", "see 'logins' in console.yaml")
-    # A form of another site cannot send this type.
+        raise console.login_needed("password login is disabled on this console", "see 'logins' in console.yaml")
+    # A form on another site cannot send this content type.
     if request.headers.get("content-type", "").partition(";")[0].strip().lower() != "application/json":
-        raise Refusal(415, "a login is sent with Content-Type: application/json")
-    words = await body(request)
-    user = words.get("user")
-    password = words.get("password")
+        raise Refusal(415, "a login requires Content-Type: application/json")
+    fields = await body(request)
+    user = fields.get("user")
+    password = fields.get("password")
     if not isinstance(user, str) or not isinstance(password, str):
-        raise Refusal(400, "a login has a user and a password")
+        raise Refusal(400, "a login requires a user and a password")
     user = user.strip() if is_user_name(user.strip()) else "(no name)"
     _attempt(request, user)
-    sound = password.encode(errors="ignore")
-    possible = (
+    encoded = password.encode(errors="ignore")
+    is_well_formed = (
         is_user_name(user)
-        and 0 < len(sound) <= LONGEST_PASSWORD
-        and sound.decode() == password
+        and 0 < len(encoded) <= LONGEST_PASSWORD
+        and encoded.decode() == password
         and "\0" not in password
     )
     try:
-        objection = await console.passwords(user, password, address) if possible else "impossible name or password"
+        reason = await console.passwords(user, password, address) if is_well_formed else "malformed user name or password"
     except SundogError as error:
         console.tell("LOGIN-FAILED", "warning", error.what, user, address)
         raise Refusal(503, error.what, error.remedy) from None
-    if objection:
-        console.tell("LOGIN-FAILED", "warning", objection, user, address)
-        raise console.login_needed("the user or the password is wrong, or the account is closed", "try again")
+    if reason:
+        console.tell("LOGIN-FAILED", "warning", reason, user, address)
+        raise console.login_needed("wrong user name or password, or the account is locked", "try again")
     console.attempts.succeeded(user, address)
     await _begin(request, user, "by password")
     return _with_cookie(request, await show(request))
@@ -101,7 +101,7 @@ async def to_provider(request: Request) -> Response:
         response = RedirectResponse(await asyncio.to_thread(client.login_url, seed), 303)
     except SundogError as error:
         return PlainTextResponse(f"The login has failed: {error}\n", 502)
-    # Lax, because the browser comes back from another site.
+    # SameSite must be Lax, because the browser returns from another site.
     response.set_cookie(_SEED, seed, max_age=_SEED_S, secure=True, httponly=True, samesite="lax")
     return response
 
@@ -115,9 +115,9 @@ async def from_provider(request: Request) -> Response:
     _attempt(request, f"(oidc {address})")
     try:
         if not seed or not same(query.get("state", ""), oidc.state_of(seed)):
-            raise SundogError("it was not begun in this browser within ten minutes", "open the console and log in")
+            raise SundogError("the login was not started in this browser in the last ten minutes", "open the console and log in")
         if "code" not in query:
-            raise SundogError(f"the provider says: {oidc.error_text(query) or 'nothing'}")
+            raise SundogError(f"the provider returned no code: {oidc.error_text(query) or 'no reason given'}")
         login = await asyncio.to_thread(client.user, seed, query["code"])
         console.attempts.succeeded(f"(oidc {address})", address)
         await _begin(request, login.account, f"by OpenID Connect as {login.person}", login.person)
@@ -133,7 +133,7 @@ async def from_provider(request: Request) -> Response:
 def _client(request: Request) -> oidc.Client:
     client = console_of(request).oidc
     if client is None:
-        raise Refusal(404, "this console has no OpenID Connect", "see 'oidc' in console.yaml")
+        raise Refusal(404, "OpenID Connect is not configured on this console", "see 'oidc' in console.yaml")
     return client
 
 
@@ -143,15 +143,15 @@ def _attempt(request: Request, user: str) -> None:
         raise Refusal(429, "too many logins have failed", f"try again in {wait_s} s", wait_s=wait_s)
 
 
-async def _begin(request: Request, user: str, how: str, person: str = "") -> None:
+async def _begin(request: Request, user: str, method: str, person: str = "") -> None:
     console = console_of(request)
     if not await console.rights(user):
         console.tell("LOGIN-FAILED", "warning", "no rights in any cluster", user, address_of(request))
-        raise Refusal(403, f"{user} has no rights in any cluster", f"root allows it by: sundog allow {user} --read")
+        raise Refusal(403, f"{user} has no rights in any cluster", f"to grant the right, run as root: sundog allow {user} --read")
     if request.state.session is not None:
         console.sessions.end(request.state.session)
     request.state.session = console.sessions.begin(user, person)
-    console.tell("LOGIN", "notice", f"logged in {how}", user, address_of(request))
+    console.tell("LOGIN", "notice", f"logged in {method}", user, address_of(request))
 
 
 def _with_cookie(request: Request, response: Response) -> Response:

@@ -1,4 +1,7 @@
-"""sundog-console. Begun by root, it reads its secrets and takes its port, then goes on as the console's account."""
+"""The `sundog-console` program.
+
+It starts as root, reads its secrets, binds its port, and then drops to its own account.
+"""
 
 import argparse
 import asyncio
@@ -38,25 +41,25 @@ def say(text: str) -> None:
 
 
 def parser() -> argparse.ArgumentParser:
-    made = argparse.ArgumentParser(
+    result = argparse.ArgumentParser(
         prog="sundog-console",
         description="The web console and API of Sundog. SMF runs it: svcadm enable "
         "sundog/console, then open https://localhost:3123/.",
-        epilog="Example: sundog-console --check. Exit status: 0 done; 1 failed; 2 wrong usage; 96 wrong configuration.",
+        epilog="Example: sundog-console --check. Exit status: 0 success; 1 failure; 2 usage error; 96 invalid configuration.",
     )
-    made.add_argument("--config", default=settings.FILE, metavar="FILE", help="its settings (default: %(default)s)")
-    made.add_argument("--background", action="store_true", help="return as soon as it listens, and go on")
-    made.add_argument(
+    result.add_argument("--config", default=settings.FILE, metavar="FILE", help="the console's configuration file (default: %(default)s)")
+    result.add_argument("--background", action="store_true", help="continue in the background once the port is open")
+    result.add_argument(
         "--check",
         action="store_true",
-        help="check the settings, the files that they name and the dates of certificates, and end",
+        help="check the configuration, the files that it names and the dates of certificates, then exit",
     )
-    made.add_argument("--json", action="store_true", help="with --check: print JSON")
-    made.add_argument("--openapi", action="store_true", help="print the description of the API, and end")
-    made.add_argument("--dashboard", action="store_true", help="print the dashboard for Grafana, and end")
-    made.add_argument("--alert-rules", action="store_true", help="print the alert rules for Prometheus, and end")
-    made.add_argument("--version", action="version", version=f"sundog-console {VERSION}")
-    return made
+    result.add_argument("--json", action="store_true", help="with --check: print JSON")
+    result.add_argument("--openapi", action="store_true", help="print the OpenAPI description and exit")
+    result.add_argument("--dashboard", action="store_true", help="print the Grafana dashboard and exit")
+    result.add_argument("--alert-rules", action="store_true", help="print the Prometheus alert rules and exit")
+    result.add_argument("--version", action="version", version=f"sundog-console {VERSION}")
+    return result
 
 
 def check(path: str, as_json: bool) -> int:
@@ -64,22 +67,22 @@ def check(path: str, as_json: bool) -> int:
         problems = certificate_problems(settings.load(path))
     except ConfigError as error:
         problems = list(error.problems)
-    is_good = all(one.severity != ERROR for one in problems)
+    is_good = all(problem.severity != ERROR for problem in problems)
     if as_json:
-        lines = [json.dumps({"ok": is_good, "problems": [one.plain() for one in problems]})]
+        lines = [json.dumps({"ok": is_good, "problems": [problem.plain() for problem in problems]})]
     else:
         lines = [*map(str, problems), *([f"{path}: good"] if is_good else [])]
     sys.stdout.write("\n".join(lines) + "\n")
     return OK if is_good else MISCONFIGURED
 
 
-def certificate_problems(given: settings.Settings) -> list[Problem]:
-    own = check_self_signed() if given.certificate is None else []
-    return [*own, *given.certificate_problems]
+def certificate_problems(config: settings.Settings) -> list[Problem]:
+    own = check_self_signed() if config.certificate is None else []
+    return [*own, *config.certificate_problems]
 
 
 def check_self_signed() -> list[Problem]:
-    """Check the dates of the certificate that an earlier start has made, if there is one."""
+    """Check the dates of the self-signed certificate from an earlier start, if there is one."""
     path = os.path.join(tls.FOLDER, tls.CERTIFICATE)
     if not os.path.exists(path):
         return []
@@ -88,7 +91,7 @@ def check_self_signed() -> list[Problem]:
         findings = validity.check_own(path, time.time(), renewal)
     except ConfigProblem as error:
         findings = [validity.Finding(error.what, error.remedy, ERROR)]
-    return [Problem(one.severity, path, Mark(1, 1), one.text, one.remedy) for one in findings]
+    return [Problem(finding.severity, path, Mark(1, 1), finding.text, finding.remedy) for finding in findings]
 
 
 def describe(grafana: bool) -> int:
@@ -105,7 +108,7 @@ def print_alert_rules() -> int:
 
 
 def listen(address: str, port: int) -> socket.socket:
-    """Raises ConfigProblem."""
+    """Return a listening socket. Raise `ConfigProblem` if the address cannot be bound."""
     try:
         listener = socket.create_server(
             (address, port),
@@ -114,25 +117,25 @@ def listen(address: str, port: int) -> socket.socket:
         )
     except OSError as error:
         raise ConfigProblem(
-            f"{address} port {port} cannot be listened on: {os.strerror(error.errno or 0)}",
-            "end the program that has the port, or change 'listen'"
+            f"cannot listen on {address} port {port}: {os.strerror(error.errno or 0)}",
+            "stop the program that uses the port, or change 'listen'"
             if error.errno == errno.EADDRINUSE
             else "name an address of this host in 'listen'",
         ) from None
-    # Connections inherit it; asyncio sets it only on sockets that it has made itself.
+    # Connections inherit this option. asyncio sets it only on sockets that it creates itself.
     listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return listener
 
 
 def account() -> pwd.struct_passwd:
-    """Raises ConfigProblem."""
+    """Return the account that the console runs as. Raise `ConfigProblem` if it is missing or the caller is not root."""
     if os.geteuid() != 0:
         raise ConfigProblem("only root can start the console", "svcadm enable sundog/console")
     try:
         return pwd.getpwnam(CONSOLE_USER)
     except KeyError:
         raise ConfigProblem(
-            f"there is no user {CONSOLE_USER}, as whom the console runs",
+            f"the console's user {CONSOLE_USER} does not exist",
             f"useradd -d / -s /usr/bin/false {CONSOLE_USER}",
         ) from None
 
@@ -149,48 +152,48 @@ def give_up_root(user: pwd.struct_passwd) -> None:
 
 def serve(path: str, background: bool) -> int:
     user = account()
-    given = settings.load(path)
-    listener = listen(given.address, given.port)
+    config = settings.load(path)
+    listener = listen(config.address, config.port)
     os.umask(0o022)
     make_run_folder(RUN)
     with contextlib.suppress(FileNotFoundError):
-        os.unlink(f"{RUN}/passwords.{given.port}")  # the socket of earlier releases
-    checker = Checker(f"{RUN}/console.{given.port}/passwords", user.pw_uid, listener)
-    # Imported here, so that the process that stays root has no web server in it.
+        os.unlink(f"{RUN}/passwords.{config.port}")  # the socket of earlier releases
+    checker = Checker(f"{RUN}/console.{config.port}/passwords", user.pw_uid, listener)
+    # Imported here, so that the process that stays root does not load the web server.
     from sundog.console.app import Server
     from sundog.console.state import Console
 
     raise_limit()
-    certificate = given.certificate or tls.self_signed(tls.FOLDER, tls.listening_addresses(given.address))
-    if given.certificate is None:
+    certificate = config.certificate or tls.self_signed(tls.FOLDER, tls.listening_addresses(config.address))
+    if config.certificate is None:
         say(f"the certificate has the SHA-256 fingerprint {tls.fingerprint(tls.FOLDER)}")
-    for problem in certificate_problems(given):
+    for problem in certificate_problems(config):
         say(str(problem))
     give_up_root(user)
-    say(f"HTTPS on {given.address} port {given.port}, for {', '.join(given.clusters)}")
+    say(f"HTTPS on {config.address} port {config.port}, for {', '.join(config.clusters)}")
     if background:
         if os.fork():
             os._exit(OK)
         os.setsid()
 
-    async def live() -> None:
+    async def run_server() -> None:
         journal = AuditedJournal(os.path.join(LOGS, "journal"), say, recent=0)
-        await Server(Console(given, checker.objection, journal), certificate).live(listener)
+        await Server(Console(config, checker.objection, journal), certificate).live(listener)
 
-    asyncio.run(live())
+    asyncio.run(run_server())
     return OK
 
 
 def main(arguments: Optional[list[str]] = None) -> int:
-    given = parser().parse_args(arguments)
-    if given.check:
-        return printing("sundog-console", lambda: check(given.config, given.json))
-    if given.openapi or given.dashboard:
-        return printing("sundog-console", lambda: describe(given.dashboard))
-    if given.alert_rules:
+    options = parser().parse_args(arguments)
+    if options.check:
+        return printing("sundog-console", lambda: check(options.config, options.json))
+    if options.openapi or options.dashboard:
+        return printing("sundog-console", lambda: describe(options.dashboard))
+    if options.alert_rules:
         return printing("sundog-console", print_alert_rules)
     try:
-        return serve(given.config, given.background)
+        return serve(options.config, options.background)
     except KeyboardInterrupt:
         return OK
     except (SundogError, OSError) as error:

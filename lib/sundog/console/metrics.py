@@ -1,4 +1,4 @@
-"""/metrics for Prometheus. What a cluster does not tell at this scrape is left out, never repeated from before."""
+"""The Prometheus exporter at /metrics. Data that a cluster does not report in a scrape is omitted, never repeated."""
 
 import asyncio
 import math
@@ -17,48 +17,48 @@ from sundog.console.feed import UNKNOWN, Feed
 from sundog.console.state import Refusal, console_of
 from sundog.json_types import Answer
 
-#: Prometheus gives a scrape 10 s unless it is told otherwise.
+#: Prometheus's default scrape timeout is 10 s.
 WITHIN_S = 8.0
 _PROBLEM = "code severity kind subject node planned"
-#: Name after `sundog_` -> labels after `cluster`, and what it is.
+#: For each metric name after `sundog_`: its labels after `cluster`, and its help text.
 METRICS = {
-    "cluster_reachable": ("", "1 if a coordinator of the cluster answers"),
-    "cluster_health": ("state", "1 for the present health, else 0: ok, degraded, critical, stopped or unknown"),
-    "cluster_problems": ("severity", "How many problems have this severity: critical, warning or unknown"),
-    "problem": (_PROBLEM, "1 for each present problem"),
-    "problem_age_seconds": (_PROBLEM, "How long the problem has lasted"),
+    "cluster_reachable": ("", "1 if a coordinator of the cluster responds"),
+    "cluster_health": ("state", "1 for the current health, else 0: ok, degraded, critical, stopped or unknown"),
+    "cluster_problems": ("severity", "Number of problems with this severity: critical, warning or unknown"),
+    "problem": (_PROBLEM, "1 for each current problem"),
+    "problem_age_seconds": (_PROBLEM, "Time since the problem began"),
     "cluster_has_leader": ("", "1 if the cluster has a leader"),
-    "cluster_config_version": ("", "The version of the configuration in force"),
-    "cluster_maintenance": ("", "How many suspensions, drains and stretched time-outs are in force"),
-    "scrape_success": ("part", "1 if the cluster told this part in time"),
-    "node_up": ("node", "1 if the host is up and in the cluster"),
-    "node_leader": ("node", "1 if the host leads"),
-    "node_groups": ("node", "How many groups are online on the host"),
-    "report_age_seconds": ("node", "The age of the node's health report; +Inf if none has come"),
-    "daemon_age_seconds": ("node daemon", "The time since failfast, monitord or alertd was last heard; +Inf if never"),
+    "cluster_config_version": ("", "Version of the active configuration"),
+    "cluster_maintenance": ("", "Number of active suspensions, drains and timeout multipliers"),
+    "scrape_success": ("part", "1 if the cluster reported this part of the metrics in time"),
+    "node_up": ("node", "1 if the node is up and a member of the cluster"),
+    "node_leader": ("node", "1 if the node is the leader"),
+    "node_groups": ("node", "Number of groups online on the node"),
+    "report_age_seconds": ("node", "Age of the node's health report; +Inf if none was received"),
+    "daemon_age_seconds": ("node daemon", "Time since the last keepalive of failfast, monitord or alertd; +Inf if never"),
     "group_online": ("group", "1 if the group is online, its owner is up, and the cluster has quorum"),
-    "group_serving": ("group", "1 if the group is known to serve, 0 if it does not or that is unknown"),
-    "group_ill": ("group", "1 if the group is online, and not all of it serves"),
-    "group_wanted": ("group", "1 if the group is meant to be online"),
-    "group_state": ("group state node", "1, with the group's present state and host"),
-    "group_failures": ("group", "Failures that are remembered and not cleared"),
-    "group_failovers": ("group window", "Unplanned changes of host within the window"),
-    "group_away_seconds": ("group window cause", "Time away within the window, planned or unplanned"),
-    "link_up": ("link from to", "1 if heartbeats get through between the two hosts"),
-    "votes": ("", "How many votes there are"),
-    "votes_needed": ("", "How many votes are a majority"),
-    "vote_answering": ("holder kind", "1 if the vote holder answers the leader"),
+    "group_serving": ("group", "1 if the group is known to provide its service, 0 if it does not or this is unknown"),
+    "group_ill": ("group", "1 if the group is online but unhealthy"),
+    "group_wanted": ("group", "1 if the group's desired state is online"),
+    "group_state": ("group state node", "Always 1, with the group's current state and node as labels"),
+    "group_failures": ("group", "Number of recorded failures that have not been cleared"),
+    "group_failovers": ("group window", "Number of failovers within the window"),
+    "group_away_seconds": ("group window cause", "Downtime within the window, planned or unplanned"),
+    "link_up": ("link from to", "1 if the heartbeat link works between the two nodes"),
+    "votes": ("", "Total number of votes"),
+    "votes_needed": ("", "Number of votes needed for quorum"),
+    "vote_answering": ("holder kind", "1 if the voter (a node or quorum device) responds to the leader"),
     "monitor_state": (
         "group monitor node state",
-        "1 for the present state, else 0: good, bad, unknown, waiting or off",
+        "1 for the current state, else 0: good, bad, unknown, waiting or off",
     ),
-    "monitor_age_seconds": ("group monitor node", "The age of the monitor's last result"),
-    "monitor_good": ("group monitor node", "1 if the monitor's verdict is good, 0 if it is bad"),
-    "monitor_duration_seconds": ("group monitor node", "How long the monitor's last answer took"),
-    "monitor_limit_seconds": ("group monitor node", "How long it may take"),
-    "alert_waiting": ("alert", "How many messages are not delivered yet, on all nodes"),
-    "alert_held": ("alert", "How many of those wait only for a rate limit"),
-    "alert_failing": ("alert", "1 if the receiver did not take the last message"),
+    "monitor_age_seconds": ("group monitor node", "Age of the monitor's last check result"),
+    "monitor_good": ("group monitor node", "1 if the monitor's health state is good, 0 if it is bad"),
+    "monitor_duration_seconds": ("group monitor node", "Duration of the monitor's last check"),
+    "monitor_limit_seconds": ("group monitor node", "Timeout of one check of the monitor"),
+    "alert_waiting": ("alert", "Number of undelivered alerts, on all nodes"),
+    "alert_held": ("alert", "Number of undelivered alerts that wait only for a rate limit"),
+    "alert_failing": ("alert", "1 if delivery of the last alert failed"),
 }
 
 HEALTH_STATES = ("ok", "degraded", "critical", "stopped", UNKNOWN)
@@ -81,14 +81,14 @@ async def metrics(request: Request) -> Response:
         else [name for name, rights in (await console.rights(session.user)).items() if rights and rights.read]
     )
     if not names:
-        raise Refusal(403, "metrics take solaris.sundog.read", "or a token with access 'metrics'")
-    told = await asyncio.gather(*(_parts(console.feeds[name]) for name in names))
-    scrape: Any = Scrape(dict(zip(names, told)))
+        raise Refusal(403, "metrics require solaris.sundog.read", "or use a token with access 'metrics'")
+    parts = await asyncio.gather(*(_parts(console.feeds[name]) for name in names))
+    scrape: Any = Scrape(dict(zip(names, parts)))
     return Response(await asyncio.to_thread(generate_latest, scrape), media_type="text/plain; version=0.0.4")
 
 
 async def _parts(feed: Feed) -> Optional[Answer]:
-    """The cluster's present answers by operation; None if it gives no status."""
+    """Return the cluster's current replies by operation, or None if it returns no status."""
 
     async def part(op: str) -> Any:
         try:
@@ -98,14 +98,17 @@ async def _parts(feed: Feed) -> Optional[Answer]:
 
     if feed.error is not None:
         return None
-    has_alerts = any("alertd" in one["daemons"] for one in (feed.status or {}).get("reports", {}).values())
+    has_alerts = any("alertd" in report["daemons"] for report in (feed.status or {}).get("reports", {}).values())
     operations = ["status", *(name for name in _PARTS if name != "alerts" or has_alerts)]
     parts = dict(zip(operations, await asyncio.gather(*map(part, operations))))
     return None if parts["status"] is None else parts
 
 
 class Scrape:
-    """Cluster -> its parts by operation; None: it is unreachable."""
+    """A Prometheus collector for one scrape.
+
+    It holds each cluster's replies by operation, or None if it is unreachable.
+    """
 
     def __init__(self, clusters: Mapping[str, Optional[Answer]]) -> None:
         self._clusters = clusters
@@ -118,7 +121,7 @@ class Scrape:
         for cluster, parts in self._clusters.items():
             for name, value, *labels in _cluster(parts):
                 if value is not None:
-                    families[name].add_metric([cluster, *(one or "" for one in labels)], value)
+                    families[name].add_metric([cluster, *(label or "" for label in labels)], value)
         return list(families.values())
 
 
@@ -137,25 +140,25 @@ def _cluster(parts: Optional[Answer]) -> Samples:
         if parts.get(name) is not None:
             yield from samples(parts[name], status)
     if "alerts" not in parts and "reports" in status:
-        # Without any alert channel nothing waits. A sum over the channels is then 0, not missing.
+        # Without an alert channel, export zeros, so that a sum over the channels is 0 instead of missing.
         yield from _alerts([{"alert": "", "waiting": 0, "trouble": ""}], status)
 
 
 def _health(status: Answer) -> Samples:
-    """The coordinator's verdict. One of an earlier version has none, and then nothing is known of problems."""
+    """Yield the health and problems that the coordinator reports. An earlier version reports neither."""
     health = status["health"] if status.get("health") in HEALTH_STATES else UNKNOWN
     for state in HEALTH_STATES:
         yield "cluster_health", state == health, state
     if "problems" not in status:
         return
     for severity in SEVERITIES:
-        yield "cluster_problems", sum(one["severity"] == severity for one in status["problems"]), severity
-    for one in status["problems"]:
-        subject = one["subject"]
-        planned = "true" if one["planned"] else "false"
-        labels = one["code"], one["severity"], subject["kind"], subject["name"], one["node"], planned
+        yield "cluster_problems", sum(problem["severity"] == severity for problem in status["problems"]), severity
+    for problem in status["problems"]:
+        subject = problem["subject"]
+        planned = "true" if problem["planned"] else "false"
+        labels = problem["code"], problem["severity"], subject["kind"], subject["name"], problem["node"], planned
         yield "problem", 1, *labels
-        yield "problem_age_seconds", one["since_s"], *labels
+        yield "problem_age_seconds", problem["since_s"], *labels
 
 
 def _status(status: Answer) -> Samples:
@@ -176,15 +179,18 @@ def _status(status: Answer) -> Samples:
             yield "group_serving", bool(group["serving"]), name
         yield "group_wanted", group["wanted"] == "online", name
         yield "group_state", 1, name, group["state"], group["owner"]
-        yield "group_failures", sum(one["count"] for one in group["failures"]), name
+        yield "group_failures", sum(failure["count"] for failure in group["failures"]), name
 
 
 def _subjects(status: Answer, code: str) -> set[str]:
-    return {one["subject"]["name"] for one in status.get("problems", ()) if one["code"] == code}
+    return {problem["subject"]["name"] for problem in status.get("problems", ()) if problem["code"] == code}
 
 
 def _online_groups(status: Answer) -> set[str]:
-    """The ledger keeps a group online with a dead owner, and without quorum the ledger may be out of date."""
+    """Return the groups that are really online.
+
+    The ledger keeps a group online while its owner is dead, and without quorum the ledger may be out of date.
+    """
     if _subjects(status, "no-quorum"):
         return set()
     recorded = {name for name, group in status["groups"].items() if group["state"] == "online"}
@@ -203,63 +209,66 @@ def _ages(status: Answer) -> Samples:
 
     for node, report in status.get("reports", {}).items():
         yield "report_age_seconds", age_s(report), node
-        for daemon, heard in report["daemons"].items():
-            yield "daemon_age_seconds", age_s(heard), node, daemon
+        for daemon, keepalive in report["daemons"].items():
+            yield "daemon_age_seconds", age_s(keepalive), node, daemon
 
 
 def _monitor_states(status: Answer, rows: list[Answer]) -> Samples:
-    """Every configured monitor has its series, also without a row. Those of a group have no node, to outlast moves."""
+    """Yield a series for every configured monitor, even one without a result.
+
+    The series of a group's monitors have no node label, so that they continue across moves.
+    """
     states = {("", monitor, node): UNKNOWN for monitor in status.get("monitors", ()) for node in status["nodes"]}
     for name, group in status["groups"].items():
         states.update({(name, monitor, ""): UNKNOWN for monitor in group.get("monitors", ())})
     for row in rows:
         node = "" if row["group"] else row["node"] or status["node"]
         states[row["group"], row["monitor"], node] = row["state"] if row["state"] in MONITOR_STATES else UNKNOWN
-    for labels, present in states.items():
+    for labels, current in states.items():
         for state in MONITOR_STATES:
-            yield "monitor_state", state == present, *labels, state
+            yield "monitor_state", state == current, *labels, state
 
 
-def _links(told: Answer, status: Answer) -> Samples:
-    for one in told["links"]:
-        yield "link_up", {"up": 1, "unknown": None}.get(one["state"], 0), one["link"], one["from"], one["to"]
+def _links(reply: Answer, status: Answer) -> Samples:
+    for link in reply["links"]:
+        yield "link_up", {"up": 1, "unknown": None}.get(link["state"], 0), link["link"], link["from"], link["to"]
 
 
-def _quorum(told: Answer, status: Answer) -> Samples:
-    voters = {name: one for name, one in told["holders"].items() if one["votes"]}
+def _quorum(reply: Answer, status: Answer) -> Samples:
+    voters = {name: voter for name, voter in reply["holders"].items() if voter["votes"]}
     yield "votes", len(voters)
-    yield "votes_needed", max(told["majority"], default=None)
-    for name, one in voters.items() if told["leader"] else ():
-        yield "vote_answering", one["answers"], name, one["kind"]
+    yield "votes_needed", max(reply["majority"], default=None)
+    for name, voter in voters.items() if reply["leader"] else ():
+        yield "vote_answering", voter["answers"], name, voter["kind"]
 
 
 def _monitors(rows: list[Answer], status: Answer) -> Samples:
-    for one in (row for row in rows if row["node"]):
-        labels = one["group"], one["monitor"], one["node"]
-        yield "monitor_good", {"good": 1, "bad": 0}.get(one["state"]), *labels
-        yield "monitor_age_seconds", one.get("age_s"), *labels
-        yield "monitor_duration_seconds", one.get("took_s"), *labels
-        yield "monitor_limit_seconds", one.get("within_s"), *labels
+    for monitor in (row for row in rows if row["node"]):
+        labels = monitor["group"], monitor["monitor"], monitor["node"]
+        yield "monitor_good", {"good": 1, "bad": 0}.get(monitor["state"]), *labels
+        yield "monitor_age_seconds", monitor.get("age_s"), *labels
+        yield "monitor_duration_seconds", monitor.get("took_s"), *labels
+        yield "monitor_limit_seconds", monitor.get("within_s"), *labels
 
 
 def _outages(windows: Answer, status: Answer) -> Samples:
-    """A group without an incident in the window has zeros."""
+    """Yield failovers and downtime, with zeros for a group that had no incident in the window."""
     no_outage = {"failovers": 0, "planned_s": 0, "unplanned_s": 0}
     for window, groups in windows.items():
-        for name, one in {**dict.fromkeys(status["groups"], no_outage), **groups}.items():
-            yield "group_failovers", one["failovers"], name, window
+        for name, totals in {**dict.fromkeys(status["groups"], no_outage), **groups}.items():
+            yield "group_failovers", totals["failovers"], name, window
             for cause in ("planned", "unplanned"):
-                yield "group_away_seconds", round(one[f"{cause}_s"], 1), name, window, cause
+                yield "group_away_seconds", round(totals[f"{cause}_s"], 1), name, window, cause
 
 
 def _alerts(rows: list[Answer], status: Answer) -> Samples:
-    for one in rows:
-        yield "alert_waiting", one["waiting"], one["alert"]
-        yield "alert_held", one.get("held", 0), one["alert"]
-        yield "alert_failing", bool(one["trouble"]), one["alert"]
+    for row in rows:
+        yield "alert_waiting", row["waiting"], row["alert"]
+        yield "alert_held", row.get("held", 0), row["alert"]
+        yield "alert_failing", bool(row["trouble"]), row["alert"]
 
 
-#: Operation -> the samples of its answer.
+#: For each operation, the function that turns its reply into samples.
 _PARTS: dict[str, Callable[[Any, Answer], Samples]] = {
     "links": _links,
     "quorum": _quorum,

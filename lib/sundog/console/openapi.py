@@ -1,4 +1,4 @@
-"""The OpenAPI description of the web API, written from the tables of operations and of replies. Pure."""
+"""Generates the OpenAPI description of the web API from the tables of operations and reply types."""
 
 from typing import Any, Mapping, Optional
 
@@ -26,25 +26,28 @@ _KINDS: dict[str, Plain] = {
     "texts": {"type": "object", "additionalProperties": _TEXT},
 }
 _REFUSALS = {
-    400: "A word is missing, unknown or of the wrong type",
+    400: "A field is missing, unknown or of the wrong type",
     401: "No session, or wrong credentials",
     403: "The right or the CSRF token is missing",
     404: "No such cluster",
-    409: "The cluster refuses",
+    409: "The cluster refused the request",
     429: "Too many attempts or streams",
-    502: "The cluster does not answer",
-    "default": "Another refusal, as of a request that is too large",
+    502: "The cluster is unreachable",
+    "default": "Another error, such as a request that is too large",
 }
 _CLUSTER = [{"name": "cluster", "in": "path", "required": True, "schema": _TEXT}]
 _WRITES: Any = [{"session": [], "csrf": []}, {"token": []}]
 
 
 def offered() -> dict[str, Operation]:
-    """The operations of the API. The session says who asks, and /events is what follows."""
+    """Return the operations that the web API offers.
+
+    The fields `by` and `follow` are omitted: the session identifies the user, and /events streams the changes.
+    """
     return {
-        name: one._replace(words={key: word for key, word in one.words.items() if key not in ("by", "follow")})
-        for name, one in OPERATIONS.items()
-        if one.who == COMMAND and one.right != ROOT and not one.follows
+        name: operation._replace(words={key: field for key, field in operation.words.items() if key not in ("by", "follow")})
+        for name, operation in OPERATIONS.items()
+        if operation.who == COMMAND and operation.right != ROOT and not operation.follows
     }
 
 
@@ -54,10 +57,9 @@ def description() -> Plain:
     refusal = {**build_components([ErrorReply])[ErrorReply.__name__], "required": ["ok", "error", "remedy"]}
     health = {
         "type": "string",
-        "description": "ok, degraded, critical or stopped; unknown if the cluster does not "
-        "answer, or its coordinator is too old to say",
+        "description": "ok, degraded, critical or stopped; unknown if the cluster is unreachable, or its coordinator is too old to report it",
     }
-    status = {**build_schema(Optional[ClusterStatus]), "description": "As `sundog status --json`; the last one known"}
+    status = {**build_schema(Optional[ClusterStatus]), "description": "The last known status, as in `sundog status --json`"}
     return {
         "openapi": "3.1.0",
         "info": {
@@ -76,8 +78,8 @@ def description() -> Plain:
         "paths": {
             **_own_paths(),
             **{
-                f"/api/v1/clusters/{{cluster}}/{name}": {"post": _operation(name, one)}
-                for name, one in offered().items()
+                f"/api/v1/clusters/{{cluster}}/{name}": {"post": _operation(name, operation)}
+                for name, operation in offered().items()
             },
         },
         "components": {
@@ -138,8 +140,7 @@ def _own_paths() -> Plain:
         "/api/v1/events": {
             "get": _method(
                 "follow-events",
-                "Event `cluster` with a Cluster, at once and at each change; `alive` every 5 s; "
-                "`ended` when the session is",
+                "The event `cluster` with a Cluster, at once and at each change; `alive` every 5 s; `ended` when the session ends",
                 _content(_TEXT, "text/event-stream"),
                 401,
                 429,
@@ -159,13 +160,13 @@ def _own_paths() -> Plain:
                 requestBody=_body(_object(op=_TEXT)),
             )
         },
-        "/metrics": {"get": _method("get-metrics", "For Prometheus", _content(_TEXT, "text/plain"), 401, 403)},
+        "/metrics": {"get": _method("get-metrics", "The metrics in Prometheus's text format", _content(_TEXT, "text/plain"), 401, 403)},
     }
 
 
-def _operation(name: str, one: Operation) -> Plain:
+def _operation(name: str, operation: Operation) -> Plain:
     reply = REPLY_TYPES.get(name, Reply)
-    purpose = SUMMARIES[name] if name == "log" else one.description  # The web API gathers the lines of `log`.
+    purpose = SUMMARIES[name] if name == "log" else operation.description  # The web API collects the lines of `log`.
     return _method(
         name,
         str(reply.__doc__),
@@ -177,25 +178,25 @@ def _operation(name: str, one: Operation) -> Plain:
         409,
         502,
         security=_WRITES,
-        tags=[one.right],
+        tags=[operation.right],
         parameters=_CLUSTER,
-        requestBody=_body(_words(one.words)),
-        description=f"{purpose}. Takes `{AUTHORISATIONS[one.right]}`" + ", or the group's own right" * one.by_group,
+        requestBody=_body(_words(operation.words)),
+        description=f"{purpose}. Requires `{AUTHORISATIONS[operation.right]}`" + ", or the authorisation for that group" * operation.by_group,
     )
 
 
-def _words(words: Mapping[str, Word]) -> Plain:
+def _words(fields: Mapping[str, Word]) -> Plain:
     return {
         "type": "object",
         "additionalProperties": False,
-        "required": [key for key, word in words.items() if word.default is NEEDED],
+        "required": [key for key, field in fields.items() if field.default is NEEDED],
         "properties": {
             key: {
-                **_KINDS[word.kind],
-                **({"enum": list(word.allowed)} if word.allowed else {}),
-                **({"default": word.default} if word.default not in (None, NEEDED) else {}),
+                **_KINDS[field.kind],
+                **({"enum": list(field.allowed)} if field.allowed else {}),
+                **({"default": field.default} if field.default not in (None, NEEDED) else {}),
             }
-            for key, word in words.items()
+            for key, field in fields.items()
         },
     }
 

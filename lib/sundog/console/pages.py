@@ -1,6 +1,6 @@
-"""The console's one page, its scripts and its catalogues. None of them holds anything about a cluster.
+"""Serves the console's page, static files and translation catalogues. None of them contains cluster data.
 
-All is read at the start, so the page fits the running server also after the package was upgraded.
+All files are read at startup, so that the page still matches the running server after a package upgrade.
 """
 
 import hashlib
@@ -35,11 +35,14 @@ def routes() -> list[Route]:
 
 
 def _fixed(url: str, content: bytes, media_type: str) -> Route:
-    """Browsers check at each load, so that modules of two versions never meet."""
+    """Return a route for fixed content.
+
+    Browsers revalidate at each load, so that they never mix modules of two versions.
+    """
     headers = {"Cache-Control": "no-cache", "ETag": f'"{hashlib.sha256(content).hexdigest()[:20]}"'}
 
     async def endpoint(request: Request) -> Response:
-        # A proxy that compresses puts W/ before the tag.
+        # A compressing proxy puts W/ before the tag.
         if headers["ETag"] in request.headers.get("if-none-match", ""):
             return Response(status_code=304, headers=headers)
         return Response(content, headers=headers, media_type=media_type)

@@ -1,4 +1,7 @@
-"""console.yaml as Settings, with every mistake at its place. Secrets and certificates are read here, once, as root."""
+"""Loads console.yaml, and reports each error with its position.
+
+Secrets and certificates are read here once, as root.
+"""
 
 import os
 import re
@@ -40,14 +43,14 @@ class Https(Field):
             parts = urlsplit(text)
             good = parts.scheme == "https" and parts.port != 0 and (parts.hostname or "").encode("idna")
         except ValueError:
-            return "its host or port cannot be read"
+            return "its host or port is invalid"
         if not good:
             return "it does not begin with https://HOST"
-        return "it has a user, a query, a blank or a letter outside ASCII" if re.search("[^!-~]|[@?#]", text) else ""
+        return "it contains a user name, a query, a space or a non-ASCII character" if re.search("[^!-~]|[@?#]", text) else ""
 
 
 class Account(Field):
-    kind = "the name of a user"
+    kind = "a user name"
     example = "ann"
 
     @classmethod
@@ -56,12 +59,12 @@ class Account(Field):
 
 
 class Scope(Field):
-    kind = "a scope of OAuth"
+    kind = "an OAuth scope"
     example = "groups"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if re.fullmatch(r"[!#-\[\]-~]+", text) else "it is not one word of ASCII without quotes"
+        return "" if re.fullmatch(r"[!#-\[\]-~]+", text) else "it must be one ASCII word without quotes"
 
 
 class Lifetime(Duration):
@@ -135,7 +138,7 @@ class Token(NamedTuple):
 
 
 class Provider(NamedTuple):
-    """Of OpenID Connect. `users` and `groups` map values of their claims to accounts on the clusters' hosts."""
+    """An OpenID Connect provider. `users` and `groups` map claim values to accounts on the clusters' hosts."""
 
     issuer: str
     console_url: str
@@ -154,7 +157,7 @@ class Settings:
     clusters: Mapping[str, list[Endpoint]] = field(default_factory=dict)
     address: str = "127.0.0.1"
     port: int = PORT
-    certificate: Optional[ssl.SSLContext] = None  # None: the one made at the first start
+    certificate: Optional[ssl.SSLContext] = None  # None: use the self-signed certificate
     logins: tuple[str, ...] = (PASSWORD,)
     idle_s: float = 1800.0
     longest_s: float = 12 * 3600.0
@@ -166,7 +169,7 @@ class Settings:
 
 
 def load(path: str = FILE, cluster_file: str = CLUSTER, control: str = CONTROL) -> Settings:
-    """The usual file need not exist. Raises ConfigError with all problems."""
+    """Load the console's settings. The default file need not exist. Raise `ConfigError` with all problems."""
     report = Report(path, dict)
     text = _text(path) if path != FILE or os.path.exists(path) else ""
     top = SHAPE.read(compose(text, path), report, TOP) if re.search(r"(?m)^\s*[^#\s]", text) else Record(Mark(1, 1))
@@ -191,7 +194,7 @@ def _check_certificates(top: Record, path: str) -> tuple[Problem, ...]:
 
     renewal = "install a new certificate and run 'svcadm restart sundog/console'"
     check(top.record("tls"), "certificate_file", lambda file: validity.check_own(file, now, renewal))
-    for section in (top.record("oidc"), *(one for _, one in top.record("clusters").records())):
+    for section in (top.record("oidc"), *(cluster for _, cluster in top.record("clusters").records())):
         check(section, "ca_file", lambda file: validity.check_trusted(file, now))
     return tuple(report.problems)
 
@@ -204,7 +207,7 @@ def _text(path: str) -> str:
 
 
 def _own_cluster(path: str) -> list[str]:
-    """Its name, if this host is in one."""
+    """Return the name of this host's cluster as a list, which is empty if the host is in no cluster."""
     pairs = mapping(compose(_text(path), path), Report(path, dict), TOP, "") if os.path.exists(path) else None
     return [str(node.value) for key, _, node in pairs or () if key == "cluster"]
 
@@ -213,14 +216,14 @@ def _token(path: str) -> str:
     secret = password_of(path).strip()
     if not re.fullmatch("[!-~]{32,512}", secret):
         raise ConfigProblem(
-            f"{path}: a token has 32 to 512 ASCII characters and no blank",
+            f"{path}: a token has 32 to 512 ASCII characters and no space",
             f"(umask 077; openssl rand -hex 32 > {path})",
         )
     return secret
 
 
 def _accounts(mapped: Record) -> dict[str, str]:
-    return {name: str(found.value) for name, found in mapped.items()}
+    return {name: str(account.value) for name, account in mapped.items()}
 
 
 def _settings(top: Record, report: Report, clusters: dict[str, list[Endpoint]]) -> Settings:
@@ -230,28 +233,28 @@ def _settings(top: Record, report: Report, clusters: dict[str, list[Endpoint]]) 
         except ConfigProblem as error:
             return report.say(section.names.get(key, section.mark), error.what, error.remedy)
 
-    for name, one in top.record("clusters").records():
-        secret = read(one, "token_file", _token)
-        trust = read(one, "ca_file", tls.trusting)
-        clusters.setdefault(name, []).extend(Remote(url.value, name, secret, trust) for url in one.value("consoles"))
+    for name, item in top.record("clusters").records():
+        secret = read(item, "token_file", _token)
+        trust = read(item, "ca_file", tls.trusting)
+        clusters.setdefault(name, []).extend(Remote(url.value, name, secret, trust) for url in item.value("consoles"))
     if not clusters:
         report.say(
             top.mark,
-            "this host is in no cluster, and the file names none",
+            "this host is not in a cluster, and the file names no cluster",
             "add 'clusters:' (docs/reference/console.md), or run 'sundog init' first",
         )
     tokens: list[Token] = []
-    for name, one in top.record("tokens").records():
-        if ("user" in one) != (one.value("access") == USER):
-            report.say(one.mark, f"tokens.{name}: 'user' and 'access: user' go together", "write both or neither")
-        token = Token(name, read(one, "file", _token), one.value("access"), one.value("user", ""))
+    for name, item in top.record("tokens").records():
+        if ("user" in item) != (item.value("access") == USER):
+            report.say(item.mark, f"tokens.{name}: 'user' and 'access: user' go together", "write both or neither")
+        token = Token(name, read(item, "file", _token), item.value("access"), item.value("user", ""))
         if token.secret and any(token.secret == other.secret for other in tokens):
-            report.say(one.mark, f"tokens.{name} has the secret of another token", "give each a file of its own")
+            report.say(item.mark, f"tokens.{name} has the same secret as another token", "give each token its own secret")
         tokens.append(token)
     oidc = top.record("oidc")
-    own = top.record("tls")
+    tls_section = top.record("tls")
     sessions = top.record("sessions")
-    # TLS stands in for the ID token's signature, so the provider's name is always checked (OpenID Connect Core 16.17).
+    # TLS replaces the ID token's signature, so the provider's name is always checked (OpenID Connect Core 16.17).
     provider = (
         Provider(
             oidc.value("issuer"),
@@ -263,32 +266,28 @@ def _settings(top: Record, report: Report, clusters: dict[str, list[Endpoint]]) 
             _accounts(oidc.record("users")),
             oidc.value("groups_claim", "groups"),
             _accounts(oidc.record("groups")),
-            tuple(str(one.value) for one in oidc.value("scopes", ())),
+            tuple(str(item.value) for item in oidc.value("scopes", ())),
         )
         if oidc
         else None
     )
     if provider and not provider.users and not provider.groups:
-        report.say(oidc.mark, "oidc has neither 'users' nor 'groups', so nobody could log in", "add one of them")
-    logins = (
-        tuple(str(one.value) for one in top.value("logins"))
-        if "logins" in top
-        else (PASSWORD, OIDC)
-        if oidc
-        else (PASSWORD,)
-    )
+        report.say(oidc.mark, "oidc has neither 'users' nor 'groups', so no user could log in", "add one of them")
+    logins: tuple[str, ...] = (PASSWORD, OIDC) if oidc else (PASSWORD,)
+    if "logins" in top:
+        logins = tuple(str(method.value) for method in top.value("logins"))
     if OIDC in logins and not oidc:
-        report.say(top["logins"].mark, "logins names oidc, and there is no such section", "add 'oidc:'")
+        report.say(top["logins"].mark, "logins includes oidc, but the section 'oidc' is missing", "add 'oidc:'")
     listen = top.value("listen", Server(f"{Settings.address}:{PORT}"))
     return Settings(
         clusters,
         listen.address,
         listen.port,
-        read(own, "key_file", lambda key: tls.serving(own.value("certificate_file"), key)) if own else None,
+        read(tls_section, "key_file", lambda key: tls.serving(tls_section.value("certificate_file"), key)) if tls_section else None,
         logins,
         sessions.value("idle").seconds if "idle" in sessions else Settings.idle_s,
         sessions.value("longest").seconds if "longest" in sessions else Settings.longest_s,
         provider if OIDC in logins else None,
         tuple(tokens),
-        tuple(str(one.value) for one in top.value("proxies", ())),
+        tuple(str(item.value) for item in top.value("proxies", ())),
     )

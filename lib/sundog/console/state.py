@@ -1,4 +1,4 @@
-"""What all requests of one console share, and what every route needs of a request."""
+"""The state that all requests of one console share, and helpers for reading requests and building responses."""
 
 import asyncio
 import hmac
@@ -20,9 +20,9 @@ from sundog.errors import SundogError
 from sundog.journal.writer import Journal
 from sundog.text import clean
 
-#: (user, password, address) -> why they are refused, or "".
+#: Takes a user, password and address. Returns the reason for refusing the login, or "".
 Passwords = Callable[[str, str, str], Awaitable[str]]
-#: The `code` of an error that the console itself answers with this HTTP status.
+#: The `code` of an error that the console itself returns with this HTTP status.
 HTTP_CODES = {
     400: "bad-request",
     401: "login-needed",
@@ -40,7 +40,7 @@ HTTP_CODES = {
 
 
 class Refusal(SundogError):
-    """Ends a request with this HTTP status; `more` goes into the answer."""
+    """Ends a request with an HTTP error status. `more` holds extra fields of the response."""
 
     def __init__(self, status: int, what: str, remedy: str = "", **more: Any) -> None:
         super().__init__(what, remedy, code=HTTP_CODES.get(status, ""))
@@ -57,7 +57,7 @@ class Refusal(SundogError):
 
 
 class Console:
-    """Make it inside the event loop."""
+    """The console's cluster feeds, sessions and journal. Create it inside the event loop."""
 
     def __init__(self, settings: Settings, passwords: Passwords, journal: Journal) -> None:
         self.settings = settings
@@ -70,7 +70,7 @@ class Console:
         self.streams: dict[str, set[asyncio.Event]] = {}  # by user
 
     def wake(self) -> None:
-        """Have every stream of events look for news."""
+        """Wake every event stream, so that it checks for changes."""
         for events in self.streams.values():
             for event in events:
                 event.set()
@@ -81,11 +81,15 @@ class Console:
         return self.feeds[name]
 
     async def rights(self, user: str) -> dict[str, Optional[Rights]]:
-        """By cluster, without those where the user has none; None: the cluster has not told."""
-        found = await asyncio.gather(*(feed.rights(user) for feed in self.feeds.values()))
-        return {name: rights for name, rights in zip(self.feeds, found) if rights is None or rights.some}
+        """Return the user's rights by cluster, omitting clusters where the user has none.
+
+        None means not yet reported.
+        """
+        all_rights = await asyncio.gather(*(feed.rights(user) for feed in self.feeds.values()))
+        return {name: rights for name, rights in zip(self.feeds, all_rights) if rights is None or rights.some}
 
     def tell(self, code: str, severity: str, text: str, user: str, origin: str, fields: Mapping[str, Any] = {}) -> None:
+        """Write an entry to the console's journal."""
         self._journal.add(
             code, severity, clean(text), more={"user": clean(user, 80), "from": clean(origin, 200)}, fields=fields
         )
@@ -100,7 +104,7 @@ def console_of(request: Request) -> Console:
 
 
 def address_of(request: Request) -> str:
-    """Only the last entry of X-Forwarded-For is the proxy's own word."""
+    """Return the client's address. Behind a configured proxy, only the last entry of X-Forwarded-For can be trusted."""
     host = _unmapped(request.client.host) if request.client else "nowhere"
     with suppress(ValueError):
         if ip_address(host) in map(ip_address, console_of(request).settings.proxies):
@@ -114,20 +118,21 @@ def _unmapped(host: str) -> str:
 
 
 def same(given: str, secret: str) -> bool:
+    """Return whether the strings are equal, in constant time."""
     return hmac.compare_digest(given.encode(errors="replace"), secret.encode())
 
 
 def answered(answer: Any, status: int = 200) -> Response:
-    """As ASCII: half a character in a user's text cannot be encoded otherwise."""
+    """Return a JSON response in ASCII, because a lone surrogate in a user's text cannot be encoded otherwise."""
     return Response(json.dumps(answer, separators=(",", ":")), status, media_type="application/json")
 
 
 async def body(request: Request) -> dict[str, Any]:
-    """The request's JSON object; an empty one if it has no body. Raises Refusal."""
+    """Return the request's JSON object, or an empty one if it has no body. Raise `Refusal` if the body is invalid."""
     try:
-        words = json.loads(await request.body() or b"{}")
+        fields = json.loads(await request.body() or b"{}")
     except (ValueError, RecursionError) as error:
         raise Refusal(400, f"the body is not JSON: {error}", 'send an object like {"group": "web"}') from None
-    if not isinstance(words, dict):
+    if not isinstance(fields, dict):
         raise Refusal(400, "the body is not a JSON object", 'send an object like {"group": "web"}')
-    return words
+    return fields

@@ -1,4 +1,4 @@
-"""The console's certificate, and whom it trusts as a client."""
+"""TLS contexts for the console as a server and as a client, and its self-signed certificate."""
 
 import contextlib
 import hashlib
@@ -22,7 +22,7 @@ CERTIFICATE = "certificate.pem"
 KEY = "key.pem"
 #: Apple's systems refuse a server's certificate that is valid for longer.
 DAYS = 825
-_PARTIAL_CHAIN = 0x80000  # OpenSSL's number: Python 3.9 has no name for it
+_PARTIAL_CHAIN = 0x80000  # OpenSSL's value; Python 3.9 has no name for it
 _REQUEST = """[req]
 distinguished_name = name
 x509_extensions = server
@@ -40,7 +40,7 @@ subjectAltName = {names}
 
 
 def serving(certificate: str, key: str) -> ssl.SSLContext:
-    """Raises ConfigProblem."""
+    """Return a server context with this certificate and key. Raise `ConfigProblem` if they cannot be used."""
     must_be_private(key)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
@@ -49,51 +49,57 @@ def serving(certificate: str, key: str) -> ssl.SSLContext:
     except OSError as error:
         raise ConfigProblem(
             f"{certificate} and {key} are not a certificate and its key: {error.strerror}",
-            "both are PEM files, the key without a passphrase",
+            "both must be PEM files, and the key must have no passphrase",
         ) from None
     return context
 
 
 def trusting(ca_file: str, by_name: bool = False) -> ssl.SSLContext:
-    """For a client that trusts the certificates in the file; "": the host's authorities. Raises ConfigProblem."""
+    """Return a client context that trusts the certificates in `ca_file`, or the host's authorities if it is "".
+
+    Raise `ConfigProblem` if the file cannot be used.
+    """
     try:
         context = ssl.create_default_context(cafile=ca_file or None)
     except OSError as error:
-        raise ConfigProblem(f"{ca_file}: {error.strerror}", "it holds certificates as PEM") from None
+        raise ConfigProblem(f"{ca_file}: {error.strerror}", "the file must contain PEM certificates") from None
     context.minimum_version = ssl.TLSVersion.TLSv1_2
-    # Python 3.13 is strict by default, and refuses an authority made by a plain 'openssl req -x509'.
+    # Python 3.13 is strict by default, and refuses an authority created with a plain 'openssl req -x509'.
     context.verify_flags = (context.verify_flags | _PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
-    # A file without an authority pins the servers' own certificates, by whatever name or address they are called.
+    # A file without an authority pins the servers' own certificates, whatever name or address is used to reach them.
     context.check_hostname = by_name or not ca_file or bool(context.get_ca_certs())
     return context
 
 
 def listening_addresses(listen: str, run: Run = run) -> list[str]:
-    """The addresses by which clients reach a console that listens on `listen`, which may stand for all."""
+    """Return the addresses at which clients reach a console that listens on `listen`, which may be a wildcard."""
     if not ip_address(listen).is_unspecified:
         return [listen]
     try:
-        configured = [one.address for one in ipadm.addresses(run) if one.state == "ok"]
+        configured = [entry.address for entry in ipadm.addresses(run) if entry.state == "ok"]
     except SundogError:
         return []  # the certificate still has the host's name
-    found = []
+    usable = []
     for text in configured:
-        with contextlib.suppress(ValueError):  # ipadm shows "?" for an address that DHCP has not given yet
+        with contextlib.suppress(ValueError):  # ipadm shows "?" for an address that DHCP has not assigned yet
             address = ip_address(text)
             if not (address.is_link_local or address.is_unspecified):
-                found.append(str(address))
-    return found
+                usable.append(str(address))
+    return usable
 
 
 def self_signed(folder: str, addresses: Sequence[str] = ()) -> ssl.SSLContext:
-    """The certificate in `folder`, made if it is missing or about to expire. Raises SundogError, OSError."""
+    """Return a server context with the self-signed certificate, which is created if it is missing or about to expire.
+
+    Raise `SundogError` or OSError on failure.
+    """
     certificate = os.path.join(folder, CERTIFICATE)
     key = os.path.join(folder, KEY)
     if not (os.path.exists(certificate) and os.path.exists(key)) or read_validities(certificate)[0].is_due(time.time()):
         os.makedirs(folder, 0o755, exist_ok=True)
         host = socket.gethostname()
-        hosts = [one for one in (host, host.partition(".")[0], "localhost") if re.fullmatch(r"[A-Za-z0-9.-]+", one)]
-        names = [*(f"DNS:{one}" for one in hosts), *(f"IP:{one}" for one in ("127.0.0.1", "::1", *addresses))]
+        hosts = [name for name in (host, host.partition(".")[0], "localhost") if re.fullmatch(r"[A-Za-z0-9.-]+", name)]
+        names = [*(f"DNS:{name}" for name in hosts), *(f"IP:{name}" for name in ("127.0.0.1", "::1", *addresses))]
         os.close(os.open(key, os.O_CREAT | os.O_WRONLY, 0o600))
         write_certificate(
             _REQUEST.format(unique=os.urandom(4).hex(), host=hosts[0], names=", ".join(dict.fromkeys(names))),
@@ -106,6 +112,6 @@ def self_signed(folder: str, addresses: Sequence[str] = ()) -> ssl.SSLContext:
 
 
 def fingerprint(folder: str) -> str:
-    """SHA-256, as a browser shows it."""
+    """Return the certificate's SHA-256 fingerprint, as a browser shows it."""
     with open(os.path.join(folder, CERTIFICATE), encoding="ascii") as file:
         return hashlib.sha256(ssl.PEM_cert_to_DER_cert(file.read())).digest().hex(":").upper()

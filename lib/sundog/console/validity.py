@@ -23,7 +23,7 @@ class Validity(NamedTuple):
         return self.not_before <= now <= self.not_after
 
     def is_due(self, now: float) -> bool:
-        """True if the certificate has expired or expires soon."""
+        """Return whether the certificate has expired or expires soon."""
         return now + WARN_BEFORE_S > self.not_after
 
 
@@ -34,60 +34,60 @@ class Finding(NamedTuple):
 
 
 def read_validities(path: str) -> list[Validity]:
-    """The validity of each certificate in a PEM file, in order; at least one. Raises ConfigProblem."""
+    """Return the validity of each certificate in a PEM file, in order. Raise `ConfigProblem` if there is none."""
     try:
         with open(path, "rb") as file:
             blocks = list(pem.unarmor(file.read(), multiple=True))
         certificates = [x509.Certificate.load(der) for kind, _, der in blocks if kind.endswith("CERTIFICATE")]
-        found = [
-            Validity(one.not_valid_before.timestamp(), one.not_valid_after.timestamp(), bool(one.ca))
-            for one in certificates
+        validities = [
+            Validity(certificate.not_valid_before.timestamp(), certificate.not_valid_after.timestamp(), bool(certificate.ca))
+            for certificate in certificates
         ]
     except OSError as error:
         raise ConfigProblem(f"{path}: {error.strerror}", "check the file's name and mode") from None
     except (ValueError, TypeError, KeyError, AttributeError):
-        found = []
-    if not found:
+        validities = []
+    if not validities:
         raise ConfigProblem(
             f"the dates of the certificate in {path} cannot be read",
             f"check it with: openssl x509 -noout -dates -in {path}",
         )
-    return found
+    return validities
 
 
 def check_own(path: str, now: float, renewal: str) -> list[Finding]:
-    """Check the chain that the console presents. `renewal` tells the operator how to get a new certificate.
+    """Check the chain that the console presents. `renewal` is the remedy that explains how to get a new certificate.
 
-    Only the first certificate can be an error: a client may find a valid path around another one.
+    Only the first certificate can cause an error, because a client may find a valid path that avoids the others.
     """
     own, *chain = read_validities(path)
     findings = [_finding(f"the certificate in {path}", own, now, renewal, ERROR)]
     for number, validity in enumerate(chain, 2):
         findings.append(_finding(f"certificate {number} in {path}", validity, now, renewal, WARNING))
-    return [one for one in findings if one is not None]
+    return [finding for finding in findings if finding is not None]
 
 
 def check_trusted(path: str, now: float) -> list[Finding]:
     """Check a file of trusted certificates. An old authority beside a valid one is usual in a bundle."""
     validities = read_validities(path)
-    has_valid = any(one.is_valid(now) for one in validities)
-    has_lasting = any(one.is_valid(now) and not one.is_due(now) for one in validities)
+    has_valid = any(item.is_valid(now) for item in validities)
+    has_lasting = any(item.is_valid(now) and not item.is_due(now) for item in validities)
     findings = [
         _finding(
             f"certificate {number} in {path}",
             validity,
             now,
-            "replace it by the present certificate of that server or authority",
+            "replace it by the current certificate of that server or authority",
             WARNING if has_valid else ERROR,
         )
         for number, validity in enumerate(validities, 1)
         if not (validity.is_authority and has_lasting)
     ]
-    return [one for one in findings if one is not None]
+    return [item for item in findings if item is not None]
 
 
 def _finding(name: str, validity: Validity, now: float, renewal: str, severity: str) -> Optional[Finding]:
-    """`severity` is that of an invalid certificate. One that expires soon is always a warning."""
+    """Check one certificate's dates. `severity` applies if it is invalid; one that expires soon is always a warning."""
     if now < validity.not_before:
         return Finding(f"{name} is not valid before {_utc(validity.not_before)}", _CHECK_CLOCK + renewal, severity)
     if now > validity.not_after:

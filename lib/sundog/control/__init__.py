@@ -1,1 +1,1 @@
-"""The coordinator's control socket: what can be asked there, and how it is asked."""
+"""The coordinator's control socket: its operations, access rights, reply types and client."""

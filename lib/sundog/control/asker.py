@@ -1,18 +1,18 @@
-"""Who types a command, for the journal: the login, and as whom it acts. Told, and nothing is allowed by it."""
+"""Names the user who runs a command, for the journal. The name is informational and grants no rights."""
 
 import os
 import pwd
 
 
 def asker() -> str:
-    """ "ann as root", "root"."""
-    acts = _name(os.geteuid())
-    login = os.environ.get("SUDO_USER") or _login() or acts
-    return acts if login == acts else f"{login} as {acts}"
+    """Return the login name and, if it differs, the effective user: "ann as root" or "root"."""
+    effective_user = _name(os.geteuid())
+    login = os.environ.get("SUDO_USER") or _login() or effective_user
+    return effective_user if login == effective_user else f"{login} as {effective_user}"
 
 
 def _login() -> str:
-    """Whose terminal it is; "" without one."""
+    """Return the user who is logged in on the terminal, or "" without a terminal."""
     try:
         return os.getlogin()
     except OSError:

@@ -1,6 +1,6 @@
-"""The daemon's control socket, from the asker's side: one JSON object out, one or more JSON lines back.
+"""A blocking client of the control socket. A request is one JSON object; its reply is one or more JSON lines.
 
-Blocking; a Control is a place, not a connection: every question opens its own.
+A `Control` holds only the socket's path. Every request opens its own connection.
 """
 
 import os
@@ -13,22 +13,25 @@ from sundog.control.connection import CONTROL as CONTROL
 from sundog.control.connection import Connection, HungUp, NoAnswer
 from sundog.errors import SundogError
 
-TEST_S = 660.0  # the longest timeout of a fence device, and some
-APPLY_S = 600.0  # every node reads a large configuration, and sets up its SMF instances
+TEST_S = 660.0  # the longest timeout of a fence device, plus a margin
+APPLY_S = 600.0  # time for every node to read a large configuration and set up its SMF instances
 WORD_EACH_S = 1.0
-ANSWER_S = 30.0  # a request may wait for an election, an apply for its agreement
-LONGEST_COMMENT = 1000  # characters, of a configuration version
-#: The coordinator waits for failfast, and neither is enabled when it is delivered.
+ANSWER_S = 30.0  # a request may wait for an election, and an apply for the nodes to agree
+LONGEST_COMMENT = 1000  # characters in the comment of a configuration version
+#: The coordinator depends on failfast, and the package delivers both disabled.
 START = "svcadm enable -r sundog"
-#: By the name of each: one that was enabled by itself is not ended with the others.
+#: Names every service, because a service that was enabled on its own is not disabled with the others.
 END = "svcadm disable sundog sundog/monitor sundog/coordinator sundog/failfast"
 REMEDY = f"see 'svcs -x sundog/coordinator'; start it with '{START}'"
-NOWHERE = "this host is in no cluster yet: 'sundog init' begins one, 'sundog join HOST' joins that of another host"
+NOWHERE = "this host is not in a cluster yet: run 'sundog init' to create one, or 'sundog join HOST' to join one"
 CLUSTER = "/etc/sundog/cluster.yaml"
 
 
 class NoDaemon(SundogError):
-    """The coordinator on this host does not answer. `absent`: nobody listens, rather than being slow."""
+    """The coordinator on this host does not respond.
+
+    `absent` is true if no process listens, and false if it is slow.
+    """
 
     code = "no-coordinator"
 
@@ -38,7 +41,7 @@ class NoDaemon(SundogError):
 
 
 class Refused(SundogError):
-    """The daemon, or the leader behind it, said no. The code is "refused" if an earlier version gave none."""
+    """The coordinator or the leader refused the request. The code is "refused" if an earlier version sent none."""
 
     code = "refused"
 
@@ -54,7 +57,7 @@ class Refused(SundogError):
 
 
 class Lines:
-    """One open question: JSON objects as they come. Closing it ends the question."""
+    """The replies to one request, as they arrive. Closing the stream ends the request."""
 
     def __init__(self, path: str, request: dict[str, Any], answer_s: float = ANSWER_S) -> None:
         self.path = path
@@ -63,7 +66,7 @@ class Lines:
             self._connection = Connection(path, answer_s)
             self._connection.say(request)
         except BrokenPipeError:
-            pass  # it has refused and closed before all was sent: `next` reads why
+            pass  # the coordinator refused and closed before all was sent; `next` reads the reason
         except (FileNotFoundError, ConnectionRefusedError) as error:
             remedy = REMEDY if path != CONTROL or os.path.exists(CLUSTER) else NOWHERE
             raise NoDaemon(f"no coordinator runs on this host ({path})", remedy, absent=True) from error
@@ -74,16 +77,19 @@ class Lines:
             raise NoDaemon(f"{path}: {error.strerror or 'no answer'}") from error
 
     def next(self, within_s: Optional[float]) -> Optional[dict[str, Any]]:
-        """The next object, or None if none came `within_s` (None: wait for ever). Raises NoDaemon when it is gone."""
+        """Return the next reply, or None after `within_s` seconds. If `within_s` is None, wait without a limit.
+
+        Raise `NoDaemon` if the connection is lost, and `Refused` if the reply is an error.
+        """
         assert self._connection is not None
         try:
             answer = self._connection.hear(within_s)
         except timeout:
             return None
         except NoAnswer as error:
-            raise NoDaemon(f"{self.path}: {error}", "is it Sundog's socket?") from error
+            raise NoDaemon(f"{self.path}: {error}", "check that this is Sundog's control socket") from error
         except HungUp as error:
-            raise NoDaemon("the coordinator on this host went away while it was asked") from error
+            raise NoDaemon("the coordinator on this host closed the connection during the request") from error
         except OSError as error:
             raise NoDaemon(f"{self.path}: {error.strerror}") from error
         if answer.get("ok") is False:
@@ -102,34 +108,35 @@ class Lines:
 
 
 class Control:
-    """The daemon behind the socket at `path`. Every method raises NoDaemon, or Refused when the answer is no."""
+    """The client of the coordinator at `path`. Every request may raise `NoDaemon` or `Refused`."""
 
     def __init__(self, path: str = CONTROL, answer_s: float = ANSWER_S, waits: Callable[[], object] = int) -> None:
-        """`waits` is called each second that an answer takes."""
+        """`waits` is called once a second while a reply is outstanding."""
         self.path = path
         self.answer_s = answer_s
         self.waits = waits
 
     def open(self, **request: Any) -> Lines:
+        """Send a request, and return the stream of its replies."""
         return Lines(self.path, request, self.answer_s)
 
     def ask(self, **request: Any) -> dict[str, Any]:
-        """One question, one answer."""
-        until = time.monotonic() + self.answer_s
+        """Send a request, and return its single reply."""
+        deadline = time.monotonic() + self.answer_s
         with self.open(**request) as lines:
-            answer = lines.next(min(WORD_EACH_S, self.answer_s))
-            while answer is None and time.monotonic() < until:
+            reply = lines.next(min(WORD_EACH_S, self.answer_s))
+            while reply is None and time.monotonic() < deadline:
                 self.waits()
-                answer = lines.next(min(WORD_EACH_S, max(until - time.monotonic(), 0.001)))
-        if answer is None:
+                reply = lines.next(min(WORD_EACH_S, max(deadline - time.monotonic(), 0.001)))
+        if reply is None:
             raise NoDaemon(f"the coordinator on this host did not answer within {self.answer_s:g} s")
-        return answer
+        return reply
 
     def status(self) -> dict[str, Any]:
         return dict(self.ask(op="status")["status"])
 
     def running(self) -> Optional[dict[str, Any]]:
-        """The status, or None where no coordinator runs on this host."""
+        """Return the status, or None if no coordinator runs on this host."""
         try:
             return self.status()
         except NoDaemon as error:
@@ -147,14 +154,14 @@ class Control:
         return dict(self.ask(op="links")["links"])
 
     def standbys(self) -> dict[str, str]:
-        """Groups that run and that no other host could take -> why."""
+        """Return the running groups that no other node could take over, each with the reason."""
         return dict(self.ask(op="standbys")["alone"])
 
     def request(self, request: str, group: str, node: str) -> str:
         return str(self.ask(op="request", request=request, group=group, node=node, by=asker()).get("text", ""))
 
-    def maintain(self, request: str, **words: Any) -> str:
-        return str(self.ask(op="maintain", request=request, by=asker(), **words).get("text", ""))
+    def maintain(self, request: str, **fields: Any) -> str:
+        return str(self.ask(op="maintain", request=request, by=asker(), **fields).get("text", ""))
 
     def stretch(self, factor: float, for_s: int, group: str, reason: str) -> str:
         return str(self.ask(op="stretch", factor=factor, for_s=for_s, group=group, reason=reason, by=asker())["text"])
@@ -163,22 +170,25 @@ class Control:
         return str(self.ask(op="fence", request=request, node=node, by=asker()).get("text", ""))
 
     def note(self, text: str, severity: str, group: str) -> str:
-        """A line for the journal of this host."""
+        """Write a note into this node's journal, and return the text as written."""
         return str(self.ask(op="note", text=text, severity=severity, group=group, by=asker())["text"])
 
     def fence_test(self, node: str) -> dict[str, Any]:
-        """Node -> its levels, as in the status. Takes as long as the slowest device."""
+        """Test the fence devices, and return each node's fence levels as in the status.
+
+        The call lasts as long as the slowest device takes.
+        """
         return dict(Control(self.path, TEST_S, self.waits).ask(op="fence-test", node=node, by=asker())["fence"])
 
     def apply(self, source: str, files: dict[str, str], comment: str = "") -> tuple[str, int]:
-        """What the daemon says, and the version that the configuration now has."""
+        """Apply a configuration. Return the coordinator's message and the new configuration version."""
         optional = {"comment": comment} if comment else {}
-        patient = Control(self.path, max(self.answer_s, APPLY_S), self.waits)
-        answer = patient.ask(op="apply", source=source, files=files, by=asker(), **optional)
-        return str(answer.get("text", "")), int(answer.get("version", 0))
+        client = Control(self.path, max(self.answer_s, APPLY_S), self.waits)
+        reply = client.ask(op="apply", source=source, files=files, by=asker(), **optional)
+        return str(reply.get("text", "")), int(reply.get("version", 0))
 
     def changes(self) -> Iterator[dict[str, Any]]:
-        """The status now, and at every change of it."""
+        """Yield the current status, and then the status after every change."""
         with self.open(op="watch") as lines:
             while True:
                 answer = lines.next(None)
@@ -186,7 +196,7 @@ class Control:
                     yield answer["status"]
 
     def log(self, lines: int, follow: bool) -> Iterator[dict[str, Any]]:
-        """The journal's last `lines` entries, then, with `follow`, every new one."""
+        """Yield the last `lines` journal entries and then, with `follow`, every new entry."""
         with self.open(op="log", lines=lines, follow=follow) as open_lines:
             while True:
                 answer = open_lines.next(None if follow else self.answer_s)

@@ -1,6 +1,7 @@
-"""One connection to the control socket: JSON objects out, JSON objects in, one on each line.
+"""One connection to the control socket, which carries one JSON object a line in each direction.
 
-Only the C halves of socket and json are imported: with the Python halves a group's method takes twice as long.
+Only the C modules behind `socket` and `json` are imported. With their Python wrappers, a group's SMF method would take
+twice as long.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ if TYPE_CHECKING:
     from typing import Any
 
 CONTROL = "/var/run/sundog/control"
-#: Beside the socket while time-outs are stretched: a line "GROUP FACTOR" for each.
+#: The name of a file beside the socket. While a timeout multiplier is active, it has a line "GROUP FACTOR" for each.
 STRETCH = "stretch"
 
 
@@ -21,11 +22,11 @@ class HungUp(OSError):
 
 
 class NoAnswer(HungUp):
-    """What came is no JSON object: another program's socket, perhaps."""
+    """The reply is not a JSON object. The socket may belong to another program."""
 
 
 class _Decoding:
-    """What the scanner reads of a json.JSONDecoder."""
+    """The attributes of a `json.JSONDecoder` that the C scanner reads."""
 
     strict = True
     object_hook = object_pairs_hook = None
@@ -54,19 +55,20 @@ def line_of(request: dict[str, Any]) -> bytes:
 
 
 def object_in(line: bytes) -> dict[str, Any]:
-    """Raises NoAnswer."""
+    """Parse one line as a JSON object. Raise `NoAnswer` if it is anything else."""
     try:
         text = line.decode().strip()
-        told, end = _scan(text, 0)
-    except (ValueError, StopIteration, SystemError):  # the last: its error class is in json, which is not imported
-        told = None
-    if not isinstance(told, dict) or end != len(text):
-        raise NoAnswer(f"this is not an answer: {line[:60]!r}")
-    return told
+        reply, end = _scan(text, 0)
+    # SystemError: the scanner's error class is in json, which is not imported
+    except (ValueError, StopIteration, SystemError):
+        reply = None
+    if not isinstance(reply, dict) or end != len(text):
+        raise NoAnswer(f"malformed reply: {line[:60]!r}")
+    return reply
 
 
 class Connection:
-    """All methods raise OSError as the socket does; TimeoutError's kin is socket.timeout."""
+    """A connected socket. Methods raise OSError as the socket does, and `socket.timeout` on a timeout."""
 
     def __init__(self, path: str, within_s: float | None) -> None:
         self._rest = b""
@@ -82,7 +84,10 @@ class Connection:
         self._socket.sendall(line_of(request))
 
     def hear(self, within_s: float | None) -> dict[str, Any]:
-        """The next object; None: wait for ever. Raises HungUp, NoAnswer, socket.timeout, which loses nothing."""
+        """Return the next object. If `within_s` is None, wait without a limit.
+
+        Raise `HungUp`, `NoAnswer` or `socket.timeout`. A timeout loses no data.
+        """
         self._socket.settimeout(within_s)
         parts = [self._rest]
         while b"\n" not in parts[-1]:
@@ -92,7 +97,7 @@ class Connection:
                 self._rest = b"".join(parts)
                 raise
             if not parts[-1]:
-                raise HungUp("it hung up")
+                raise HungUp("the connection was closed")
         line, _, self._rest = b"".join(parts).partition(b"\n")
         return object_in(line)
 

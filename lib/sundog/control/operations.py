@@ -1,8 +1,8 @@
-"""Every operation of the control socket, once: its words, who asks, the right that it takes, and its purpose.
+"""The table of control socket operations, with the fields, sender, required right and purpose of each.
 
-The coordinator's server checks requests by this table, and docs/reference/control.md is written from it.
-control/replies/table.py has the type of each reply.
-What a request has besides is ignored: it may come from a later version.
+The coordinator validates requests against this table, and docs/reference/control.md is generated from it.
+control/replies/table.py has the type of each reply. Unknown fields of a request are ignored, because they may come from
+a later version.
 """
 
 from typing import Any, Callable, Mapping, NamedTuple
@@ -10,7 +10,7 @@ from typing import Any, Callable, Mapping, NamedTuple
 from sundog.errors import SundogError
 from sundog.text import shorten
 
-#: The rights of an operator, and what only root may do, among it all that methods and the monitor say.
+#: The rights that an operation may require. All operations of methods and of monitord require root.
 READ = "read"
 MANAGE = "manage"
 CONFIGURE = "configure"
@@ -19,26 +19,29 @@ METHOD = "method"
 COMMAND = "command"
 MONITOR = "monitor"
 NEEDED: Any = object()
-#: What the administrator of one group may ask of the leader.
+#: The requests that the administrator of a single group may send to the leader.
 GROUP_REQUESTS = ("online", "offline", "move", "restart", "clear")
-#: A forced stop that fails may reset the host, with the groups of others on it.
+#: These need rights to the whole cluster. A failed forced stop may reset a host that runs other users' groups.
 CLUSTER_REQUESTS = ("offline-anyway", "move-anyway", "accept", "stop-cluster", "stop-cluster-anyway", "start-cluster")
-#: The one request that only reads. The operation `explain` tells more; programs for the first release use this.
+#: The only read-only request. Clients of the first release use it; the operation `explain` returns more.
 EXPLAIN_REQUEST = "explain"
-#: A request that one node passes on to another may take a little longer (peers.LONGEST_S).
+#: The limit for a request that one node forwards to another is slightly higher (`peers.LONGEST_S`).
 LONGEST_RESTART_WAIT_S = 24 * 3600
 #: The code of the error for an operation that this version does not have.
 UNKNOWN_OP = "unknown-op"
 
 
 class BadRequest(SundogError):
-    """A line on the control socket that is no request."""
+    """A line on the control socket is not a valid request."""
 
     code = "bad-request"
 
 
 class Word(NamedTuple):
-    """One word of a request. `kind`: text, number (whole), real, flag, list (of texts), texts (names to texts)."""
+    """One field of a request.
+
+    `kind` is text, number (an integer), real, flag, list (of strings) or texts (a mapping of names to strings).
+    """
 
     kind: str = "text"
     default: Any = NEEDED
@@ -46,9 +49,11 @@ class Word(NamedTuple):
 
 
 class Operation(NamedTuple):
-    """`follows`: answers come until the client closes.
+    """One operation of the control socket.
 
-    `by_group`: it touches and tells only the group that its word `group` names, so that group's administrator may ask.
+    `who` is the kind of sender, and `words` are the request's fields. With `follows`, replies continue until the client
+    closes the connection. With `by_group`, the operation affects and reveals only the group in its field `group`, so
+    the administrator of that group may request it.
     """
 
     who: str
@@ -59,7 +64,7 @@ class Operation(NamedTuple):
     by_group: bool = False
 
 
-#: `by`: who asks, for the journal.
+#: Common field types. The field `by` of an operation names the requesting user, for the journal.
 TEXT = Word()
 ABSENT = Word(default="")
 TEXTS = Word("texts", {})
@@ -97,14 +102,13 @@ OPERATIONS: dict[str, Operation] = {
             "refused": Word("flag", False),
             "known": TEXTS,
         },
-        "Reports the result of a method. `refused`: the start had no permit and has begun nothing; `known`: the "
-        'identities of the started resources, such as `"pool tank"` and its GUID',
+        "Reports the result of an SMF method. `refused`: the start had no permit and changed nothing; `known`: the identities of the started resources, such as `\"pool tank\"` and its GUID",
     ),
     "rights": Operation(
         COMMAND,
         READ,
         {},
-        "Shows the caller's rights; every user may ask",
+        "Shows the caller's rights; open to every user",
     ),
     "allow": Operation(
         COMMAND,
@@ -141,20 +145,20 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         ROOT,
         {"versions": TEXT},
-        "Another node offers its versions of the secrets",
+        "Between nodes: offers the sender's versions of the secrets",
     ),
     "secret-store": Operation(
-        COMMAND, ROOT, {"updates": TEXT, "node": TEXT}, "Another node sends the secrets that this one needs"
+        COMMAND, ROOT, {"updates": TEXT, "node": TEXT}, "Between nodes: delivers the secrets that this node needs"
     ),
     "backup-written": Operation(COMMAND, ROOT, {"file": TEXT, "by": ABSENT}, "Records a backup in the journal"),
     "accept-restored": Operation(
-        COMMAND, ROOT, {"group": TEXT}, "Another node passes `accept` on, for pools after a restore"
+        COMMAND, ROOT, {"group": TEXT}, "Between nodes: forwards `accept` for the pools of a restored group"
     ),
     "outages": Operation(
         COMMAND,
         READ,
         {"here": Word("flag", False)},
-        "Sums up failovers and downtime by group",
+        "Totals failovers and downtime by group",
     ),
     "status": Operation(
         COMMAND,
@@ -203,12 +207,12 @@ OPERATIONS: dict[str, Operation] = {
         {"dry_run": Word("flag", False), "lost": Word("list", None), "by": ABSENT},
         "Forces quorum. If `lost` is given, the request is refused unless exactly these nodes are lost",
     ),
-    "quorum-survivor": Operation(COMMAND, ROOT, {}, "The node that forces quorum asks for this node's state"),
+    "quorum-survivor": Operation(COMMAND, ROOT, {}, "Between nodes: returns this node's state to the node that forces quorum"),
     "links": Operation(
         COMMAND,
         READ,
         {},
-        "Shows which node hears which on each heartbeat link",
+        "Shows the state of each heartbeat link between each pair of nodes",
     ),
     "standbys": Operation(
         COMMAND,
@@ -226,7 +230,7 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         READ,
         {},
-        "Proposes switchovers that would even out the load, and carries out none",
+        "Proposes switchovers that would balance the load, without performing them",
     ),
     "log": Operation(
         COMMAND,
@@ -254,9 +258,7 @@ OPERATIONS: dict[str, Operation] = {
             "advice": Word("flag", False),
             "here": Word("flag", False),
         },
-        "Searches the journals of all nodes. Names are separated by commas. A follower sends back the `cursors` of the "
-        "last reply, and gets the new entries; `after` is a `since` for each node that has no cursor. `clock` is for "
-        "coordinators",
+        "Searches the journals of all nodes. Names are separated by commas. To follow the journals, send back the `cursors` of the last reply and receive the new entries; `after` is a `since` for each node without a cursor. Only coordinators use `clock`",
         by_group=True,
     ),
     "incidents": Operation(
@@ -269,7 +271,7 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         ROOT,
         {"buckets": Word("list", ()), "start": Word("number", 0), "digest": ABSENT},
-        "Another node compares its cluster history with this one",
+        "Between nodes: compares the sender's cluster history with this node's",
     ),
     "history-fetch": Operation(
         COMMAND, ROOT, {"node": ABSENT}, "Replies when this node has fetched the history of `node`, or of the leader"
@@ -278,7 +280,7 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         READ,
         {"group": TEXT, "moves": Word("number", 10), "here": Word("flag", False)},
-        "Shows the phases of a group's last moves",
+        "Shows the phases of a group's last failovers and switchovers",
         by_group=True,
     ),
     "alerts": Operation(
@@ -297,20 +299,20 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         ROOT,
         {"nodes": Word("list", ()), "keys": Word("list", ())},
-        "Shows the alerts that those nodes, or this one, have sent, and the state of their alertd",
+        "Shows the alerts that the given nodes, or this node, have sent, and the state of their alertd",
     ),
     "alert-report": Operation(MONITOR, ROOT, {"report": TEXT}, "alertd reports its state, as JSON"),
     "events": Operation(
         COMMAND,
         READ,
         {"lines": Word("number", 20), "id": ABSENT},
-        "Lists the events of linked clusters",
+        "Lists the events exchanged with remote clusters",
     ),
     "event-send": Operation(
         COMMAND,
         MANAGE,
         {"link": TEXT, "event": TEXT, "id": ABSENT, "by": ABSENT},
-        "Queues an event for a linked cluster",
+        "Queues an event for a remote cluster",
     ),
     "event-step": Operation(
         COMMAND,
@@ -324,7 +326,7 @@ OPERATIONS: dict[str, Operation] = {
             "state": Word(default="waiting"),
             "text": ABSENT,
         },
-        "Coordinators ask each other about an event of a linked cluster",
+        "Between nodes: coordinates the handling of an event from a remote cluster",
     ),
     "note": Operation(
         COMMAND,
@@ -347,18 +349,17 @@ OPERATIONS: dict[str, Operation] = {
             "node": ABSENT,
             "by": ABSENT,
         },
-        "Sends a request for a group or the cluster to the leader. `explain` changes nothing and needs only the right "
-        "to read; its text has a line `NODE VERDICT` for each node of the group, from the leader",
+        "Sends a request for a group or the cluster to the leader. `explain` changes nothing and needs only the right to read; its text has the leader's line `NODE ASSESSMENT` for each node of the group",
         by_group=True,
     ),
     "accept-loss": Operation(
         COMMAND,
         CONFIGURE,
         {"group": TEXT, "node": ABSENT, "dry_run": Word("flag", False), "by": ABSENT},
-        "Starts a group on stale devices",
+        "Starts a group on stale devices, and accepts the loss of newer data",
     ),
     "stale-devices": Operation(
-        COMMAND, ROOT, {"group": TEXT}, "Coordinators ask each other for stale devices, for `accept-loss`"
+        COMMAND, ROOT, {"group": TEXT}, "Between nodes: lists a group's stale devices, for `accept-loss`"
     ),
     "maintain": Operation(
         COMMAND,
@@ -378,14 +379,14 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         MANAGE,
         {"factor": Word("real"), "for_s": Word("number", 0), "group": ABSENT, "reason": ABSENT, "by": ABSENT},
-        "Multiplies the timeouts of the group, or all timeouts; factor 1 ends that",
+        "Sets a timeout multiplier for the group or the whole cluster; factor 1 removes it",
     ),
     "apply": Operation(
         COMMAND,
         CONFIGURE,
         {"source": TEXT, "files": TEXTS, **_APPLYING, "rollback": Word("flag", False)},
         "Applies a configuration; refused unless `base_version` is active. `stop`: restart the groups that need it; "
-        "`check`: ask every node first; `rollback`: [undo a failed change](../changes.md#automatic-rollback)",
+        "`check`: check on every node first; `rollback`: [undo a failed change](../changes.md#automatic-rollback)",
     ),
     "node-replace": Operation(
         COMMAND,
@@ -397,20 +398,19 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         CONFIGURE,
         {"version": Word("number")},
-        "Replies when this node has set up the SMF instances of that configuration, or failed to. For the node that "
-        "applies it",
+        "Replies when this node has set up the SMF instances of that configuration version, or has failed to. Sent by the node that applies it",
     ),
     "layout-report": Operation(
         COMMAND,
         ROOT,
         {"node": TEXT, "run": TEXT, "causes": TEXTS},
-        "Another node reports its `layout_failures`",
+        "Between nodes: reports the sender's `layout_failures`",
     ),
     "health-exchange": Operation(
         COMMAND,
         ROOT,
         {"node": TEXT, "message": TEXT},
-        "Another node sends its health report, and gets this one's",
+        "Between nodes: exchanges health reports",
     ),
     "rollback": Operation(
         COMMAND,
@@ -434,7 +434,7 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         CONFIGURE,
         {"source": TEXT, "files": TEXTS},
-        "Checks whether this node could run what is new in a configuration",
+        "Checks that this node has the prerequisites for the new parts of a configuration",
     ),
     "check-host": Operation(
         COMMAND,
@@ -472,7 +472,7 @@ OPERATIONS: dict[str, Operation] = {
             "digest": TEXT,
             "undoes": Word("number", 0),
         },
-        "The node that applied a version reports its entry for `versions`",
+        "Between nodes: delivers the entry for `versions` from the node that applied the version",
     ),
     "preview": Operation(
         COMMAND,
@@ -486,13 +486,13 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         ROOT,
         {"group": ABSENT},
-        "Searches now for resources that are active on this node without a permit. For the node that resumes",
+        "Searches now for resources that are active on this node without a permit. Sent by the node that ends maintenance",
     ),
     "probe-facts": Operation(
         COMMAND,
         ROOT,
         {"group": TEXT, "probe": TEXT, "facts": Word("list", ()), "run": Word("flag", False)},
-        "A standby compares a probe command with the owner",
+        "Between nodes: a standby compares a probe command with the owner's",
     ),
     "obstacles": Operation(
         COMMAND,
@@ -516,7 +516,7 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         CONFIGURE,
         {"request": Word(allowed=("fence", "fence-forced", "fence-confirm")), "node": TEXT, "by": ABSENT},
-        "Fences a node, or confirms that it is off. It applies to the boot of that node that this node's ledger knows",
+        "Fences a node, or confirms that it is powered off. The request applies to the boot of that node that this node's ledger records",
     ),
     "fence-test": Operation(
         COMMAND,
@@ -547,26 +547,25 @@ OPERATIONS: dict[str, Operation] = {
             "unverified": Word("flag", False),
             "failing_s": Word("real", 0),
         },
-        "Reports a confirmed health state; `resource` may be a monitor. `question`: its key, as `watched` gave it; "
-        "`unverified`: it is new, and has had no good result; `failing_s`: the seconds since its last good one",
+        "Reports a confirmed health state; `resource` may be a monitor. `question`: the key of the health check, from `watched`; `unverified`: the monitor is new and has had no good result; `failing_s`: the seconds since its last good result",
     ),
     "verified-monitors": Operation(
         COMMAND,
         ROOT,
         {"keys": Word("list", ())},
-        "Two nodes exchange which monitors have had a good result",
+        "Between nodes: exchanges the monitors that have had a good result",
     ),
     "monitor-alive": Operation(
         MONITOR,
         ROOT,
         {"checked": Word("list", ())},
-        "A sign of life, with GROUP.NAME of each check that was completed since the last one",
+        "Keepalive of monitord, with GROUP.NAME of each health check completed since the last keepalive",
     ),
     "timings": Operation(
         MONITOR,
         ROOT,
         {"took": TEXTS},
-        "Reports, by GROUP.MONITOR, the seconds of its last check and of the day's slowest",
+        "Reports, by GROUP.MONITOR, the duration in seconds of the last check and of the day's slowest",
     ),
     "monitors": Operation(
         COMMAND,
@@ -627,14 +626,16 @@ OPERATIONS: dict[str, Operation] = {
         MONITOR,
         ROOT,
         {},
-        "Reports that an address has gone or a link has changed. The node checks at once which groups could not have "
-        "their addresses here, and tells the leader before it moves one",
+        "Reports that an address was removed or a datalink has changed. The node checks at once which groups could not get their addresses here, and informs the leader before it moves one",
     ),
 }
 
 
 def understood(request: Any) -> tuple[str, dict[str, Any]]:
-    """The operation's name, and its words with their defaults. Raises BadRequest."""
+    """Validate a request. Return the operation's name and its fields, with defaults filled in.
+
+    Raise `BadRequest` if the request is invalid.
+    """
     if not isinstance(request, dict):
         raise BadRequest("not a JSON object")
     name = value_of("op", TEXT, request)
@@ -644,44 +645,44 @@ def understood(request: Any) -> tuple[str, dict[str, Any]]:
         raise BadRequest(
             f"unknown op {name!r}", "one of " + ", ".join(sorted(OPERATIONS)), code=UNKNOWN_OP, fields={"op": name}
         )
-    return name, {key: value_of(key, word, request) for key, word in operation.words.items()}
+    return name, {key: value_of(key, field, request) for key, field in operation.words.items()}
 
 
-def required_right(name: str, words: Mapping[str, Any]) -> str:
-    """Return the right that operation `name` needs when it is asked with these words."""
+def required_right(name: str, fields: Mapping[str, Any]) -> str:
+    """Return the right that operation `name` requires with these request fields."""
     if name != "request":
         return OPERATIONS[name].right
-    if words["request"] == EXPLAIN_REQUEST:
+    if fields["request"] == EXPLAIN_REQUEST:
         return READ
-    return MANAGE if words["request"] in GROUP_REQUESTS + CLUSTER_REQUESTS else CONFIGURE
+    return MANAGE if fields["request"] in GROUP_REQUESTS + CLUSTER_REQUESTS else CONFIGURE
 
 
-def value_of(key: str, word: Word, request: Mapping[str, Any]) -> Any:
-    """Raises BadRequest."""
+def value_of(key: str, field: Word, request: Mapping[str, Any]) -> Any:
+    """Return the value of one field of a request, or its default. Raise `BadRequest` if the value is invalid."""
     value = request.get(key)
-    if value is None and word.default is not NEEDED:
-        return word.default
-    fits, wanted = _KINDS[word.kind]
-    if not fits(value):
-        raise BadRequest(f"{key} is missing or no {wanted}")
-    if word.allowed and value not in word.allowed:
-        raise BadRequest(f"{key} is one of {', '.join(word.allowed)}")
+    if value is None and field.default is not NEEDED:
+        return field.default
+    is_valid, expected = _KINDS[field.kind]
+    if not is_valid(value):
+        raise BadRequest(f"{key} is missing or is not {expected}")
+    if field.allowed and value not in field.allowed:
+        raise BadRequest(f"{key} must be one of {', '.join(field.allowed)}")
     return value
 
 
 def _is_whole_text(value: Any) -> bool:
-    """JSON can escape half a character, which no file can hold."""
+    """Return whether the value is a string without lone surrogates. JSON can escape them, but no file can hold them."""
     return isinstance(value, str) and value.encode(errors="ignore").decode() == value
 
 
 _KINDS: dict[str, tuple[Callable[[Any], bool], str]] = {
-    "text": (lambda value: isinstance(value, str), "text"),
-    "number": (lambda value: type(value) is int, "number"),
-    "real": (lambda value: type(value) in (int, float) and abs(value) < 1e18, "number"),
-    "list": (lambda value: isinstance(value, list) and all(map(_is_whole_text, value)), "list of texts"),
+    "text": (lambda value: isinstance(value, str), "a string"),
+    "number": (lambda value: type(value) is int, "an integer"),
+    "real": (lambda value: type(value) in (int, float) and abs(value) < 1e18, "a number"),
+    "list": (lambda value: isinstance(value, list) and all(map(_is_whole_text, value)), "a list of strings"),
     "flag": (lambda value: type(value) is bool, "true or false"),
     "texts": (
         lambda value: isinstance(value, dict) and all(map(_is_whole_text, value.values())),
-        "mapping of names to texts",
+        "a mapping of names to strings",
     ),
 }

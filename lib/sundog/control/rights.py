@@ -1,7 +1,7 @@
-"""Who may ask for which operation, and how much of an answer they see. Pure.
+"""Access control: which operations a user may request, and how much of each reply the user sees. Does no I/O.
 
-Rights come from RBAC authorisations. For the administrator of single groups everything is closed that is not
-opened here or by `by_group` in the table of operations.
+Rights come from RBAC authorisations. The administrator of single groups is denied everything that neither this module
+nor `by_group` in the table of operations allows.
 """
 
 from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence
@@ -26,20 +26,23 @@ AUTHORISATIONS = {
     CONFIGURE: "solaris.sundog.configure",
 }
 ZONE_ADMINISTRATION = "solaris.zone.manage"
-#: The console's account: the only one besides root that may name the user for whom it asks.
+#: The console's account. Besides root, only this account may send requests on behalf of another user.
 CONSOLE_USER = "sundogui"
 LONGEST_NAME = 200
 _STATUS_FOR_ALL = ("timeouts", "cluster", "node", "leader", "version", "config_version", "waits", "lease_s", "mode")
 
 
 class Denied(SundogError):
-    """The caller lacks the right."""
+    """The caller does not have the required right."""
 
     code = "denied"
 
 
 class Rights(NamedTuple):
-    """Each of the flags includes those before it. `groups` are managed and seen without them."""
+    """A user's rights. Each flag includes the flags before it.
+
+    The user may see and manage `groups` without any flag.
+    """
 
     read: bool = False
     manage: bool = False
@@ -55,17 +58,17 @@ class Rights(NamedTuple):
         return {READ: self.read, MANAGE: self.manage, CONFIGURE: self.configure, "groups": sorted(self.groups)}
 
     @classmethod
-    def from_plain(cls, told: Mapping[str, Any]) -> "Rights":
-        return cls(told[READ], told[MANAGE], told[CONFIGURE], False, frozenset(told["groups"]))
+    def from_plain(cls, data: Mapping[str, Any]) -> "Rights":
+        return cls(data[READ], data[MANAGE], data[CONFIGURE], False, frozenset(data["groups"]))
 
 
 EVERYTHING = Rights(True, True, True, True)
 
 
 def group_authorisations(group: str, zones: Sequence[str]) -> list[str]:
-    """Any of these lets a user manage the group, by the command or by svcadm.
+    """Return the authorisations that each let a user manage the group, with `sundog` or with svcadm.
 
-    A zone's administrator counts only where the group has no other zone, which a move would stop too.
+    A zone's administrator counts only if the group has no other zone, because a switchover would stop that zone too.
     """
     manage = AUTHORISATIONS[MANAGE]
     return [
@@ -76,13 +79,19 @@ def group_authorisations(group: str, zones: Sequence[str]) -> list[str]:
     ]
 
 
-def holds(held: Iterable[str], wanted: str) -> bool:
-    """As svc.configd for svcadm, given the name with and without its `/OBJECT` (resource/parts/instances.py)."""
-    return any(_matches(one, name) for one in held for name in (wanted, wanted.partition("/")[0]))
+def holds(held: Iterable[str], required: str) -> bool:
+    """Return whether one of the user's authorisations covers the required one.
+
+    The name is tried with and without its `/OBJECT`, as svc.configd does for svcadm (resource/parts/instances.py).
+    """
+    return any(_matches(pattern, name) for pattern in held for name in (required, required.partition("/")[0]))
 
 
 def _matches(pattern: str, name: str) -> bool:
-    """As _auth_match of libsecdb: only a last `*` counts, for any rest of the whole name but a right to grant."""
+    """Return whether the pattern matches the name, as `_auth_match` of libsecdb does.
+
+    Only a final `*` is a wildcard. It matches any rest of the name, except an authorisation to grant.
+    """
     return (
         pattern == name
         or pattern.endswith("*")
@@ -92,93 +101,93 @@ def _matches(pattern: str, name: str) -> bool:
 
 
 def rights_of(held: Sequence[str], zones: Mapping[str, Sequence[str]]) -> Rights:
-    """`held`: the user's authorisations. `zones`: every group, with the names of its zones."""
+    """Derive a user's rights from the authorisations in `held`. `zones` maps every group to the names of its zones."""
     configure = holds(held, AUTHORISATIONS[CONFIGURE])
     if configure or holds(held, AUTHORISATIONS[MANAGE]):
         return Rights(True, True, configure)
     return Rights(
         holds(held, AUTHORISATIONS[READ]),
         groups=frozenset(
-            group for group in zones if any(holds(held, one) for one in group_authorisations(group, zones[group]))
+            group for group in zones if any(holds(held, authorisation) for authorisation in group_authorisations(group, zones[group]))
         ),
     )
 
 
-def check(user: str, rights: Rights, name: str, words: Mapping[str, Any]) -> None:
-    """Raises Denied unless the user may ask for that operation with these words."""
-    right = required_right(name, words)
-    group = words.get("group", "") if OPERATIONS[name].by_group else ""
-    if name == "request" and words["request"] in CLUSTER_REQUESTS:
+def check(user: str, rights: Rights, name: str, fields: Mapping[str, Any]) -> None:
+    """Raise `Denied` unless the user may request the operation with these fields."""
+    right = required_right(name, fields)
+    group = fields.get("group", "") if OPERATIONS[name].by_group else ""
+    if name == "request" and fields["request"] in CLUSTER_REQUESTS:
         group = ""
     if right not in (READ, MANAGE):
         group = ""
     if getattr(rights, right) or name == "rights" or group in rights.groups or rights.groups and name in _NARROWED:
         return
-    what = clean(" ".join(filter(None, (words.get("request") or name, words.get("group")))), 200)
+    action = clean(" ".join(filter(None, (fields.get("request") or name, fields.get("group")))), 200)
     if right == ROOT:
-        raise Denied(f"{user} may not ask for '{what}'", "run it as root")
+        raise Denied(f"{user} may not ask for '{action}'", "run it as root")
     if group and right == MANAGE:
         raise Denied(
-            f"{user} may not ask for '{what}', which takes {AUTHORISATIONS[right]}/{clean(group, 64)}",
-            f"root allows it by: sundog allow {user} {clean(group, 64)}",
+            f"{user} may not ask for '{action}', which requires {AUTHORISATIONS[right]}/{clean(group, 64)}",
+            f"to grant the right, run as root: sundog allow {user} {clean(group, 64)}",
         )
     raise Denied(
-        f"{user} may not ask for '{what}', which takes {AUTHORISATIONS[right]}",
-        f"root allows it by: sundog allow {user} --{right}",
+        f"{user} may not ask for '{action}', which requires {AUTHORISATIONS[right]}",
+        f"to grant the right, run as root: sundog allow {user} --{right}",
     )
 
 
-def check_others(user: str, rights: Rights, words: Mapping[str, Any], groups: Mapping[str, Any]) -> None:
-    """Raises Denied if the request would also stop or move groups that are not the user's."""
-    request = words["request"]
+def check_others(user: str, rights: Rights, fields: Mapping[str, Any], groups: Mapping[str, Any]) -> None:
+    """Raise `Denied` if the request would also stop or move groups that the user may not manage."""
+    request = fields["request"]
     stops = request in ("offline", "restart")
-    moves = request == "move" or request == "online" and words["node"]
-    touched = [words["group"]] if (stops or moves) and words["group"] in groups else []
-    for name in touched:
+    moves = request == "move" or request == "online" and fields["node"]
+    affected = [fields["group"]] if (stops or moves) and fields["group"] in groups else []
+    for name in affected:
         rules = groups[name].rules
-        touched += [one for one in (rules.before if stops else rules.together) if one not in touched]
-    others = sorted(set(touched) - rights.groups)
+        affected += [other for other in (rules.before if stops else rules.together) if other not in affected]
+    others = sorted(set(affected) - rights.groups)
     if others:
         raise Denied(
-            f"{user} may not ask for '{request} {words['group']}', which also {'stops' if stops else 'moves'} "
+            f"{user} may not ask for '{request} {fields['group']}', which also {'stops' if stops else 'moves'} "
             + ", ".join(others),
-            f"root allows it by: sundog allow {user} {' '.join(others)}",
+            f"to grant the right, run as root: sundog allow {user} {' '.join(others)}",
         )
 
 
-def check_bounds(rights: Rights, words: Mapping[str, Any]) -> None:
-    """Raises BadRequest for a user's word that no frame or ledger should have to carry."""
-    for key, value in () if rights.root else words.items():
+def check_bounds(rights: Rights, fields: Mapping[str, Any]) -> None:
+    """Raise `BadRequest` if a user other than root sent a value that a frame or the ledger should not have to carry."""
+    for key, value in () if rights.root else fields.items():
         if (
             isinstance(value, str)
             and key in ("request", "group", "node")
             and (len(value) > LONGEST_NAME or not value.isprintable())
         ):
-            raise BadRequest(f"{key} is longer than {LONGEST_NAME} characters, or has one that cannot be printed")
+            raise BadRequest(f"{key} is longer than {LONGEST_NAME} characters, or contains an unprintable character")
         if isinstance(value, (int, float)) and not 0 <= value < 2**31:
             raise BadRequest(f"{key} is negative or too large")
 
 
-def confined(rights: Rights, name: str, words: Answer) -> Answer:
-    """The words that are carried out: the last lines of the log are the last of one's own groups."""
-    if rights.read or name != "journal" or words["group"] or words["groups"]:
-        return words
-    return {**words, "groups": ",".join(sorted(rights.groups))}
+def confined(rights: Rights, name: str, fields: Answer) -> Answer:
+    """Limit a journal search to the user's groups, so that its last lines are the last lines of those groups."""
+    if rights.read or name != "journal" or fields["group"] or fields["groups"]:
+        return fields
+    return {**fields, "groups": ",".join(sorted(rights.groups))}
 
 
-def visible(rights: Rights, name: str, answer: Answer) -> Optional[Answer]:
-    """A line of the answer to operation `name`, as far as these rights see it; None: nothing of it."""
-    if rights.read or name not in _NARROWED or answer.get("ok") is False:
-        return answer
-    return _NARROWED[name](answer, rights.groups)
+def visible(rights: Rights, name: str, reply: Answer) -> Optional[Answer]:
+    """Return the part of a reply line that these rights may see, or None if they may see none of it."""
+    if rights.read or name not in _NARROWED or reply.get("ok") is False:
+        return reply
+    return _NARROWED[name](reply, rights.groups)
 
 
 def visible_status(rights: Rights, status: Answer) -> Answer:
     return status if rights.read else _status({"status": status}, rights.groups)["status"]
 
 
-def _status(answer: Answer, groups: frozenset[str]) -> Answer:
-    status = answer["status"]
+def _status(reply: Answer, groups: frozenset[str]) -> Answer:
+    status = reply["status"]
     return {
         "ok": True,
         "status": {
@@ -189,11 +198,11 @@ def _status(answer: Answer, groups: frozenset[str]) -> Answer:
             },
             "groups": {name: group for name, group in status["groups"].items() if name in groups},
             "maintenance": [
-                one
-                for one in status.get("maintenance", ())
-                if (one["group"] in ("", *groups) if "factor" in one else _concerns(one["what"], groups))
+                entry
+                for entry in status.get("maintenance", ())
+                if (entry["group"] in ("", *groups) if "factor" in entry else _concerns(entry["what"], groups))
             ],
-            "layout_failures": [one for one in status.get("layout_failures", ()) if one["group"] in groups],
+            "layout_failures": [entry for entry in status.get("layout_failures", ()) if entry["group"] in groups],
             **_health(status, groups),
             "arbiter": {},
             "host": {},
@@ -204,42 +213,42 @@ def _status(answer: Answer, groups: frozenset[str]) -> Answer:
 
 
 def _health(status: Answer, groups: frozenset[str]) -> Answer:
-    """The verdict, with the problems of these groups and those that the rest of the status shows anyway."""
+    """Return the cluster's health, with the problems of these groups and those that the status reveals anyway."""
     if "health" not in status:
         return {}
     return {
         "health": status["health"],
         "problems": [
-            one
-            for one in status["problems"]
-            if one["group"] in groups or one["subject"]["kind"] == "cluster" or one["code"] == "node-down"
+            problem
+            for problem in status["problems"]
+            if problem["group"] in groups or problem["subject"]["kind"] == "cluster" or problem["code"] == "node-down"
         ],
     }
 
 
 def _concerns(subject: str, groups: frozenset[str]) -> bool:
-    """Maintenance of the cluster or of a node concerns every group."""
+    """Return whether maintenance of `subject` concerns these groups. That of the cluster or of a node always does."""
     kind, _, name = subject.rpartition(" ")
     return subject == "the cluster" or kind == "node" or kind in ("group", "") and name.partition(".")[0] in groups
 
 
-def _log(answer: Answer, groups: frozenset[str]) -> Optional[Answer]:
-    return answer if "entry" not in answer or answer["entry"].get("group") in groups else None
+def _log(reply: Answer, groups: frozenset[str]) -> Optional[Answer]:
+    return reply if "entry" not in reply or reply["entry"].get("group") in groups else None
 
 
-def _standbys(answer: Answer, groups: frozenset[str]) -> Answer:
-    return {"ok": True, "alone": {name: why for name, why in answer["alone"].items() if name in groups}}
+def _standbys(reply: Answer, groups: frozenset[str]) -> Answer:
+    return {"ok": True, "alone": {name: reason for name, reason in reply["alone"].items() if name in groups}}
 
 
 def _rows(key: str, *kept: str) -> Callable[[Answer, frozenset[str]], Answer]:
-    return lambda answer, groups: {
+    return lambda reply, groups: {
         "ok": True,
-        key: [row for row in answer[key] if row.get("group") in groups],
-        **{name: answer[name] for name in kept if name in answer},
+        key: [row for row in reply[key] if row.get("group") in groups],
+        **{name: reply[name] for name in kept if name in reply},
     }
 
 
-#: Operations about all groups that a group's administrator may ask for, and what is left of their answers.
+#: The cluster-wide operations that a group's administrator may request, each with the filter for its replies.
 _NARROWED: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] = {
     "status": _status,
     "watch": _status,

@@ -110,7 +110,7 @@ def test_files_are_imported_edited_and_exported_without_a_cluster(window):
     window.unfold("groups.web", "groups.db")
     window.button("Remove groups.web.nodes.0").click()
     window.enter("groups.web.nodes", "n1")
-    window.field("groups.db.nodes in one word").select_option("any")
+    window.field("Short form of groups.db.nodes").select_option("any")
     with window.page.expect_download() as download:
         window.button("Export").click()
     archive = download.value.path().read_bytes()
@@ -134,7 +134,7 @@ def test_the_administrator_of_one_group_is_offered_only_that(browser, console, a
 
 def test_a_silent_cluster_comes_first_and_keeps_its_last_picture(window, annex):
     expect(window.main.locator("h2")).to_have_text(["remote", "annex"])
-    expect(window.main.locator("article").first).to_contain_text("This cluster does not answer.")
+    expect(window.main.locator("article").first).to_contain_text("This cluster is unreachable.")
     window.go("cluster/annex/overview")
     annex.show(None)
     expect(window.main).to_contain_text("This is the last state that it reported.")
@@ -232,7 +232,7 @@ def test_a_dialog_warns_of_a_lost_answer_and_does_not_stay_over_another_cluster(
     window.page.route("**/note", lambda route: route.fulfill(status=504, body="Gateway Time-out"), times=1)
     window.button("Write a note").click()
     window.enter("Text", "once")
-    expect(window.dialog).to_contain_text("It may have been carried out.")
+    expect(window.dialog).to_contain_text("The request may have been carried out.")
     window.go("cluster/remote/overview")
     expect(window.dialog).to_have_count(0)
 
@@ -241,7 +241,7 @@ def test_a_page_that_wakes_without_its_console_calls_nothing_healthy(window):
     window.go("cluster/annex/overview")
     window.page.route("**/session", lambda route: route.abort())
     window.page.evaluate("() => { let now = Date.now(); Date.now = () => now += 60000; }")
-    expect(window.main).to_contain_text("Last heard")
+    expect(window.main).to_contain_text("Last contact")
     expect(window.page).to_have_title(re.compile("annex: unknown"))
     window.page.unroute("**/session")
     window.page.reload()

@@ -110,14 +110,14 @@ def test_a_group_is_moved_by_the_keyboard_alone(window, lab):
         page.keyboard.press("Enter")
     expect(window.dialog.get_by_role("combobox")).to_be_focused()
     page.keyboard.press("End")
-    expect(window.dialog).to_contain_text(re.compile(f"Stops on {source}.*data.*Starts on {target}.*Time away"))
+    expect(window.dialog).to_contain_text(re.compile(f"Stops on {source}.*data.*Starts on {target}.*Downtime"))
     expect(window.dialog).to_contain_text(f"sundog group move db --node {target}")
     assert window.findings() == []
     window.tab_to(window.button("Move", window.dialog))
     page.keyboard.press("Enter")
     expect(page.get_by_label("Last action")).to_contain_text(f"db online {target}")
     assert owner(lab, "db") == target
-    expect(page.locator("details", has_text=f"What SMF says on {target}")).to_contain_text("State: online since")
+    expect(page.locator("details", has_text=f"SMF status on {target}")).to_contain_text("State: online since")
     expect(window.main.locator(".bars").first).to_contain_text(re.compile(f"starts on {target}.*first answer.*orders"))
 
 
@@ -135,7 +135,7 @@ def test_maintenance_begins_and_ends_by_clicks(window, ask, lab):
         ("hosts", "Drain", host),
         ("monitors", "Freeze", None),
         ("operations", "Suspend", None),
-        ("operations", "Stretch time-outs", None),
+        ("operations", "Extend timeouts", None),
     ):
         window.go(f"cluster/shop/{view}")
         carry_out(window, name, row and window.row(row), Reason="it's <b>patch</b> day")
@@ -222,8 +222,8 @@ def test_trials_show_their_results_and_pass_axe(window, alert):
         ("monitors", "Replay", {}, "Failures with these settings"),
         ("operations", "Test", {}, "Sent."),
         ("operations", "Preflight", {}, "active"),
-        ("operations", "Allow a user", {"User": "nosuchuser"}, "n3: "),
-        ("operations", "Rehearse", {"Number of faults": "2"}, "Worst time away"),
+        ("operations", "Grant rights", {"User": "nosuchuser"}, "n3: "),
+        ("operations", "Rehearse", {"Number of faults": "2"}, "Worst-case downtime"),
     ):
         window.go(f"cluster/shop/{view}")
         fill_in(window, name, **fields)

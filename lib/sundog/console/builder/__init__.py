@@ -1,1 +1,1 @@
-"""The builder's work on the server: check, edit, merge, import and export a draft of cluster.yaml. No state."""
+"""The stateless server side of the configuration builder: checks, edits, merges, imports and exports drafts."""

@@ -1,4 +1,4 @@
-"""A draft as a file to take away, and back: a tar archive, or a single text. Nothing touches the disk."""
+"""Exports and imports a draft configuration as a tar archive or a single file, entirely in memory."""
 
 import codecs
 import io
@@ -14,7 +14,7 @@ from sundog.errors import ConfigProblem
 
 
 def packed(draft: Mapping[str, str]) -> bytes:
-    """Raises ConfigProblem for a name that would be unpacked outside of the folder."""
+    """Return the draft as a tar archive. Raise `ConfigProblem` for a name that would unpack outside the directory."""
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
         for name, text in draft.items():
@@ -29,32 +29,35 @@ def packed(draft: Mapping[str, str]) -> bytes:
 
 
 def unpacked(name: str, raw: bytes) -> dict[str, str]:
-    """The texts in an uploaded file; a YAML file of any name is cluster.yaml. Raises ConfigProblem."""
+    """Return the text files in an upload, by name. A YAML file of any name becomes cluster.yaml.
+
+    Raise `ConfigProblem` if the upload cannot be used.
+    """
     if not name.lower().endswith(".tar"):
         return {FILE if name.lower().endswith((".yaml", ".yml")) else name: _text(name, raw)}
     try:
         with tarfile.open(fileobj=io.BytesIO(raw), mode="r:") as archive:
             members = {
-                PurePosixPath(one.name): raw[one.offset_data : one.offset_data + one.size]
-                for one in archive
-                if one.isfile()
+                PurePosixPath(member.name): raw[member.offset_data : member.offset_data + member.size]
+                for member in archive
+                if member.isfile()
             }
     except tarfile.TarError as error:
-        raise ConfigProblem(f"{quoted(name)} is no tar archive", "make it with 'tar cf', uncompressed") from error
-    tops = sorted((path.parent for path in members if path.name == FILE), key=lambda path: len(path.parts))
-    if not tops:
-        raise ConfigProblem(f"{quoted(name)} has no {FILE}", "is it the right file?")
+        raise ConfigProblem(f"{quoted(name)} is not a tar archive", "create it with 'tar cf', uncompressed") from error
+    roots = sorted((path.parent for path in members if path.name == FILE), key=lambda path: len(path.parts))
+    if not roots:
+        raise ConfigProblem(f"{quoted(name)} has no {FILE}", "check that you chose the right file")
     # macOS adds a ._NAME with the attributes of each file.
     return {
-        str(path.relative_to(tops[0])): _text(str(path), content)
+        str(path.relative_to(roots[0])): _text(str(path), content)
         for path, content in members.items()
-        if tops[0] in path.parents and not path.name.startswith("._")
+        if roots[0] in path.parents and not path.name.startswith("._")
     }
 
 
 def _text(name: str, raw: bytes) -> str:
     if len(raw) > MAX_FILE_BYTES:
-        raise ConfigProblem(larger_than_limit(quoted(name)), "is it the right file?")
+        raise ConfigProblem(larger_than_limit(quoted(name)), "check that you chose the right file")
     try:
         text = raw.decode("utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
     except UnicodeDecodeError as error:

@@ -1,4 +1,4 @@
-"""Adds a host or a vote holder to a draft, or takes one out, as `sundog node` and `sundog quorum` do."""
+"""Adds a node or quorum device to a draft, or removes one, as `sundog node` and `sundog quorum` do."""
 
 from typing import Any
 
@@ -11,7 +11,10 @@ PLACES = {"node": ("nodes",), "quorum": ("quorum", "holders")}
 
 
 def changed(draft: drafts.Draft, kind: str, name: str, value: Any) -> dict[str, Any]:
-    """The new text, and the warnings that the change brings. `value` None takes `name` out. Raises CannotEdit."""
+    """Add the member `name`, or remove it if `value` is None. Return the new text and the new warnings.
+
+    Raise `CannotEdit` if the draft is invalid before or after the change.
+    """
     before = _usable(draft)
     present = before["values"]
     for key in PLACES[kind]:
@@ -19,7 +22,7 @@ def changed(draft: drafts.Draft, kind: str, name: str, value: Any) -> dict[str, 
     if value is None:
         source = (without_node if kind == "node" else without_holder)(draft[FILE], name)
     elif name in present:
-        raise CannotEdit(f"{name} is in the cluster already", "choose another name")
+        raise CannotEdit(f"{name} is already in the cluster", "choose another name")
     else:
         source = yaml_editor.with_value(draft[FILE], [*PLACES[kind], name], value)
     after = _usable({**draft, FILE: source})
@@ -28,12 +31,12 @@ def changed(draft: drafts.Draft, kind: str, name: str, value: Any) -> dict[str, 
 
 def _usable(draft: drafts.Draft) -> dict[str, Any]:
     report = drafts.checked(draft)
-    errors = [one for one in report["problems"] if one["severity"] == "error"]
+    errors = [problem for problem in report["problems"] if problem["severity"] == "error"]
     if errors:
-        # The new entry is the last of its section, and errors before it are often its consequences.
+        # Report the last error: the new entry is the last of its section, and earlier errors often follow from it.
         raise CannotEdit(errors[-1]["text"], errors[-1]["remedy"])
     return report
 
 
 def _problems(report: dict[str, Any]) -> list[str]:
-    return [f"{one['text']}; {one['remedy']}" for one in report["problems"]]
+    return [f"{problem['text']}; {problem['remedy']}" for problem in report["problems"]]

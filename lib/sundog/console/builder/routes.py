@@ -1,4 +1,4 @@
-"""The builder's part of the web API. The browser holds the draft and sends it along; no cluster is asked."""
+"""The web API's routes for the configuration builder. The browser sends the draft; no cluster is contacted."""
 
 import base64
 from typing import Any, Callable, Mapping
@@ -23,8 +23,8 @@ Words = Mapping[str, Any]
 
 def routes() -> list[BaseRoute]:
     return [
-        _route(name, work)
-        for name, work in (
+        _route(name, handler)
+        for name, handler in (
             ("schema", _schema),
             ("check", _check),
             ("edit", _edit),
@@ -36,76 +36,76 @@ def routes() -> list[BaseRoute]:
     ]
 
 
-def _route(name: str, work: Callable[[Words], Answer]) -> Route:
+def _route(name: str, handler: Callable[[Words], Answer]) -> Route:
     async def endpoint(request: Request) -> Response:
-        words = await body(request)
+        fields = await body(request)
         try:
-            # A large draft takes a second to read, and the event streams must go on meanwhile.
-            return JSONResponse({"ok": True, **await run_in_threadpool(work, words)})
+            # A large draft takes a second to parse, and must not block the event streams.
+            return JSONResponse({"ok": True, **await run_in_threadpool(handler, fields)})
         except SundogError as error:
             return JSONResponse(error.answer(), 400)
         except UnicodeEncodeError:
-            return JSONResponse(SundogError("the text has half a character", "remove it", code="invalid").answer(), 400)
+            return JSONResponse(SundogError("the text contains an invalid Unicode character", "remove it", code="invalid").answer(), 400)
 
     return Route(f"/api/v1/builder/{name}", endpoint, methods=["POST"])
 
 
-def _schema(words: Words) -> Answer:
+def _schema(fields: Words) -> Answer:
     return {"schema": json_schema.document(schema.cluster(parameters()), FILE)}
 
 
-def _check(words: Words) -> Answer:
-    draft = _draft(words)
-    return {**drafts.checked(draft), "difference": drafts.difference(value_of("base", TEXTS, words), draft)}
+def _check(fields: Words) -> Answer:
+    draft = _draft(fields)
+    return {**drafts.checked(draft), "difference": drafts.difference(value_of("base", TEXTS, fields), draft)}
 
 
-def _edit(words: Words) -> Answer:
-    source = value_of("source", TEXT, words)
-    path = words.get("path")
-    value = _value(words)
+def _edit(fields: Words) -> Answer:
+    source = value_of("source", TEXT, fields)
+    path = fields.get("path")
+    value = _value(fields)
     if not isinstance(path, list) or len(path) > MAX_DEPTH or any(type(step) not in (str, int) for step in path):
-        raise BadRequest("path is no list of keys and indexes")
-    if "name" in words:
-        source = yaml_editor.renamed(source, path, value_of("name", TEXT, words))
-        path = [*path[:-1], words["name"]]
+        raise BadRequest("path is not a list of keys and indexes")
+    if "name" in fields:
+        source = yaml_editor.renamed(source, path, value_of("name", TEXT, fields))
+        path = [*path[:-1], fields["name"]]
     else:
         source = yaml_editor.with_value(source, path, value)
     return {"source": source, "line": yaml_editor.line_of(yaml_editor.root_of(source), path)}
 
 
-def _member(words: Words) -> Answer:
-    kind = value_of("kind", Word(allowed=tuple(members.PLACES)), words)
-    return members.changed(_draft(words), kind, value_of("name", TEXT, words), _value(words))
+def _member(fields: Words) -> Answer:
+    kind = value_of("kind", Word(allowed=tuple(members.PLACES)), fields)
+    return members.changed(_draft(fields), kind, value_of("name", TEXT, fields), _value(fields))
 
 
-def _merge(words: Words) -> Answer:
-    draft, conflicts = drafts.merged(_draft(words, "base"), _draft(words), _draft(words, "theirs"))
+def _merge(fields: Words) -> Answer:
+    draft, conflicts = drafts.merged(_draft(fields, "base"), _draft(fields), _draft(fields, "theirs"))
     return {"draft": draft, "conflicts": conflicts}
 
 
-def _import(words: Words) -> Answer:
+def _import(fields: Words) -> Answer:
     try:
-        raw = base64.b64decode(value_of("content", TEXT, words), validate=True)
+        raw = base64.b64decode(value_of("content", TEXT, fields), validate=True)
     except ValueError as error:
         raise BadRequest("content is not base64") from error
-    return {"files": archive.unpacked(value_of("name", TEXT, words), raw)}
+    return {"files": archive.unpacked(value_of("name", TEXT, fields), raw)}
 
 
-def _export(words: Words) -> Answer:
-    return {"content": base64.b64encode(archive.packed(_draft(words))).decode()}
+def _export(fields: Words) -> Answer:
+    return {"content": base64.b64encode(archive.packed(_draft(fields))).decode()}
 
 
-def _draft(words: Words, key: str = "draft") -> drafts.Draft:
-    draft: drafts.Draft = value_of(key, TEXTS, words)
+def _draft(fields: Words, key: str = "draft") -> drafts.Draft:
+    draft: drafts.Draft = value_of(key, TEXTS, fields)
     if FILE not in draft:
         raise BadRequest(f"{key} has no {FILE}")
     return draft
 
 
-def _value(words: Words) -> Any:
-    if words.get("value") is not None and not _is_value(words["value"], MAX_DEPTH):
-        raise BadRequest("value is not made of texts, lists and mappings")
-    return words.get("value")
+def _value(fields: Words) -> Any:
+    if fields.get("value") is not None and not _is_value(fields["value"], MAX_DEPTH):
+        raise BadRequest("value must consist of strings, lists and mappings")
+    return fields.get("value")
 
 
 def _is_value(value: Any, depth: int) -> bool:

@@ -1,1 +1,1 @@
-"""Who uses the console: passwords, OpenID Connect, tokens, sessions, and limits on attempts."""
+"""Authentication for the console: passwords, OpenID Connect, sessions and the rate limit on logins."""

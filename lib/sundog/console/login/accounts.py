@@ -11,14 +11,20 @@ _LONGEST_PERSON = 100
 
 
 class Login(NamedTuple):
-    """`person` is the provider's name for the user. The journal needs it, as people may share an account."""
+    """An account and the provider's name for the `person`.
+
+    The journal needs both, because people may share an account.
+    """
 
     account: str
     person: str
 
 
 def choose_account(provider: Provider, claims: Claims) -> Login:
-    """An entry of `users` wins; then the first entry of `groups` of which the user is a member. Raises SundogError."""
+    """Return the account for these claims, or raise `SundogError` if there is none.
+
+    An entry of `users` takes precedence over the first entry of `groups` of which the user is a member.
+    """
     name = _trusted_name(provider, claims)
     account = _own_account(provider, name)
     if account is None:
@@ -30,13 +36,13 @@ def choose_account(provider: Provider, claims: Claims) -> Login:
 
 
 def needs_groups(provider: Provider, claims: Claims) -> bool:
-    """True if the account depends on the user's groups, and these claims do not list them."""
+    """Return whether the account depends on the user's groups, and these claims do not list them."""
     has_own_account = _own_account(provider, _trusted_name(provider, claims)) is not None
     return bool(provider.groups) and not has_own_account and _memberships(provider, claims) is None
 
 
 def _trusted_name(provider: Provider, claims: Claims) -> str:
-    """The value of the claim that names users; empty if it is missing or an unverified address."""
+    """Return the value of the claim that names users, or "" if it is missing or is an unverified address."""
     name = claims.get(provider.claim)
     if not isinstance(name, str):
         return ""
@@ -54,13 +60,16 @@ def _own_account(provider: Provider, name: str) -> Optional[str]:
 
 
 def _memberships(provider: Provider, claims: Claims) -> Optional[list[Any]]:
-    """The user's groups; None if the claim is missing. Dots lead into a nested claim, as Keycloak's roles are."""
-    found: Any = claims
+    """Return the user's groups, or None if the claim is missing.
+
+    Dots select a nested claim, such as Keycloak's roles.
+    """
+    value: Any = claims
     for key in [provider.groups_claim] if provider.groups_claim in claims else provider.groups_claim.split("."):
-        found = found.get(key) if isinstance(found, dict) else None
-    if isinstance(found, str):
-        return [found]
-    return found if isinstance(found, list) else None
+        value = value.get(key) if isinstance(value, dict) else None
+    if isinstance(value, str):
+        return [value]
+    return value if isinstance(value, list) else None
 
 
 def _refusal(provider: Provider, claims: Claims) -> SundogError:
@@ -76,9 +85,9 @@ def _refusal(provider: Provider, claims: Claims) -> SundogError:
             "join such a group at the provider, or have root add an entry to console.yaml",
         )
     if not isinstance(name, str):
-        return SundogError(f"the provider tells no '{provider.claim}'", "set oidc.claim in console.yaml")
+        return SundogError(f"the provider sends no claim '{provider.claim}'", "set oidc.claim in console.yaml")
     if not _trusted_name(provider, claims):
         return SundogError(
             f"the provider has not verified {name}", "verify it there, or use 'claim: sub'; with Entra ID, 'claim: oid'"
         )
-    return SundogError(f"{name} has no account here", "root adds it to oidc.users in console.yaml")
+    return SundogError(f"{name} has no account here", "ask root to add it to oidc.users in console.yaml")

@@ -1,11 +1,11 @@
-"""Limits on failed logins. An attempt counts from its beginning, so that many at once gain nothing."""
+"""Rate limit on failed logins. An attempt counts from its start, so that parallel attempts gain nothing."""
 
 import ipaddress
 import time
 from typing import Callable, NamedTuple
 
 WINDOW_S = 300.0
-#: One address alone cannot lock a user out for the others.
+#: With these limits, a single address cannot lock a user out at other addresses.
 OF_USER_AT_ADDRESS = 5
 OF_ADDRESS = 20
 OF_USER = 50
@@ -24,28 +24,31 @@ class Attempts:
         self._failed: list[Attempt] = []
 
     def begin(self, user: str, address: str) -> float:
-        """0: it may be made, and counts as failed until `succeeded`. Otherwise the seconds to wait."""
+        """Register an attempt. Return 0 if it may proceed, or else the seconds to wait.
+
+        The attempt counts as failed until `succeeded` is called.
+        """
         new = Attempt(self._clock(), user.lower(), _network(address))
-        self._failed = [one for one in self._failed if one.at > new.at - WINDOW_S]
-        there = [one for one in self._failed if one.network == new.network]
+        self._failed = [attempt for attempt in self._failed if attempt.at > new.at - WINDOW_S]
+        from_network = [attempt for attempt in self._failed if attempt.network == new.network]
         counts = (
-            ([one for one in there if one.user == new.user], OF_USER_AT_ADDRESS),
-            (there, OF_ADDRESS),
-            ([one for one in self._failed if one.user == new.user], OF_USER),
+            ([attempt for attempt in from_network if attempt.user == new.user], OF_USER_AT_ADDRESS),
+            (from_network, OF_ADDRESS),
+            ([attempt for attempt in self._failed if attempt.user == new.user], OF_USER),
             (self._failed, IN_ALL),
         )
-        wait_s = max((some[-most].at + WINDOW_S - new.at for some, most in counts if len(some) >= most), default=0.0)
+        wait_s = max((failures[-limit].at + WINDOW_S - new.at for failures, limit in counts if len(failures) >= limit), default=0.0)
         if not wait_s:
             self._failed.append(new)
         return wait_s
 
     def succeeded(self, user: str, address: str) -> None:
-        who = user.lower(), _network(address)
-        self._failed = [one for one in self._failed if (one.user, one.network) != who]
+        key = user.lower(), _network(address)
+        self._failed = [attempt for attempt in self._failed if (attempt.user, attempt.network) != key]
 
 
 def _network(address: str) -> str:
-    """An IPv6 host can take any address of its /64."""
+    """Return the IPv4 address, or the /64 network of an IPv6 address: an IPv6 host can use any address in it."""
     if ":" not in address or "." in address:
         return address
     return str(ipaddress.ip_network((address.partition("%")[0], 64), strict=False))

@@ -1,6 +1,7 @@
-"""The console's only process that stays root: it asks PAM, which reads /etc/shadow. It ends when the console does.
+"""The console's only process that stays root. It checks passwords with PAM, which reads /etc/shadow.
 
-It listens in a folder that only the console's account may enter, and answers each of its connections in a child.
+The process listens in a directory that only the console's account may enter, and serves each connection in a child
+process. It exits when the console does.
 """
 
 import asyncio
@@ -23,16 +24,19 @@ _LONGEST = 16384
 
 
 class Checker:
-    """Make it before any thread, and before root is given up. The folder of `path` is for this socket alone."""
+    """Starts the privileged process, and sends it passwords to check.
+
+    Create it before any thread, and before dropping root. The directory of `path` must hold only this socket.
+    """
 
     def __init__(self, path: str, uid: int, not_inherited: socket.socket) -> None:
         self._path = path
         self._busy = 0
-        # The folder is root's while root works in it, so that the account cannot put a link in the socket's place.
-        folder = os.path.dirname(path)
-        make_folder(folder, 0o700)
-        os.chown(folder, os.geteuid(), -1)
-        os.chmod(folder, 0o700)
+        # Root owns the directory during the setup, so that the account cannot replace the socket with a link.
+        directory = os.path.dirname(path)
+        make_folder(directory, 0o700)
+        os.chown(directory, os.geteuid(), -1)
+        os.chmod(directory, 0o700)
         with suppress(FileNotFoundError):
             os.unlink(path)
         ended, alive = os.pipe()
@@ -40,7 +44,7 @@ class Checker:
             listener.bind(path)
             os.chmod(path, 0o600)
             os.chown(path, uid, -1)
-            os.chown(folder, uid, -1)
+            os.chown(directory, uid, -1)
             listener.listen(2 * MOST_AT_ONCE)
             if os.fork() == 0:
                 try:
@@ -52,9 +56,12 @@ class Checker:
         os.close(ended)
 
     async def objection(self, user: str, password: str, address: str) -> str:
-        """As pam.objection. Raises SundogError."""
+        """Return PAM's reason for refusing the login, or "" if it accepts.
+
+        Raise `SundogError` if PAM cannot be reached.
+        """
         if self._busy >= MOST_AT_ONCE:
-            raise SundogError(f"{MOST_AT_ONCE} passwords are being checked already", "try again in a moment")
+            raise SundogError(f"{MOST_AT_ONCE} passwords are already being checked", "try again in a moment")
         self._busy += 1
         try:
             reader, writer = await asyncio.open_unix_connection(self._path)
@@ -63,7 +70,7 @@ class Checker:
                 return str(json.loads(await asyncio.wait_for(reader.readline(), WITHIN_S)))
         except (OSError, ValueError, asyncio.TimeoutError):
             raise SundogError(
-                "PAM has given no answer",
+                "PAM did not respond",
                 "check the host's name service and the console's log, then: svcadm restart sundog/console",
             ) from None
         finally:
@@ -73,16 +80,16 @@ class Checker:
 def _serve(listener: socket.socket, ended: int, uid: int) -> None:
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     while ended not in select.select([listener.fileno(), ended], [], [])[0]:
-        # If no child can be made, the asker sees its connection close, and says so.
-        with suppress(OSError), listener.accept()[0] as asker:
-            if peer_uid(asker) == uid and os.fork() == 0:
+        # If the fork fails, the client sees its connection close and reports the error.
+        with suppress(OSError), listener.accept()[0] as client:
+            if peer_uid(client) == uid and os.fork() == 0:
                 try:
-                    # PAM modules wait for programs of their own.
+                    # PAM modules wait for their own child processes.
                     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
                     signal.alarm(WITHIN_S)
-                    user, password, address = json.loads(asker.makefile("rb").readline(_LONGEST))
-                    asker.sendall(json.dumps(pam.objection(user, password, address)).encode() + b"\n")
+                    user, password, address = json.loads(client.makefile("rb").readline(_LONGEST))
+                    client.sendall(json.dumps(pam.objection(user, password, address)).encode() + b"\n")
                 except (OSError, AttributeError, MemoryError) as error:
-                    log(f"sundog-console: PAM cannot be asked: {type(error).__name__}: {error}")
+                    log(f"sundog-console: cannot call PAM: {type(error).__name__}: {error}")
                 finally:
                     os._exit(0)

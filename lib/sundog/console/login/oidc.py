@@ -1,7 +1,7 @@
-"""OpenID Connect: the authorisation code flow with PKCE, as a confidential client. Blocking.
+"""A blocking OpenID Connect client: the authorisation code flow with PKCE, as a confidential client.
 
-The ID token comes straight from the provider over verified TLS, which OpenID Connect Core 3.1.3.7 accepts in place of
-its signature. So no compiled cryptography is needed. A token from the browser is never taken.
+The ID token comes directly from the provider over verified TLS, which OpenID Connect Core 3.1.3.7 accepts in place of
+checking its signature. No compiled cryptography is therefore needed. A token from the browser is never accepted.
 """
 
 import base64
@@ -30,17 +30,20 @@ def _digest(text: str) -> str:
 
 
 def state_of(seed: str) -> str:
-    """State, nonce and verifier all come from a random seed, which only the browser's cookie holds."""
+    """Return the `state` parameter.
+
+    State, nonce and verifier derive from a random seed, kept only in the browser's cookie.
+    """
     return _digest(f"state {seed}")
 
 
 def error_text(answer: Mapping[str, Any]) -> str:
-    """The error code and its description in an answer of the provider; empty if it has neither."""
+    """Return the error code and description in a response of the provider, or "" if it has neither."""
     return ": ".join(clean(str(answer[key]), 300) for key in ("error", "error_description") if key in answer)
 
 
 class Client:
-    """Every method raises SundogError."""
+    """The client of one provider. Every method may raise `SundogError`."""
 
     def __init__(self, provider: Provider) -> None:
         self._provider = provider
@@ -72,9 +75,9 @@ class Client:
         provider = self._provider
         tokens = self._redeem(seed, code)
         claims = self._claims(str(tokens.get("id_token")), seed)
-        # Okta's ID token has the address, and only its userinfo says that it is verified.
+        # Okta's ID token has the address, but only its userinfo reports that the address is verified.
         if provider.claim not in claims or provider.claim == "email" and "email_verified" not in claims:
-            # The address and the word on its verification must come from one source.
+            # The address and its verification flag must come from the same source.
             claims.pop("email", None)
             claims.pop("email_verified", None)
             claims.update(self._userinfo(tokens, claims))
@@ -83,10 +86,10 @@ class Client:
         return accounts.choose_account(provider, claims)
 
     def _userinfo(self, tokens: Mapping[str, Any], claims: Mapping[str, Any]) -> dict[str, Any]:
-        found = self._fetch(self._endpoint("userinfo"), {"Authorization": f"Bearer {tokens.get('access_token')}"})
-        if found.get("sub") != claims["sub"]:
+        userinfo = self._fetch(self._endpoint("userinfo"), {"Authorization": f"Bearer {tokens.get('access_token')}"})
+        if userinfo.get("sub") != claims["sub"]:
             raise SundogError("the provider's userinfo is about another user than its ID token")
-        return found
+        return userinfo
 
     def _redeem(self, seed: str, code: str) -> dict[str, Any]:
         provider = self._provider
@@ -115,27 +118,27 @@ class Client:
             party = claims.get("azp", client if len(audience) == 1 else None)
             faults = {
                 "is not signed": header["alg"] == "none" or not signature,
-                "is of another issuer": claims["iss"] != self._discovered["issuer"],
+                "is from another issuer": claims["iss"] != self._discovered["issuer"],
                 "is for another client": client not in audience or party != client,
                 "has expired, by the clock of this host": not time.time() < claims["exp"] + _SKEW_S,
                 "is not valid yet, by the clock of this host": time.time() + _SKEW_S < claims.get("nbf", 0),
-                "is of another login": claims.get("nonce") != _digest(f"nonce {seed}"),
-                "names nobody": not claims["sub"],
+                "belongs to another login": claims.get("nonce") != _digest(f"nonce {seed}"),
+                "has no subject": not claims["sub"],
             }
         except (ValueError, KeyError, TypeError):
             raise SundogError("the provider's ID token is missing, encrypted or incomplete") from None
-        for fault, found in faults.items():
-            if found:
+        for fault, applies in faults.items():
+            if applies:
                 raise SundogError(f"the provider's ID token {fault}")
         return claims
 
     def _endpoint(self, name: str) -> str:
         issuer = self._provider.issuer.rstrip("/")
         if time.monotonic() > self._discovered_at + _DISCOVERY_KEPT_S:
-            found = self._fetch(issuer + "/.well-known/openid-configuration", {})
-            if str(found.get("issuer")).rstrip("/") != issuer:
-                raise SundogError(f"the provider calls itself {found.get('issuer')}", "set oidc.issuer in console.yaml")
-            self._discovered = found
+            metadata = self._fetch(issuer + "/.well-known/openid-configuration", {})
+            if str(metadata.get("issuer")).rstrip("/") != issuer:
+                raise SundogError(f"the provider's issuer is {metadata.get('issuer')}", "set oidc.issuer in console.yaml")
+            self._discovered = metadata
             self._discovered_at = time.monotonic()
         url = str(self._discovered.get(f"{name}_endpoint"))
         if not url.startswith("https://"):
@@ -143,7 +146,10 @@ class Client:
         return url
 
     def _fetch(self, url: str, headers: Mapping[str, str], form: Optional[str] = None) -> dict[str, Any]:
-        """No redirection is followed: it would carry the secret elsewhere."""
+        """Send a request, and return its JSON response.
+
+        Redirects are not followed: they would send the secret elsewhere.
+        """
         try:
             parts = urlsplit(url)
             connection = http.client.HTTPSConnection(parts.netloc, timeout=_WITHIN_S, context=self._provider.trust)
@@ -159,14 +165,14 @@ class Client:
             finally:
                 connection.close()
         except (OSError, ValueError, http.client.HTTPException) as error:
-            raise SundogError(f"{url} does not answer: {error}", "check oidc.issuer and oidc.ca_file") from None
+            raise SundogError(f"{url} does not respond: {error}", "check oidc.issuer and oidc.ca_file") from None
         try:
             answer = dict(json.loads(text))
         except (ValueError, TypeError):
-            answer = {"error": "no JSON object"}
+            answer = {"error": "not a JSON object"}
         if response.status != 200 or "error" in answer:
             raise SundogError(
-                f"{url} answers {response.status}: {error_text(answer) or response.reason}",
+                f"{url} returned {response.status}: {error_text(answer) or response.reason}",
                 "check oidc in console.yaml",
             )
         return answer

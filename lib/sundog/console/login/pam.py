@@ -1,4 +1,4 @@
-"""A password checked by pam(3PAM). The bindings on PyPI know Linux's layout of messages only."""
+"""Checks a password with pam(3PAM). The bindings on PyPI support only Linux's layout of PAM messages."""
 
 import ctypes
 import sys
@@ -33,12 +33,15 @@ class _Conversation(ctypes.Structure):
 
 
 def styles(count: int, messages: Any, sun: bool = _SUN) -> list[int]:
-    """Solaris passes a pointer to an array, Linux-PAM an array of pointers."""
+    """Return the style of each message. Solaris passes a pointer to an array, and Linux-PAM an array of pointers."""
     return [(messages[0][index] if sun else messages[index][0]).style for index in range(count)]
 
 
 def objection(user: str, password: str, address: str) -> str:
-    """Why PAM refuses the password or the account; "": it accepts both. Takes root. Raises OSError."""
+    """Return PAM's reason for refusing the password or the account, or "" if it accepts both.
+
+    The caller must be root. Raise OSError if the PAM library cannot be loaded.
+    """
     libc = ctypes.CDLL(None)
     pam = ctypes.CDLL("libpam.so.1" if _SUN else "libpam.so.0", ctypes.RTLD_GLOBAL)
     libc.calloc.restype = POINTER(_Response)
@@ -47,12 +50,12 @@ def objection(user: str, password: str, address: str) -> str:
     secret = password.encode()
 
     def converse(count: int, messages: Any, responses: Any, argument: Any) -> int:
-        asked = styles(count, messages)
-        if _PROMPT_ECHO_ON in asked:
+        prompts = styles(count, messages)
+        if _PROMPT_ECHO_ON in prompts:
             return _SUN_CONV_ERR if _SUN else _LINUX_CONV_ERR
         # PAM frees these.
         responses[0] = libc.calloc(c_size_t(count), c_size_t(ctypes.sizeof(_Response)))
-        for index, style in enumerate(asked):
+        for index, style in enumerate(prompts):
             if style == _PROMPT_ECHO_OFF:
                 responses[0][index].text = libc.strdup(secret)
         return _SUCCESS
@@ -67,6 +70,6 @@ def objection(user: str, password: str, address: str) -> str:
         or pam.pam_authenticate(handle, _DISALLOW_NULL_AUTHTOK)
         or pam.pam_acct_mgmt(handle, _DISALLOW_NULL_AUTHTOK)
     )
-    said = (pam.pam_strerror(handle, status) or b"refused").decode(errors="replace") if status else ""
+    reason = (pam.pam_strerror(handle, status) or b"refused").decode(errors="replace") if status else ""
     pam.pam_end(handle, status)
-    return said
+    return reason

@@ -1,4 +1,4 @@
-"""Sessions, in memory: a restart of the console ends them."""
+"""Login sessions. They are kept in memory, so a restart of the console ends them."""
 
 import re
 import secrets
@@ -8,27 +8,31 @@ from typing import Callable, Optional
 
 from sundog.console.endpoints import PORT
 
-#: A browser takes a cookie of this name only over HTTPS, and for this host alone.
+#: A browser accepts a cookie with this prefix only over HTTPS, and only for this host.
 COOKIE = "__Host-sundog"
 MOST_OF_A_USER = 20
 
 
 def cookie_name(host: str) -> str:
-    """By the Host header. All ports share a host's cookies, and consoles behind ssh tunnels are all on localhost."""
+    """Return the name of the session cookie for this Host header.
+
+    The name includes the port, because all ports of a host share cookies, and consoles behind ssh tunnels are all on
+    localhost.
+    """
     port = re.search(r":([0-9]{1,5})$", host)
     return f"{COOKIE}-{port[1]}" if port and int(port[1]) != PORT else COOKIE
 
 
 @dataclass
 class Session:
-    """One made for a bearer token has no `key`, and lasts for its request."""
+    """A user's session. The session of a bearer token has no `key`, and lasts for one request."""
 
     user: str
     key: str = ""
     csrf: str = ""
     began_at: float = 0.0
     used_at: float = 0.0
-    #: Who has logged in by OpenID Connect. Several people may share the account `user`.
+    #: The person who logged in with OpenID Connect. Several people may share the account `user`.
     person: str = ""
 
 
@@ -40,10 +44,10 @@ class Sessions:
         self.open: dict[str, Session] = {}
 
     def begin(self, user: str, person: str = "") -> Session:
-        self.open = {key: one for key, one in self.open.items() if self.lasts(one)}
-        own = [one for one in self.open.values() if (one.user, one.person) == (user, person)]
+        self.open = {key: other for key, other in self.open.items() if self.lasts(other)}
+        own = [other for other in self.open.values() if (other.user, other.person) == (user, person)]
         if len(own) >= MOST_OF_A_USER:
-            self.end(min(own, key=lambda one: one.used_at))
+            self.end(min(own, key=lambda other: other.used_at))
         session = Session(
             user, secrets.token_urlsafe(32), secrets.token_urlsafe(32), self._clock(), self._clock(), person
         )

@@ -1,10 +1,10 @@
-// The frame of the page, and which view it shows.
+// The page frame, and the selection of the view.
 import { actionDialog, lastAction } from "./actions/dialog.js";
 import { connect, isCurrent, live, logOut, session } from "./base/api.js";
 import { h, mount, redraw } from "./base/dom.js";
 import { hasDrafts } from "./base/draft.js";
 import { health } from "./base/health.js";
-import { BROWSER_ZONE, LANGUAGES, clock, language, preferredLanguage, said, setLanguage, t, timeZone } from "./base/language.js";
+import { BROWSER_ZONE, LANGUAGES, formatTime, language, preferredLanguage, translate, setLanguage, t, timeZone } from "./base/language.js";
 import { FRESH_MS } from "./base/query.js";
 import { link, path } from "./base/route.js";
 import { banner, button, empty, loading, select, state } from "./base/widgets.js";
@@ -20,11 +20,11 @@ import { operations } from "./views/operations.js";
 import { overview } from "./views/overview.js";
 import { whatIf } from "./views/what-if.js";
 
-/** `right`: without it the view is not offered. The others also serve the administrator of a single group. */
+/** A view with `right` is offered only to users with that right. The others also serve a single group's administrator. */
 const views = () => [
   { name: "overview", label: t("Overview"), draw: overview },
   { name: "groups", label: t("Groups"), draw: groups },
-  { name: "hosts", label: t("Hosts"), draw: hosts, right: "read" },
+  { name: "hosts", label: t("Nodes"), draw: hosts, right: "read" },
   { name: "monitors", label: t("Monitors"), draw: monitors },
   { name: "incidents", label: t("Incidents"), draw: incidents, right: "read" },
   { name: "events", label: t("Events"), draw: events },
@@ -42,19 +42,19 @@ function title(...parts) {
 
 function clusterPage(name, viewName, item) {
   const cluster = live.clusters.get(name);
-  if (!cluster) return [h("h1", name), live.loaded ? empty(t("This console knows no such cluster.")) : loading()];
-  const view = views().find((one) => one.name === viewName) ?? views()[0];
-  const offered = views().filter((one) => !one.right || session.rights[name]?.[one.right]);
+  if (!cluster) return [h("h1", name), live.loaded ? empty(t("This cluster is not configured in this console.")) : loading()];
+  const view = views().find((entry) => entry.name === viewName) ?? views()[0];
+  const offered = views().filter((entry) => !entry.right || session.rights[name]?.[entry.right]);
   const { status } = cluster;
-  const { word, tone } = health(cluster);
-  title(`${name}: ${said(word)}`, view.label);
+  const { stateLabel, tone } = health(cluster);
+  title(`${name}: ${translate(stateLabel)}`, view.label);
   return [
-    h("div.page-head", h("h1", name), h("span.pill", { role: "status" }, state(word, tone)),
-      status && h("span.muted", t("Seen from {node}, configuration {n}", { node: status.node, n: status.config_version }))),
-    h("nav.tabs", { "aria-label": t("Views") }, offered.map((one) =>
-      h("a", { key: one.name, href: link(cluster, one.name), ...current(one.name === view.name) }, one.label))),
-    !cluster.reachable && banner("bad", h("div", h("strong", t("This cluster does not answer.")), " ",
-      status && t("This is the last state that it reported."), h("p", said(cluster.error)))),
+    h("div.page-head", h("h1", name), h("span.pill", { role: "status" }, state(stateLabel, tone)),
+      status && h("span.muted", t("Reported by {node}, configuration {n}", { node: status.node, n: status.config_version }))),
+    h("nav.tabs", { "aria-label": t("Views") }, offered.map((entry) =>
+      h("a", { key: entry.name, href: link(cluster, entry.name), ...current(entry.name === view.name) }, entry.label))),
+    !cluster.reachable && banner("bad", h("div", h("strong", t("This cluster is unreachable.")), " ",
+      status && t("This is the last state that it reported."), h("p", translate(cluster.error)))),
     status && h("div.stack", { key: path().join("/"), class: cluster.reachable && isCurrent() ? "" : "stale" },
       view.draw(cluster, ...item)),
   ];
@@ -68,7 +68,7 @@ function content() {
   return [h("div.page-head", h("h1", label)), h("div.stack", { key: place, class: draw === fleet && !isCurrent() ? "stale" : "" }, draw())];
 }
 
-/** An answer that a view cannot read must not freeze the page with an old state on it. */
+/** Catches errors in a view, so that an unexpected reply does not freeze the page with a stale state. */
 function guarded(draw) {
   try {
     return draw();
@@ -92,13 +92,13 @@ function preferences() {
       [...new Set([BROWSER_ZONE, "UTC"])]));
 }
 
-function leave() {
-  if (!hasDrafts() || confirm(t("A draft is not applied. Log out and discard it?"))) logOut();
+function confirmLogOut() {
+  if (!hasDrafts() || confirm(t("A draft has not been applied. Log out and discard it?"))) logOut();
 }
 
 function sidebar() {
   const [place, name] = path();
-  // A list by health would put another cluster under the pointer just when something happens.
+  // Sorting by health would move another cluster under the pointer just when something happens.
   const byName = [...live.clusters.values()].sort((a, b) => a.name.localeCompare(b.name));
   return h("header.sidebar",
     button(t("Skip to content"), focusContent, { class: "skip" }),
@@ -108,15 +108,15 @@ function sidebar() {
       h("a", { href: "#/", ...current(!place) }, t("All clusters")),
       byName.map((cluster) => h("a.state", { key: cluster.name, href: link(cluster, "overview"),
         class: health(cluster).tone, ...current(name === cluster.name) },
-      h("span", cluster.name), h("small", said(health(cluster).word)))),
+      h("span", cluster.name), h("small", translate(health(cluster).stateLabel)))),
       h("a", { href: "#/builder", ...current(place === "builder") }, t("New cluster"))),
     preferences(),
-    h("div.user", h("span", session.user), button(t("Log out"), leave)));
+    h("div.user", h("span", session.user), button(t("Log out"), confirmLogOut)));
 }
 
 function page() {
-  const cutOff = !live.connected && banner("bad", t("The console does not answer. This page may be out of date. Trying again…"),
-    live.heardAt > 0 && h("span", t("Last heard: {text}", { text: clock(live.heardAt) })));
+  const cutOff = !live.connected && banner("bad", t("The console is not responding. This page may be out of date. Retrying…"),
+    live.lastContactAt > 0 && h("span", t("Last contact: {text}", { text: formatTime(live.lastContactAt) })));
   const upgraded = live.version && live.version !== document.documentElement.dataset.version
     && banner("warn", h("div", t("The console runs another version now.")), button(t("Reload"), () => location.reload()));
   if (!session.user) return session.ended ? loginPage(preferences()) : cutOff;

@@ -1,85 +1,88 @@
-// Applying a draft, and going back to an earlier configuration: both say first what will stop.
-import { ask } from "../base/api.js";
+// Applies a draft or rolls back to an earlier configuration. Both first show which groups will stop.
+import { callOperation } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { MAIN } from "../base/draft.js";
-import { clock, said, t } from "../base/language.js";
+import { formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
-import { answered, banner, button, card, row, state, table } from "../base/widgets.js";
-import { act, flagField } from "./dialog.js";
-import { experience } from "./groups.js";
+import { renderReply, banner, button, card, row, state, table } from "../base/widgets.js";
+import { openDialog, flagField } from "./dialog.js";
+import { expectedDuration } from "./groups.js";
 
-const LEAVE_WITHIN_MS = 120000;
+const REMOVAL_TIMEOUT_MS = 120000;
 
 export function differenceLines(lines) {
   const selector = (line) => /^(\+\+\+|---|@@) /.test(line) ? "span.muted" : { "+": "ins", "-": "del" }[line[0]] ?? "span";
-  return lines.length ? h("pre.difference", lines.map((line) => h(selector(line), line))) : h("p", t("No difference."));
+  return lines.length ? h("pre.difference", lines.map((line) => h(selector(line), line))) : h("p", t("No changes."));
 }
 
-/** Of a group that stays online while some of its resources stop. */
+/** Describes a group that stays online while some of its resources stop. */
 function partialRestart({ stops, keeps }) {
   return keeps?.length > 0 && h("p", t("Stops only: {stops}. Keeps running: {keeps}.", { stops: stops.join(", "), keeps: keeps.join(", ") }));
 }
 
-/** A change that made a healthy group unhealthy, as a refusal. */
+/** Turns the reply to a change that made a healthy group unhealthy into an error. */
 function failure(answer) {
-  const causes = (failed) => Object.entries(failed).map(([group, why]) => `${group}: ${said(why)}`).join("; ");
+  const causes = (failed) => Object.entries(failed).map(([group, why]) => `${group}: ${translate(why)}`).join("; ");
   const { rolled_back: undone, not_rolled_back: reason } = answer;
-  if (!undone) return { ok: false, error: t("The change has failed, and was not rolled back ({reason}): {causes}", { reason: said(reason), causes: causes(answer.failed) }) };
+  if (!undone) return { ok: false, error: t("The change has failed, and was not rolled back ({reason}): {causes}", { reason: translate(reason), causes: causes(answer.failed) }) };
   return { ok: false, error: t("The change was rolled back: {causes}", { causes: causes(answer.failed) }),
-    remedy: causes(undone.failed) && t("The rollback has not helped: {causes}", { causes: causes(undone.failed) }) };
+    remedy: causes(undone.failed) && t("Still failing after the rollback: {causes}", { causes: causes(undone.failed) }) };
 }
 
-function consequences({ diff }) {
+function changePreview({ diff }) {
   const tone = (action) => ["stop", "restart", "move"].includes(action) ? "warn" : "good";
   return [
-    diff.refusal ? banner("bad", said(diff.refusal)) : banner(diff.interrupts ? "warn" : "good",
-      h("div", h("strong", diff.interrupts ? t("This interrupts service.") : t("Nothing stops.")), h("p", said(diff.text)))),
-    diff.groups.length > 0 && table(t("Groups"), [t("Group"), t("Effect"), t("Host"), t("Duration"), t("Reason")], diff.groups.map((one) =>
-      row(one.group, one.group, state(one.action, tone(one.action)), [...new Set([one.node, one.to])].filter(Boolean).join(" → "),
-        one.action === "keep" ? "–" : experience(one.seconds), h("div", said(one.why), partialRestart(one))))),
+    diff.refusal ? banner("bad", translate(diff.refusal)) : banner(diff.interrupts ? "warn" : "good",
+      h("div", h("strong", diff.interrupts ? t("This interrupts service.") : t("Nothing stops.")), h("p", translate(diff.text)))),
+    diff.groups.length > 0 && table(t("Groups"), [t("Group"), t("Effect"), t("Node"), t("Duration"), t("Reason")], diff.groups.map((item) =>
+      row(item.group, item.group, state(item.action, tone(item.action)), [...new Set([item.node, item.to])].filter(Boolean).join(" → "),
+        item.action === "keep" ? "–" : expectedDuration(item.seconds), h("div", translate(item.why), partialRestart(item))))),
     Object.entries(diff.hosts).map(([host, { errors, warnings }]) => [
-      errors.map((text) => h("p.state.bad", `${host}: ${said(text)}`)), warnings.map((text) => h("p.state.warn", `${host}: ${said(text)}`))]),
+      errors.map((text) => h("p.state.bad", `${host}: ${translate(text)}`)), warnings.map((text) => h("p.state.warn", `${host}: ${translate(text)}`))]),
     differenceLines(diff.lines),
   ];
 }
 
-/** A host that leaves the cluster gives up its groups and its vote first; until then the request is repeated. */
-async function putInForce(cluster, op, words) {
-  const until = Date.now() + LEAVE_WITHIN_MS;
-  let answer = await ask(cluster.name, op, words);
+/** Applies a change. The request is repeated until each removed node has handed over its groups and its vote. */
+async function applyChange(cluster, op, args) {
+  const until = Date.now() + REMOVAL_TIMEOUT_MS;
+  let answer = await callOperation(cluster.name, op, args);
   while (answer.ok && Object.keys(answer.leaving ?? {}).length) {
     if (Date.now() > until) return { ok: false, error: Object.values(answer.leaving).join("; ") };
     await new Promise((resume) => setTimeout(resume, 500));
-    answer = await ask(cluster.name, op, { ...words, base_version: answer.version });
+    answer = await callOperation(cluster.name, op, { ...args, base_version: answer.version });
   }
   return answer;
 }
 
-/** `command` gets "--yes" if the change interrupts service, or takes a host out. With `undone` it is rolled back if it fails. */
-export function change(cluster, op, words, base, { command, done, undone, warnings = [], ...action }) {
+/**
+ * Opens the dialog for a configuration change. `command` gets "--yes" if the change interrupts service or removes a node.
+ * If `undone` is given, a failed change is rolled back.
+ */
+export function change(cluster, op, args, base, { command, done, undone, warnings = [], ...action }) {
   let forecast;
-  ask(cluster.name, "diff", words).then((answer) => { forecast = answer; });
-  const overtaken = () => forecast.diff.version !== base;
-  act(cluster, {
+  callOperation(cluster.name, "diff", args).then((answer) => { forecast = answer; });
+  const isOutdated = () => forecast.diff.version !== base;
+  openDialog(cluster, {
     ...action,
     fields: [{ name: "comment", label: t("Comment (optional)"), maxlength: 1000 },
       ...undone ? [flagField("keep", t("Keep the change even if a healthy group fails"))] : []],
-    preview: () => answered(forecast, (answer) => overtaken()
+    preview: () => renderReply(forecast, (answer) => isOutdated()
       ? banner("bad", t("Configuration {n} was applied while you were editing.", { n: answer.diff.version }))
-      : [warnings.map((text) => banner("warn", said(text))), consequences(answer)]),
-    ready: () => Boolean(forecast?.ok && !forecast.diff.refusal && !overtaken()),
+      : [warnings.map((text) => banner("warn", translate(text))), changePreview(answer)]),
+    ready: () => Boolean(forecast?.ok && !forecast.diff.refusal && !isOutdated()),
     command: ({ comment, keep }) => [...command((forecast?.diff?.interrupts || forecast?.diff?.nodes_removed?.length > 0) && "--yes"),
       keep && "--no-rollback", comment && ["--comment", comment]],
     async run({ comment, keep }) {
-      const answer = await putInForce(cluster, op, { ...words, base_version: base, stop: forecast.diff.interrupts, check: true,
+      const answer = await applyChange(cluster, op, { ...args, base_version: base, stop: forecast.diff.interrupts, check: true,
         comment: comment || undefined, rollback: undone && !keep });
       if (answer.rolled_back) undone?.(answer.version);
       if (answer.rolled_back || answer.not_rolled_back) return failure(answer);
       if (answer.ok) done?.(answer.version);
       return answer;
     },
-    follow: (_, answer) => [h("p", said(answer.text)),
-      Object.entries(answer.failed ?? {}).map(([group, why]) => banner("bad", `${group}: ${said(why)}`))],
+    follow: (_, answer) => [h("p", translate(answer.text)),
+      Object.entries(answer.failed ?? {}).map(([group, why]) => banner("bad", `${group}: ${translate(why)}`))],
   });
 }
 
@@ -94,8 +97,8 @@ export function applyDraft(cluster, draft) {
 export function versions(cluster) {
   const rollBack = (version, base) => change(cluster, "rollback", { version }, base,
     { title: t("Roll back to configuration {n}", { n: version }), confirm: t("Roll back"), command: (yes) => ["rollback", version, yes] });
-  return card(t("Versions"), null, answered(query(cluster, "versions"), (answer) =>
-    table(t("Versions"), [t("Version"), t("Time"), t("Change"), t("User"), t("Comment"), t("Actions")], [...answer.versions].reverse().map((one) =>
-      row(one.version, one.version, h("time", clock(one.time)), said(one.change), one.author ?? "", one.comment ?? "", one.version === answer.version
-        ? h("span.tag", t("in force")) : button(t("Roll back"), () => rollBack(one.version, answer.version)))))));
+  return card(t("Versions"), null, renderReply(query(cluster, "versions"), (answer) =>
+    table(t("Versions"), [t("Version"), t("Time"), t("Change"), t("User"), t("Comment"), t("Actions")], [...answer.versions].reverse().map((item) =>
+      row(item.version, item.version, h("time", formatTime(item.time)), translate(item.change), item.author ?? "", item.comment ?? "", item.version === answer.version
+        ? h("span.tag", t("Active")) : button(t("Roll back"), () => rollBack(item.version, answer.version)))))));
 }

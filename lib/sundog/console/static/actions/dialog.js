@@ -1,14 +1,14 @@
-// Every action goes through this dialog: its fields, what it will do, the command that does the same, its outcome.
+// The dialog of every action. It shows the fields, a preview, the equivalent command and the result.
 import { isCurrent, live } from "../base/api.js";
 import { h, redraw } from "../base/dom.js";
-import { said, t } from "../base/language.js";
-import { outdate } from "../base/query.js";
+import { translate, t } from "../base/language.js";
+import { invalidateQueries } from "../base/query.js";
 import { path } from "../base/route.js";
-import { banner, button, checkbox, commandLine, labelled, refusal, select } from "../base/widgets.js";
+import { banner, button, checkbox, commandLine, labelled, errorBanner, select } from "../base/widgets.js";
 
 const UNITS = { s: 1, m: 60, h: 3600, d: 86400 };
 
-/** What was done in this window, the latest first. */
+/** The actions performed in this window, the latest first. */
 export const history = [];
 let open = null;
 let announced = null;
@@ -16,12 +16,12 @@ let opened = 0;
 let running = 0;
 
 /**
- * Opens the dialog. An action has `title`, `text`, `confirm` (the button), `danger`, `fields`, and functions of the
- * fields' values: `command` (words), `run` (a promise of the answer), `preview` and `ready`. With `result(answer)` the
- * dialog stays open and shows that; `follow(cluster)` shows how things go on afterwards. With `next(answer, values)`
- * it only prepares another action.
+ * Opens the dialog. An action has `title`, `text`, `confirm` (the button's label), `danger` and `fields`. It also has
+ * functions of the field values: `command` (the arguments), `run` (a promise of the reply), `preview` and `ready`.
+ * With `result(answer)` the dialog stays open and shows the result. `follow(cluster)` shows the progress afterwards.
+ * With `next(answer, values)` the action only prepares another action.
  */
-export function act(cluster, action) {
+export function openDialog(cluster, action) {
   const values = Object.fromEntries((action.fields ?? []).map((field) => [field.name, field.value ?? ""]));
   open = { key: ++opened, name: cluster.name, action, values, busy: false, answer: null };
   redraw();
@@ -45,18 +45,18 @@ function control(values, { name, label, options, value, clean = String, ...props
     oninput: (event) => set(clean(event.target.value)), onchange: (event) => { event.target.value = values[name]; } }));
 }
 
-async function submit(event, mine) {
-  const [action, values] = [mine.action, { ...mine.values }];
-  Object.assign(mine, { busy: true, answer: null });
+async function submit(event, current) {
+  const [action, values] = [current.action, { ...current.values }];
+  Object.assign(current, { busy: true, answer: null });
   const command = action.command(values);
   running++;
   const answer = await action.run(values).finally(() => running--);
-  Object.assign(mine, { busy: false, answer });
-  if (action.next) return answer.ok && open === mine && action.next(answer, values);
-  if (answer.lost) answer.remedy = t("It may have been carried out. Look at the events before you repeat it.");
-  history.unshift({ name: mine.name, action, command, answer, time: Date.now() / 1000 });
-  outdate();
-  if (open !== mine || (answer.ok && !action.result)) {
+  Object.assign(current, { busy: false, answer });
+  if (action.next) return answer.ok && open === current && action.next(answer, values);
+  if (answer.lost) answer.remedy = t("The request may have been carried out. Check the events before you repeat it.");
+  history.unshift({ name: current.name, action, command, answer, time: Date.now() / 1000 });
+  invalidateQueries();
+  if (open !== current || (answer.ok && !action.result)) {
     announced = history[0];
     event.target.closest("dialog").close();
   }
@@ -65,21 +65,21 @@ async function submit(event, mine) {
 
 export function actionDialog() {
   if (!open) return null;
-  const mine = open;
-  const { action, values, busy, answer } = mine;
-  const cluster = live.clusters.get(mine.name);
+  const current = open;
+  const { action, values, busy, answer } = current;
+  const cluster = live.clusters.get(current.name);
   const blocked = busy || action.ready?.(values, cluster) === false;
-  return h("dialog", { key: mine.key, "aria-labelledby": "action", created: (dialog) => dialog.showModal(),
-    onclose: () => { if (open === mine) open = null; } },
-  h("form.stack", { onsubmit: (event) => { event.preventDefault(); if (!blocked && !mine.busy) submit(event, mine); } },
-    h("div.card-head", h("h2", { id: "action" }, action.title), mine.name && h("span.tag", mine.name)),
-    !(isCurrent() && cluster.reachable) && banner("warn", t("The present state of this cluster is not known.")),
+  return h("dialog", { key: current.key, "aria-labelledby": "action", created: (dialog) => dialog.showModal(),
+    onclose: () => { if (open === current) open = null; } },
+  h("form.stack", { onsubmit: (event) => { event.preventDefault(); if (!blocked && !current.busy) submit(event, current); } },
+    h("div.card-head", h("h2", { id: "action" }, action.title), current.name && h("span.tag", current.name)),
+    !(isCurrent() && cluster.reachable) && banner("warn", t("The current state of this cluster is unknown.")),
     action.text && h("p", action.text),
     (action.fields ?? []).map((field) => control(values, field)),
     h("div.stack", { "aria-live": "polite" }, action.preview?.(values, cluster)),
-    h("div.field", h("span", t("The same as a command")), commandLine(action.command(values))),
-    h("div.stack", { "aria-live": "polite" }, busy && h("p.state.busy", t("Working… This goes on if you close the dialog.")),
-      answer && (answer.ok ? action.result?.(answer) : refusal(answer))),
+    h("div.field", h("span", t("Equivalent command")), commandLine(action.command(values))),
+    h("div.stack", { "aria-live": "polite" }, busy && h("p.state.busy", t("Working… The action continues if you close the dialog.")),
+      answer && (answer.ok ? action.result?.(answer) : errorBanner(answer))),
     h("div.tools.end", button(busy || answer?.ok ? t("Close") : t("Cancel"), (event) => event.target.closest("dialog").close()),
       h("button", { class: action.danger ? "danger" : "primary", "aria-disabled": blocked }, action.confirm))));
 }
@@ -88,14 +88,14 @@ export function lastAction() {
   const { name, action, answer, command } = announced ?? {};
   return h("aside.toasts", { "aria-label": t("Last action"), "aria-live": "polite" }, announced && h("div.card",
     h("div.card-head", h("strong", action.title), h("span.tag", name), button(t("Close"), () => { announced = null; })),
-    answer.ok ? action.follow?.(live.clusters.get(name), answer) ?? action.result?.(answer) ?? h("p", said(answer.text)) : refusal(answer),
+    answer.ok ? action.follow?.(live.clusters.get(name), answer) ?? action.result?.(answer) ?? h("p", translate(answer.text)) : errorBanner(answer),
     commandLine(command)));
 }
 
 addEventListener("hashchange", () => {
   announced = null;
-  // The Back button works behind a dialog, which must not stay over another cluster's page.
+  // The Back button works behind a dialog, and the dialog must not stay open over another cluster's page.
   if (open?.name !== path()[1]) open = null;
 });
-// A balance, or the removal of a host, stops halfway when its page is closed.
+// Balancing, or the removal of a node, stops halfway if the page is closed.
 addEventListener("beforeunload", (event) => running && event.preventDefault());

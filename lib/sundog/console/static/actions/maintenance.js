@@ -1,35 +1,35 @@
-// Maintenance for a while: suspend, drain, freeze, stretch the time-outs, and end any of these.
-import { ask, may } from "../base/api.js";
+// Begins and ends maintenance: suspensions, drains, frozen monitors and timeout multipliers.
+import { callOperation, hasRight } from "../base/api.js";
 import { maintenanceOf } from "../base/health.js";
-import { said, t } from "../base/language.js";
+import { translate, t } from "../base/language.js";
 import { button } from "../base/widgets.js";
-import { act, durationField, flagField, reasonField, seconds } from "./dialog.js";
+import { openDialog, durationField, flagField, reasonField, seconds } from "./dialog.js";
 import { monitorName } from "./monitors.js";
 
-export const forAWhile = {
-  fields: (preset = "1h") => [reasonField(), durationField("lasting", t("For how long"), preset, Boolean(preset))],
+export const maintenancePeriod = {
+  fields: (initial = "1h") => [reasonField(), durationField("lasting", t("Maintenance period"), initial, Boolean(initial))],
   options: ({ reason, lasting }) => [lasting && ["--for", lasting], "--reason", reason || "TEXT"],
-  words: ({ reason, lasting }) => ({ reason, for_s: seconds(lasting) }),
+  args: ({ reason, lasting }) => ({ reason, for_s: seconds(lasting) }),
 };
 
-/** Without a group: the whole cluster. */
+/** Suspends a group, or the whole cluster if no group is given. */
 export function suspend(cluster, group = "") {
-  act(cluster, {
+  openDialog(cluster, {
     title: `${t("Suspend")}: ${group || cluster.name}`, confirm: t("Suspend"),
-    text: t("What runs keeps running. Nothing is moved, restarted or started."),
-    fields: [...forAWhile.fields(), flagField("failOver", t("Still fail over when a host dies"))],
-    command: (values) => [group && "group", "suspend", group, forAWhile.options(values), values.failOver && "--fail-over"],
-    run: (values) => ask(cluster.name, "maintain", { request: "suspend", group, fail_over: values.failOver, ...forAWhile.words(values) }),
+    text: t("Running groups keep running. Nothing is moved, restarted or started."),
+    fields: [...maintenancePeriod.fields(), flagField("failOver", t("Still fail over if a node fails"))],
+    command: (values) => [group && "group", "suspend", group, maintenancePeriod.options(values), values.failOver && "--fail-over"],
+    run: (values) => callOperation(cluster.name, "maintain", { request: "suspend", group, fail_over: values.failOver, ...maintenancePeriod.args(values) }),
   });
 }
 
 export function stretch(cluster) {
-  act(cluster, {
-    title: t("Stretch time-outs"), confirm: t("Stretch time-outs"), text: t("Slow hosts are tolerated, and failures are noticed later."),
+  openDialog(cluster, {
+    title: t("Extend timeouts"), confirm: t("Extend timeouts"), text: t("Multiplies the timeouts for a limited time. Slow nodes are tolerated, but failures are detected later."),
     fields: [{ name: "factor", label: t("Factor"), type: "number", min: 1, max: 100, step: "any", value: "3", required: true },
-      { name: "group", label: t("Group"), options: [["", t("Whole cluster")], ...Object.keys(cluster.status.groups)] }, ...forAWhile.fields()],
-    command: (values) => ["timeouts", "stretch", values.factor, values.group, forAWhile.options(values)],
-    run: (values) => ask(cluster.name, "stretch", { factor: Number(values.factor), group: values.group, ...forAWhile.words(values) }),
+      { name: "group", label: t("Group"), options: [["", t("Whole cluster")], ...Object.keys(cluster.status.groups)] }, ...maintenancePeriod.fields()],
+    command: (values) => ["timeouts", "stretch", values.factor, values.group, maintenancePeriod.options(values)],
+    run: (values) => callOperation(cluster.name, "stretch", { factor: Number(values.factor), group: values.group, ...maintenancePeriod.args(values) }),
   });
 }
 
@@ -39,16 +39,16 @@ export function freezeButton(cluster, kind, group, name) {
   const held = maintenanceOf(cluster.status, { group, name });
   if (held) return resumeButton(cluster, held);
   const [verb, label] = kind === "monitor" ? ["freeze", t("Freeze")] : ["suspend", t("Suspend")];
-  return may(cluster, "manage", group) && button(label, () => act(cluster, {
-    title: `${label}: ${full}`, text: t("It is still watched, but its failure restarts and moves nothing."), confirm: label,
-    fields: forAWhile.fields(),
-    command: (values) => [kind, verb, full, forAWhile.options(values)],
-    run: (values) => ask(cluster.name, "freeze", { request: "suspend", group, name, ...forAWhile.words(values) }),
+  return hasRight(cluster, "manage", group) && button(label, () => openDialog(cluster, {
+    title: `${label}: ${full}`, text: t("Health checks continue, but a failure causes no restart or failover."), confirm: label,
+    fields: maintenancePeriod.fields(),
+    command: (values) => [kind, verb, full, maintenancePeriod.options(values)],
+    run: (values) => callOperation(cluster.name, "freeze", { request: "suspend", group, name, ...maintenancePeriod.args(values) }),
   }));
 }
 
-/** [command, operation, words] that end a row of status.maintenance. */
-function ending(status, { factor, scope: { node, group, name } }) {
+/** Returns the [command, operation, fields] that end an entry of status.maintenance. */
+function resumeRequest(status, { factor, scope: { node, group, name } }) {
   const request = "resume";
   if (factor) return [["timeouts", "reset", group], "stretch", { factor: 1, group }];
   if (node) return [["node", "resume", node], "maintain", { request, node }];
@@ -58,9 +58,9 @@ function ending(status, { factor, scope: { node, group, name } }) {
 }
 
 export function resumeButton(cluster, held) {
-  const [command, op, words] = ending(cluster.status, held);
-  return may(cluster, "manage", op === "freeze" && words.group) && button(t("Resume"), () => act(cluster, {
-    title: `${t("Resume")}: ${said(held.what)}`, text: t("Normal operation resumes. What is down or ill is dealt with at once."),
-    confirm: t("Resume"), command: () => command, run: () => ask(cluster.name, op, words),
+  const [command, op, args] = resumeRequest(cluster.status, held);
+  return hasRight(cluster, "manage", op === "freeze" && args.group) && button(t("Resume"), () => openDialog(cluster, {
+    title: `${t("Resume")}: ${translate(held.what)}`, text: t("Normal operation resumes. Recovery of anything that is down or unhealthy starts at once."),
+    confirm: t("Resume"), command: () => command, run: () => callOperation(cluster.name, op, args),
   }));
 }

@@ -1,28 +1,28 @@
-// The web API: the session, the clusters as the event stream tells them, and operations.
+// The client of the web API: the session, the cluster states from the event stream, and operations.
 import { redraw } from "./dom.js";
 import { t } from "./language.js";
-import { hangUp, listen } from "./stream.js";
+import { closeStream, listen } from "./stream.js";
 
 const RECONNECT_MS = 2000;
-// The console speaks every 5 s. A host without power, or a lost VPN, closes no connection.
-const SILENT_MS = 15000;
+// The console sends an event every 5 s. A host without power, or a lost VPN, closes no connection.
+const SILENCE_TIMEOUT_MS = 15000;
 
-/** `user` stays when a session has `ended`, so that the page and its forms stay too. */
+/** `user` is kept after a session has `ended`, so that the page and its forms are kept too. */
 export const session = { user: null, csrf: "", rights: {}, ended: false, logins: ["password"] };
-export const live = { clusters: new Map(), loaded: false, connected: true, heardAt: 0, version: "" };
+export const live = { clusters: new Map(), loaded: false, connected: true, lastContactAt: 0, version: "" };
 export const isCurrent = () => live.connected && !session.ended;
 let retry;
-// By the wall clock, as timers stand still while a laptop sleeps.
+// The deadline uses the wall clock, because timers stop while a laptop sleeps.
 let dueAt = Infinity;
-setInterval(() => Date.now() > dueAt && !session.ended && lose(), 1000);
+setInterval(() => Date.now() > dueAt && !session.ended && onDisconnect(), 1000);
 
-// Only the first request after a key or a click counts as use, so that a page left open lets its session end.
+// Only the first request after a key press or click counts as activity, so that an idle page lets its session expire.
 let used = true;
 for (const type of ["keydown", "pointerdown"]) addEventListener(type, () => { used = true; }, true);
 // The user may have logged in again in another tab.
 addEventListener("focus", () => session.ended && connect());
 
-/** Never throws: every failure is {ok: false, error, remedy}, with `lost` if no answer came. */
+/** Sends a request and never throws. A failure is {ok: false, error, remedy}, with `lost` if no reply arrived. */
 export async function call(method, path, body, signal) {
   const { csrf } = session;
   const headers = { "Content-Type": "application/json", "X-CSRF-Token": csrf, ...!used && { "X-Background": "1" } };
@@ -33,18 +33,18 @@ export async function call(method, path, body, signal) {
     if (response.status === 403 && answer.code === "csrf-token") reconnect();
     if (response.status === 401 && csrf === session.csrf) {
       Object.assign(session, { ended: true, logins: answer.logins ?? session.logins });
-      hangUp();
-      if (path !== "session") return { ok: false, error: t("The session had ended, so this was not done. Try again.") };
+      closeStream();
+      if (path !== "session") return { ok: false, error: t("The session had ended, so the request was not carried out. Try again.") };
     }
     return { ok: response.ok, ...answer };
   } catch {
-    return { ok: false, lost: true, error: t("The console does not answer."), remedy: "svcs -x sundog/console" };
+    return { ok: false, lost: true, error: t("The console is not responding."), remedy: "svcs -x sundog/console" };
   } finally {
     redraw();
   }
 }
 
-export const ask = (cluster, op, words = {}) => call("POST", `clusters/${encodeURIComponent(cluster)}/${op}`, words);
+export const callOperation = (cluster, op, args = {}) => call("POST", `clusters/${encodeURIComponent(cluster)}/${op}`, args);
 
 export async function logIn(user, password) {
   const answer = await call("POST", "session", { user, password });
@@ -59,19 +59,19 @@ export async function logOut() {
   location.reload();
 }
 
-/** Takes up the session that the browser has, if it has one. */
+/** Resumes the browser's session, if it has one. */
 export async function connect() {
-  const answer = await call("GET", "session", undefined, AbortSignal.timeout(SILENT_MS));
+  const answer = await call("GET", "session", undefined, AbortSignal.timeout(SILENCE_TIMEOUT_MS));
   if (answer.ok) begin(answer);
-  else if (!session.ended) lose();
+  else if (!session.ended) onDisconnect();
 }
 
 function reconnect() {
   retry ??= setTimeout(() => { retry = null; connect(); }, RECONNECT_MS);
 }
 
-function lose() {
-  hangUp();
+function onDisconnect() {
+  closeStream();
   [live.connected, dueAt] = [false, Infinity];
   reconnect();
   redraw();
@@ -81,34 +81,34 @@ function begin({ user, csrf, rights }) {
   // Another user must not see what was fetched for the last one.
   if (session.user && session.user !== user) return location.reload();
   Object.assign(session, { user, csrf, rights, ended: false });
-  dueAt = Date.now() + SILENT_MS;
-  listen(csrf, hear);
+  dueAt = Date.now() + SILENCE_TIMEOUT_MS;
+  listen(csrf, onMessage);
 }
 
-function hear({ type, data, csrf }) {
-  // Somebody has logged in anew in another tab.
+function onMessage({ type, data, csrf }) {
+  // A user has logged in again in another tab.
   if (csrf !== session.csrf) return reconnect();
-  if (type === "error") return lose();
-  if (type === "ended") { hangUp(); return connect(); }
-  Object.assign(live, { connected: true, heardAt: Date.now() / 1000 });
-  dueAt = Date.now() + SILENT_MS;
-  if (type === "cluster") return take(JSON.parse(data));
+  if (type === "error") return onDisconnect();
+  if (type === "ended") { closeStream(); return connect(); }
+  Object.assign(live, { connected: true, lastContactAt: Date.now() / 1000 });
+  dueAt = Date.now() + SILENCE_TIMEOUT_MS;
+  if (type === "cluster") return updateCluster(JSON.parse(data));
   Object.assign(live, { loaded: true, version: JSON.parse(data).version });
   redraw();
 }
 
-async function take(cluster) {
+async function updateCluster(cluster) {
   const before = live.clusters.get(cluster.name);
   live.clusters.set(cluster.name, cluster);
   redraw();
-  // Rights come from the cluster, so they are unknown while it does not answer.
+  // Rights come from the cluster, so they are unknown while it is unreachable.
   if (cluster.reachable && (before?.reachable === false || !session.rights[cluster.name])) {
     session.rights = (await call("GET", "session")).rights ?? session.rights;
   }
 }
 
-/** Only decides what is offered; the coordinator enforces the rights. */
-export function may(cluster, right, group) {
+/** Decides only which actions the page offers. The coordinator enforces the rights. */
+export function hasRight(cluster, right, group) {
   const rights = session.rights[cluster.name] ?? {};
   return Boolean(rights[right] || (right !== "configure" && rights.groups?.includes(group)));
 }

@@ -1,4 +1,4 @@
-// Views describe the page with h(); redraw() changes only what differs, so focus and scroll position survive.
+// Views describe the page with h(). redraw() changes only the differences, so focus and scroll position survive.
 // Strings always become text nodes. Nothing in the console parses HTML.
 
 const SVG = "http://www.w3.org/2000/svg";
@@ -17,7 +17,7 @@ class Description {
   constructor(tag, props, children) {
     this.tag = tag;
     this.props = props;
-    // A child that is left out keeps its place, so that its siblings keep theirs.
+    // An omitted child keeps its position, so that its siblings keep theirs.
     this.children = children.flat(Infinity).map((child) =>
       child instanceof Description ? child : child == null || child === false ? "" : String(child));
   }
@@ -79,7 +79,7 @@ export function mount(element, describe) {
   redraw();
 }
 
-/** Draws soon, once for any number of calls. A timer, unlike an animation frame, also runs in a hidden tab. */
+/** Schedules one redraw for any number of calls. A timer, unlike an animation frame, also runs in a hidden tab. */
 export function redraw() {
   if (root) due ??= setTimeout(draw);
 }

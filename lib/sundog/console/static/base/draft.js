@@ -1,5 +1,5 @@
-// A configuration that is being edited. Its text is the only truth; the server reads it and makes the form's edits.
-import { ask, call, session } from "./api.js";
+// A draft configuration. Its text is the source of truth: the server parses it and applies the form's edits to it.
+import { callOperation, call, session } from "./api.js";
 import { redraw } from "./dom.js";
 import { download, fromBase64, toBase64 } from "./files.js";
 
@@ -19,10 +19,10 @@ links:
 `;
 const drafts = new Map();
 
-const builder = (work, words = {}) => call("POST", `builder/${work}`, words);
+const builder = (work, args = {}) => call("POST", `builder/${work}`, args);
 const same = (a, b) => Object.keys({ ...a, ...b }).every((name) => a[name] === b[name]);
 
-/** `name` is the cluster's; "" is a draft for a cluster that does not exist yet. */
+/** Returns the draft of the cluster `name`. The name "" is the draft for a new cluster. */
 export function draftOf(name) {
   if (!drafts.has(name)) drafts.set(name, new Draft(name));
   return drafts.get(name);
@@ -30,15 +30,15 @@ export function draftOf(name) {
 
 class Draft {
   files = null; // file name -> text
-  base = null; // the same, as it was in force at `version`
+  base = null; // the files of the configuration `version`, on which the draft is based
   version = 0;
   schema = null;
-  report = null; // the last check
-  checked = null; // the files that it was made of
+  report = null; // the result of the last check
+  checked = null; // the files of the last check
   failure = null;
   shown = MAIN;
   line = 0;
-  opened = new Set(["groups"]); // folds of the form
+  opened = new Set(["groups"]); // the expanded sections of the form
   earlier = [];
   pending = 0;
   queue = Promise.resolve();
@@ -58,7 +58,7 @@ class Draft {
     return !this.pending && this.checked === this.files;
   }
 
-  /** Steps run one after the other, as each edit needs the text that the last one made. */
+  /** Queues a step. Steps run in order, because each edit needs the text that the previous one produced. */
   enqueue(step) {
     this.pending++;
     this.queue = this.queue.then(step).catch((failure) => {
@@ -67,8 +67,8 @@ class Draft {
     }).finally(() => { this.pending--; redraw(); });
   }
 
-  /** The good answer. The step waits through a login, so that no edit is lost with a session. */
-  async insist(request) {
+  /** Returns the successful reply. If the session has ended, waits for a login and retries, so that no edit is lost. */
+  async callWithRetry(request) {
     for (;;) {
       const answer = await request();
       if (answer.ok) return answer;
@@ -77,8 +77,8 @@ class Draft {
     }
   }
 
-  /** Called at each drawing: loads and checks what is due. An untouched draft follows the cluster. */
-  keepUp(version = 0) {
+  /** Loads and checks the draft if needed, at each redraw. An unchanged draft follows the cluster's configuration. */
+  refresh(version = 0) {
     if (this.pending || this.typing || Date.now() < this.retryAt) return;
     if (!this.files || (!this.changed && version > this.version)) this.discard();
     else if (this.checked !== this.files) this.enqueue(() => this.check());
@@ -86,14 +86,14 @@ class Draft {
 
   async check() {
     const { files, base } = this;
-    this.schema ??= (await this.insist(() => builder("schema"))).schema;
-    this.report = await this.insist(() => builder("check", { draft: files, base }));
+    this.schema ??= (await this.callWithRetry(() => builder("schema"))).schema;
+    this.report = await this.callWithRetry(() => builder("check", { draft: files, base }));
     Object.assign(this, { checked: files, failure: null });
   }
 
-  async inForce() {
+  async fetchActive() {
     if (!this.name) return { base: { [MAIN]: EXAMPLE }, version: 0 };
-    const { source, files, version } = await this.insist(() => ask(this.name, "export"));
+    const { source, files, version } = await this.callWithRetry(() => callOperation(this.name, "export"));
     // A textarea has no carriage returns.
     return { base: { [MAIN]: source.replaceAll("\r\n", "\n"), ...files }, version };
   }
@@ -120,8 +120,8 @@ class Draft {
   discard() {
     this.enqueue(async () => {
       const { files } = this;
-      const now = await this.inForce();
-      // A host can know of a new version before it has its files.
+      const now = await this.fetchActive();
+      // A node can know of a new version before it has the files.
       if (!this.changed && this.name && now.version === this.version) this.retryAt = Date.now() + RETRY_MS;
       if (files === this.files) this.set(now.base, now);
       await this.check();
@@ -144,16 +144,16 @@ class Draft {
     this.typing = setTimeout(() => { this.typing = null; redraw(); }, TYPING_MS);
   }
 
-  /** Asks again if the user has typed while the server worked. */
-  async transform(work, wordsOf) {
+  /** Runs a builder operation on the files, and repeats it if the user has typed in the meantime. */
+  async transform(work, fieldsOf) {
     for (;;) {
       const { files } = this;
-      const answer = await this.insist(() => builder(work, wordsOf(files)));
+      const answer = await this.callWithRetry(() => builder(work, fieldsOf(files)));
       if (files === this.files) return answer;
     }
   }
 
-  /** `change` is {value}, where null removes, or {name}. */
+  /** `change` is {value} to set a value (null removes it), or {name} to rename a key. */
   edit(path, change) {
     this.enqueue(async () => {
       const { source, line } = await this.transform("edit", (files) => ({ source: files[MAIN], path, ...change }));
@@ -164,20 +164,20 @@ class Draft {
 
   merge() {
     this.enqueue(async () => {
-      const now = await this.inForce();
+      const now = await this.fetchActive();
       const { draft } = await this.transform("merge", (files) => ({ base: this.base, draft: files, theirs: now.base }));
       this.set(draft, now);
     });
   }
 
   import(uploads) {
-    // cluster.yaml goes first, as it says in which folder the other files belong.
+    // cluster.yaml goes first, because it determines the directory of the other files.
     const isMain = (upload) => /\.(ya?ml|tar)$/i.test(upload.name);
     this.enqueue(async () => {
       for (const upload of uploads.sort((a, b) => isMain(b) - isMain(a))) {
         const name = this.fileNames().find((known) => known.endsWith(`/${upload.name}`)) ?? upload.name;
         const content = await toBase64(upload);
-        const { files } = await this.insist(() => builder("import", { name, content }));
+        const { files } = await this.callWithRetry(() => builder("import", { name, content }));
         this.set({ ...this.files, ...files });
         await this.check();
       }
@@ -187,7 +187,7 @@ class Draft {
   export() {
     this.enqueue(async () => {
       if (Object.keys(this.files).length === 1) return download(MAIN, this.files[MAIN]);
-      const { content } = await this.insist(() => builder("export", { draft: this.files }));
+      const { content } = await this.callWithRetry(() => builder("export", { draft: this.files }));
       download(`${this.name || "cluster"}.tar`, fromBase64(content));
     });
   }
@@ -197,7 +197,7 @@ class Draft {
   }
 }
 
-/** The storage also has the drafts that were not opened since the page was loaded. */
+/** Returns whether any draft is unapplied. The storage also holds drafts that were not opened since the page loaded. */
 export const hasDrafts = () => Object.keys(sessionStorage).some((key) => key.startsWith(`draft ${session.user} `));
 
 addEventListener("beforeunload", (event) => {

@@ -1,4 +1,4 @@
-// Files to and from the reader's computer. The API carries them as base64.
+// File uploads and downloads. The API carries files as base64.
 
 export function toBase64(upload) {
   return new Promise((resolve, reject) => {

@@ -1,16 +1,16 @@
-// A forecast of placement, drawn: which groups would move, and what each host would run.
+// Draws a placement forecast: the groups that would move, and the groups that each node would run.
 import { h } from "./dom.js";
-import { said, t } from "./language.js";
+import { translate, t } from "./language.js";
 import { banner, paged, row, state, table } from "./widgets.js";
 
 export function moveTable(moves) {
   return table(t("Moves"), [t("Group"), t("From"), t("To"), t("Reason")],
-    moves.map((one) => row(one.group, one.group, one.from ?? "–", one.to ?? state("nowhere"), said(one.why))));
+    moves.map((item) => row(item.group, item.group, item.from ?? "–", item.to ?? state("nowhere"), translate(item.why))));
 }
 
 export function outcome({ simulate: { quorum, nodes, groups, homeless, notes } }) {
-  const changed = Object.entries(groups).map(([group, one]) => ({ group, ...one }))
-    .filter((one) => !["stays", "offline"].includes(one.outcome)).sort((a, b) => Boolean(a.to) - Boolean(b.to));
+  const changed = Object.entries(groups).map(([group, item]) => ({ group, ...item }))
+    .filter((item) => !["stays", "offline"].includes(item.outcome)).sort((a, b) => Boolean(a.to) - Boolean(b.to));
   const chip = (name) => {
     const tone = groups[name].outcome === "stays" ? "good" : "busy";
     return h("span.chip", { class: tone }, h("strong.state", { class: tone }, name), tone === "busy" && `← ${groups[name].from ?? "–"}`);
@@ -22,9 +22,9 @@ export function outcome({ simulate: { quorum, nodes, groups, homeless, notes } }
   };
   return [
     banner(homeless.length || !quorum.holds ? "bad" : "good", h("div",
-      h("strong", homeless.length ? t("Groups without a host: {n}", { n: homeless.length }) : t("Every group would have a host.")),
+      h("strong", homeless.length ? t("Groups without a node: {n}", { n: homeless.length }) : t("Every group would have a node.")),
       h("p", t("{n} of {all} votes would be left, {needed} needed.", { n: quorum.votes, all: quorum.of, needed: quorum.needed })),
-      notes.map((text) => h("p", said(text))))),
+      notes.map((text) => h("p", translate(text))))),
     h("div.picture.dense", h("div.hosts", Object.entries(nodes).map(host))),
     changed.length > 0 && paged(changed, 50, moveTable),
   ];

@@ -1,11 +1,11 @@
-// The reader's language. sundog/language/__init__.py describes the catalogue and matches sentences the same way.
+// Translation and time formats. sundog/language/__init__.py describes the catalogue and matches sentences the same way.
 import { redraw } from "./dom.js";
 
 export const LANGUAGES = JSON.parse(document.documentElement.dataset.languages);
 const PLACE = /\{(\w+)\}/g;
 const PHRASES = ["why", "age"];
 const MATCHES = { why: ".+?", age: ".+?", text: ".+?", names: "[^ ]+?(?:, [^ ]+?)*" };
-const LONGEST = 600;
+const MAX_TEXT_LENGTH = 600;
 
 export let language = "en";
 let catalogue = new Map();
@@ -31,14 +31,14 @@ function pattern(key) {
   return new RegExp(`^${parts.join("")}$`);
 }
 
-/** One of the console's own texts. */
+/** Translates one of the console's own texts. */
 export function t(key, values = {}) {
   return (catalogue.get(key) ?? key).replace(PLACE, (place, name) => values[name] ?? place);
 }
 
-/** A finished English sentence from a cluster. */
-export function said(text) {
-  if (!text || !catalogue.size || text.length > LONGEST) return text ?? "";
+/** Translates a complete English sentence from a cluster. */
+export function translate(text) {
+  if (!text || !catalogue.size || text.length > MAX_TEXT_LENGTH) return text ?? "";
   return catalogue.get(text) ?? text.split("; ").map(clause).join("; ");
 }
 
@@ -53,7 +53,7 @@ function clause(text) {
   return text;
 }
 
-export function duration(seconds) {
+export function formatDuration(seconds) {
   if (seconds == null) return "–";
   if (seconds >= 172800) return t("{n} d", { n: Math.floor(seconds / 86400) });
   if (seconds >= 7200) return t("{n} h", { n: Math.floor(seconds / 3600) });
@@ -65,8 +65,8 @@ export function duration(seconds) {
 export const BROWSER_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 export const timeZone = () => localStorage.zone === "UTC" ? "UTC" : BROWSER_ZONE;
 
-/** Seconds since 1970 or an ISO text, in the chosen time zone: 2026-03-01 12:03:10. */
-export function clock(instant) {
+/** Formats seconds since 1970 or an ISO time in the selected time zone, as 2026-03-01 12:03:10. */
+export function formatTime(instant) {
   const at = new Date(typeof instant === "number" ? instant * 1000 : instant);
   if (!instant || isNaN(at)) return "–";
   const behind = timeZone() === "UTC" ? 0 : at.getTimezoneOffset();

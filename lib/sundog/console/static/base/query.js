@@ -1,5 +1,5 @@
-// Answers that views read while they draw: fetched at first use, and again when the cluster changes or they are old.
-import { ask, session } from "./api.js";
+// A cache of replies for the views. A reply is fetched at first use, and again when it is old or the cluster changes.
+import { callOperation, session } from "./api.js";
 import { redraw } from "./dom.js";
 
 export const FRESH_MS = 5000;
@@ -7,9 +7,9 @@ const PAUSE_MS = 700;
 const FORGET_MS = 3 * FRESH_MS;
 const queries = new Map();
 
-/** The last answer; undefined before the first. With `once`, it is kept for as long as a view shows it. */
-export function query(cluster, op, words = {}, { once = false } = {}) {
-  const key = JSON.stringify([cluster.name, op, words, once]);
+/** Returns the last reply, or undefined before the first. With `once`, the reply is kept while a view shows it. */
+export function query(cluster, op, args = {}, { once = false } = {}) {
+  const key = JSON.stringify([cluster.name, op, args, once]);
   const now = performance.now();
   for (const [other, { used }] of queries) if (now - used > FORGET_MS && !document.hidden) queries.delete(other);
   if (!queries.has(key)) queries.set(key, { at: -Infinity });
@@ -17,20 +17,20 @@ export function query(cluster, op, words = {}, { once = false } = {}) {
   entry.used = now;
   const old = entry.cluster !== cluster || now - entry.at > FRESH_MS;
   if (old && !(once && entry.answer?.ok) && !entry.busy && !session.ended && !document.hidden) {
-    refresh(entry, cluster, op, words);
+    refresh(entry, cluster, op, args);
   }
   return entry.answer;
 }
 
-async function refresh(entry, cluster, op, words) {
+async function refresh(entry, cluster, op, args) {
   Object.assign(entry, { busy: true, cluster, at: performance.now() });
-  const answer = await ask(cluster.name, op, words);
+  const answer = await callOperation(cluster.name, op, args);
   if (!session.ended) entry.answer = answer;
   // The pause bounds the load on a coordinator while many groups move.
   setTimeout(() => { entry.busy = false; redraw(); }, PAUSE_MS);
 }
 
-/** After an action: everything on the page is asked again. */
-export function outdate() {
+/** Marks all replies as stale, so that the page fetches them again after an action. */
+export function invalidateQueries() {
   for (const entry of queries.values()) entry.at = -Infinity;
 }

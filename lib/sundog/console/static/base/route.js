@@ -1,4 +1,4 @@
-// Where the reader is: #/cluster/NAME/VIEW/ITEM?filter=value. Filters are in the address, so a view can be shared.
+// Routing: #/cluster/NAME/VIEW/ITEM?filter=value. Filters are part of the URL, so that a view can be shared.
 import { redraw } from "./dom.js";
 
 function decoded(part) {

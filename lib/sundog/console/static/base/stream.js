@@ -1,18 +1,18 @@
-// One stream of events for all tabs. A browser makes six connections to a host, so a stream for each tab would block the sixth.
+// One event stream shared by all tabs. A browser opens at most six connections to a host, which six streams would use up.
 
 const NAME = `sundog events ${location.pathname}`;
 const tabs = new BroadcastChannel(NAME);
 let attempt;
 
 /**
- * This tab takes the stream over, which then begins with every cluster's state, and passes it on to the others.
- * `hear` gets {type, data, csrf} from whichever tab has it; `csrf` tells the session.
+ * Takes over the stream, which restarts with the state of every cluster, and forwards its events to the other tabs.
+ * `onMessage` gets {type, data, csrf} from whichever tab holds the stream; `csrf` identifies the session.
  */
-export function listen(csrf, hear, steal = true) {
-  hangUp();
+export function listen(csrf, onMessage, steal = true) {
+  closeStream();
   const { signal } = attempt = new AbortController();
-  tabs.onmessage = (event) => hear(event.data);
-  const pass = ({ type, data }) => { tabs.postMessage({ type, data, csrf }); hear({ type, data, csrf }); };
+  tabs.onmessage = (event) => onMessage(event.data);
+  const pass = ({ type, data }) => { tabs.postMessage({ type, data, csrf }); onMessage({ type, data, csrf }); };
   navigator.locks.request(NAME, steal ? { steal } : { signal }, () => signal.aborted || new Promise((release) => {
     const source = new EventSource("api/v1/events");
     for (const type of ["cluster", "alive", "ended", "error"]) source.addEventListener(type, pass);
@@ -20,8 +20,8 @@ export function listen(csrf, hear, steal = true) {
   })).catch((error) => {
     if (error.name !== "AbortError") throw error;
     // Another tab has taken over; this one waits for it to close.
-    if (!signal.aborted) listen(csrf, hear, false);
+    if (!signal.aborted) listen(csrf, onMessage, false);
   });
 }
 
-export const hangUp = () => attempt?.abort();
+export const closeStream = () => attempt?.abort();

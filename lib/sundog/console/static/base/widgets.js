@@ -1,11 +1,11 @@
-// The parts that all views are made of.
+// The widgets from which all views are built.
 import { h } from "./dom.js";
-import { said, t } from "./language.js";
+import { translate, t } from "./language.js";
 import { filter, setFilter } from "./route.js";
 
 const TONES = {
   good: ["up", "online", "good", "answers", "chosen", "serves", "healthy", "over", "ready", "active", "done"],
-  bad: ["down", "out", "lost", "bad", "stop-failed", "maintenance", "error", "silent", "ill", "critical",
+  bad: ["down", "out", "lost", "bad", "stop-failed", "maintenance", "error", "silent", "ill", "unhealthy","critical",
     "nowhere", "blocked", "open", "unfit", "failed"],
   warn: ["warning", "risk", "degraded", "unheard", "waits"],
   busy: ["starting", "stopping", "restarting", "starting again", "online*", "offline*"],
@@ -15,7 +15,7 @@ const TONE = new Map(Object.entries(TONES).flatMap(([tone, words]) => words.map(
 
 /** Each tone has a colour and a shape of its own (style/parts.css). */
 export const toneOf = (word) => TONE.get(word) ?? "idle";
-export const state = (word, tone = toneOf(word)) => h("span.state", { class: tone }, said(word));
+export const state = (word, tone = toneOf(word)) => h("span.state", { class: tone }, translate(word));
 export const empty = (text) => h("p.empty", text);
 export const loading = () => h("p.empty", { "aria-busy": true }, t("Loading…"));
 export const banner = (tone, ...content) => h("div.banner", { class: tone, role: tone === "bad" ? "alert" : "status" }, content);
@@ -25,20 +25,20 @@ export function card(title, tools, ...content) {
   return h("section.card", h("div.card-head", h("h2", title), h("div.tools", tools)), content);
 }
 
-export function refusal({ error, remedy }) {
-  return banner("bad", h("div", h("strong", said(error)), remedy && h("p", said(remedy))));
+export function errorBanner({ error, remedy }) {
+  return banner("bad", h("div", h("strong", translate(error)), remedy && h("p", translate(remedy))));
 }
 
-/** What `show` makes of a query's answer, once there is a good one. */
-export function answered(answer, show) {
+/** Renders a query's reply with `show`, or else a loading note or the error. */
+export function renderReply(answer, show) {
   if (!answer) return loading();
-  if (!answer.ok) return refusal(answer);
+  if (!answer.ok) return errorBanner(answer);
   const missing = Object.keys(answer.missing ?? answer.unreached ?? {}).join(", ");
-  return [missing && h("p.note", t("No answer from {names}. Some details may be missing.", { names: missing })),
+  return [missing && h("p.note", t("No reply from {names}. Some details may be missing.", { names: missing })),
     show(answer)];
 }
 
-/** It takes the focus, so that a keyboard can scroll it sideways. */
+/** Returns a table that can take the focus, so that the keyboard can scroll it sideways. */
 export function table(label, heads, rows) {
   return h("div.scroll", { tabindex: 0, role: "group", "aria-label": label },
     h("table", h("thead", h("tr", heads.map((head) => h("th", { scope: "col" }, head)))), h("tbody", rows)));
@@ -81,8 +81,8 @@ export function search(label) {
     oninput: (event) => setFilter("q", event.target.value) });
 }
 
-/** The items whose text has every word of the search, whatever the case or the width of its letters. */
-export function searched(items, textOf) {
+/** Returns the items whose text contains every search term, ignoring case and character width. */
+export function filterBySearch(items, textOf) {
   const plain = (text) => text.normalize("NFKC").toLowerCase();
   const words = plain(filter("q")).split(/\s+/).filter(Boolean);
   return words.length ? items.filter((item) => words.every((word) => plain(textOf(item)).includes(word))) : items;
@@ -90,13 +90,13 @@ export function searched(items, textOf) {
 
 const quoted = (word) => /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
-/** The command that does the same, quoted for a shell. Empty words are left out. */
+/** Shows the equivalent command, quoted for a shell. Empty arguments are omitted. */
 export function commandLine(...words) {
   const line = ["sundog", ...words.flat(Infinity).filter(Boolean).map(String).map(quoted)].join(" ");
   return h("div.command", h("code", line), button(t("Copy"), () => navigator.clipboard.writeText(line)));
 }
 
-/** Text in which `backticks` mark what is typed. */
+/** Renders text in which `backticks` mark code. */
 export function prose(text) {
-  return said(text).replace(/\[([^\]]+)\]\([^)]+\)/g, "$1").split("`").map((part, index) => index % 2 ? h("code", part) : part);
+  return translate(text).replace(/\[([^\]]+)\]\([^)]+\)/g, "$1").split("`").map((part, index) => index % 2 ? h("code", part) : part);
 }

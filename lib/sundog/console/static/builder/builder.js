@@ -1,14 +1,14 @@
-// The builder: cluster.yaml as a form and as text side by side, with its problems and its difference.
+// The configuration builder: cluster.yaml as a form and as text side by side, with its problems and its diff.
 import { applyDraft, differenceLines, versions } from "../actions/configuration.js";
 import { h } from "../base/dom.js";
 import { MAIN, draftOf } from "../base/draft.js";
 import { download } from "../base/files.js";
-import { said, t } from "../base/language.js";
-import { answered, banner, button, card, commandLine, refusal, select, state } from "../base/widgets.js";
+import { translate, t } from "../base/language.js";
+import { renderReply, banner, button, card, commandLine, errorBanner, select, state } from "../base/widgets.js";
 import { form, reveal } from "./form.js";
 
 const LINE_PX = 20;
-const MOST_PROBLEMS = 50;
+const MAX_PROBLEMS = 50;
 
 function scrollToMark(mark) {
   const pane = mark.closest(".editor");
@@ -22,7 +22,7 @@ function editor(draft) {
   const mark = (line, props) => h("i", { ...props, style: { top: `${(line - 1) * LINE_PX}px` } });
   const width = lines.reduce((most, line) => Math.max(most, line.length), 0);
   return h("div.editor", h("div.sheet",
-    draft.report.problems.filter((one) => one.file === draft.shown).map((one) => mark(one.line, { class: one.severity === "error" ? "bad" : "warn" })),
+    draft.report.problems.filter((item) => item.file === draft.shown).map((item) => mark(item.line, { class: item.severity === "error" ? "bad" : "warn" })),
     draft.line > 0 && draft.shown === MAIN && mark(draft.line, { key: draft.line, class: "busy", created: scrollToMark }),
     h("pre", { key: "numbers", "aria-hidden": true }, lines.map((_, index) => index + 1).join("\n")),
     h("textarea", { key: draft.shown, "aria-label": draft.shown, value: text, rows: lines.length + 1, cols: width + 2, wrap: "off",
@@ -31,40 +31,40 @@ function editor(draft) {
 
 function problems(draft) {
   const found = [...draft.report.problems].sort((a, b) => (b.severity === "error") - (a.severity === "error"));
-  const show = (one) => { Object.assign(draft, { shown: one.file, line: one.line }); reveal(draft, one.path); };
-  return found.length ? h("ul.problems", found.slice(0, MOST_PROBLEMS).map((one) => h("li", state(one.severity),
-    button(t("line {n}", { n: one.line }), () => show(one), { class: "quiet" }),
-    h("span", said(one.text), h("br"), h("span.muted", said(one.remedy))))),
-  found.length > MOST_PROBLEMS && h("li", t("and {n} more", { n: found.length - MOST_PROBLEMS }))) : h("p", t("No problems."));
+  const show = (item) => { Object.assign(draft, { shown: item.file, line: item.line }); reveal(draft, item.path); };
+  return found.length ? h("ul.problems", found.slice(0, MAX_PROBLEMS).map((item) => h("li", state(item.severity),
+    button(t("line {n}", { n: item.line }), () => show(item), { class: "quiet" }),
+    h("span", translate(item.text), h("br"), h("span.muted", translate(item.remedy))))),
+  found.length > MAX_PROBLEMS && h("li", t("and {n} more", { n: found.length - MAX_PROBLEMS }))) : h("p", t("No problems."));
 }
 
-function verdict(draft) {
+function validationStatus(draft) {
   if (!draft.settled) return h("span.state.busy", { "aria-busy": true }, t("Checking…"));
   if (!draft.report.usable) return h("span.state.bad", t("The draft has errors"));
   if (!draft.name) return h("span.state.good", t("Valid"));
-  return h("span.state.good", draft.changed ? t("Valid, not applied yet") : t("Same as in force"));
+  return h("span.state.good", draft.changed ? t("Valid, not applied yet") : t("Same as the active configuration"));
 }
 
 function toolbar(cluster, draft) {
   const take = ({ target }) => { draft.import([...target.files]); target.value = ""; };
-  return h("div.card-head", h("div", { role: "status" }, verdict(draft)), h("div.tools",
+  return h("div.card-head", h("div", { role: "status" }, validationStatus(draft)), h("div.tools",
     button(t("Undo"), () => draft.undo(), { disabled: !draft.earlier.length }),
     button(t("Discard changes"), () => draft.discard(), { disabled: !draft.changed }),
     h("label.button", t("Import"), h("input.hidden", { type: "file", multiple: true, onchange: take })),
     button(t("Export"), () => draft.export()),
-    // The click may also end an edit in a field, which is then ahead in the queue.
+    // The click may also commit an edit in a field, which must run first in the queue.
     cluster && button(t("Review and apply"), () => draft.enqueue(() => applyDraft(cluster, draft)), { class: "primary" })));
 }
 
-/** Without a cluster it edits a file to take away. */
+/** Renders the builder. Without a cluster, it edits a file for export. */
 export function builder(cluster) {
   const draft = draftOf(cluster?.name ?? "");
   const version = cluster?.status.config_version;
-  draft.keepUp(version);
-  if (!draft.report) return answered(draft.failure);
+  draft.refresh(version);
+  if (!draft.report) return renderReply(draft.failure);
   return [
     toolbar(cluster, draft),
-    draft.failure && refusal(draft.failure),
+    draft.failure && errorBanner(draft.failure),
     draft.changed && version > draft.version && banner("warn",
       h("div", h("strong", t("Configuration {n} was applied while you were editing.", { n: version })),
         h("p", t("Your draft is kept. Merge the other changes into it before you apply it."))),
@@ -75,7 +75,7 @@ export function builder(cluster) {
       card(t("Text"), select({ "aria-label": t("File"), value: draft.shown, onchange: (event) => { draft.shown = event.target.value; } },
         draft.fileNames()), editor(draft))),
     h("div.pair", card(t("Checks"), commandLine("check", MAIN), problems(draft)),
-      cluster && card(t("Difference"), commandLine("diff", MAIN), differenceLines(draft.report.difference))),
+      cluster && card(t("Changes"), commandLine("diff", MAIN), differenceLines(draft.report.difference))),
     cluster && versions(cluster),
   ];
 }

@@ -1,6 +1,6 @@
-// Forms made from the JSON Schema of cluster.yaml, which comes from the types' own files. No type is named here.
+// Builds forms from the JSON Schema of cluster.yaml, which the types define themselves. No type is named here.
 import { h } from "../base/dom.js";
-import { said, t } from "../base/language.js";
+import { translate, t } from "../base/language.js";
 import { button, prose, select } from "../base/widgets.js";
 
 const PAST_THE_END = 1e6;
@@ -8,20 +8,20 @@ const isMapping = (value) => value?.constructor === Object;
 const nameOf = (path) => path.join(".");
 const typesOf = (schema) => schema.allOf && schema.properties.type.enum;
 const isNested = (schema) => schema.type === "object" || Boolean(schema.anyOf?.some(isNested) || (schema.items && isNested(schema.items)));
-const problemsBelow = (draft, path) => draft.report.problems.filter((one) => path.every((step, at) => one.path[at] === step));
+const problemsBelow = (draft, path) => draft.report.problems.filter((candidate) => path.every((step, at) => candidate.path[at] === step));
 
 function removeButton(draft, path) {
-  // An index means another item once an edit before it is done, so a second click has to wait.
+  // After an edit an index may refer to another item, so a second click has to wait.
   const remove = () => (draft.settled || typeof path.at(-1) === "string") && draft.edit(path, { value: null });
   return button("×", remove, { class: "remove", "aria-label": t("Remove {name}", { name: nameOf(path) }) });
 }
 
 function input(draft, schema, path, value, more = {}) {
   const props = { id: `field:${encodeURIComponent(nameOf(path))}`, "aria-label": nameOf(path), value: typeof value === "string" ? value : "",
-    "aria-invalid": problemsBelow(draft, path).some((one) => one.severity === "error"),
+    "aria-invalid": problemsBelow(draft, path).some((candidate) => candidate.severity === "error"),
     onchange: (event) => draft.edit(path, { value: event.target.value.trim() || null }), ...more };
   if (!schema.enum) return h("input", { ...props, spellcheck: "false", autocomplete: "off", autocapitalize: "none" });
-  // A switch has many spellings, and the first two are the usual ones.
+  // A boolean has many spellings, and the first two are the usual ones.
   const words = schema.enum.includes(true) ? schema.enum.slice(0, 2) : schema.enum;
   return select(props, [["", "–"], ...new Set([...words.map(String), props.value].filter(Boolean))]);
 }
@@ -37,14 +37,14 @@ function items(draft, schema, path, value) {
   input(draft, schema.items, path, "", { key: "new", placeholder: t("Add…"), size: 8, onchange: add }));
 }
 
-/** The bare word that may stand in place of a list or a section: `nodes: any`, `watch: off`. */
+/** Returns the input for a keyword that may replace a list or a section, as in `nodes: any` or `watch: off`. */
 function shortForm(draft, schema, path, value) {
-  const other = schema.anyOf?.find((one) => one.enum) ?? schema.if;
+  const other = schema.anyOf?.find((candidate) => candidate.enum) ?? schema.if;
   const words = other?.enum?.includes(true) ? ["on", "off"] : other?.enum ?? [other?.const];
-  return other && input(draft, { enum: words }, path, value, { id: null, "aria-label": t("{name} in one word", { name: nameOf(path) }) });
+  return other && input(draft, { enum: words }, path, value, { id: null, "aria-label": t("Short form of {name}", { name: nameOf(path) }) });
 }
 
-const longForm = (schema) => schema.anyOf?.find((one) => one.type) ?? schema.else ?? schema;
+const longForm = (schema) => schema.anyOf?.find((candidate) => candidate.type) ?? schema.else ?? schema;
 
 function field(draft, schema, path, value, required, tools) {
   const long = longForm(schema);
@@ -54,10 +54,10 @@ function field(draft, schema, path, value, required, tools) {
     h("div", h("div.controls", long.items ? [items(draft, long, path, value), shortForm(draft, schema, path, value)]
       : input(draft, long, path, value, { "aria-required": Boolean(required) }), tools),
     hint && h("small.muted", prose(hint)),
-    problemsBelow(draft, path).map((one) => h("small.state", { class: one.severity === "error" ? "bad" : "warn" }, said(one.text)))));
+    problemsBelow(draft, path).map((candidate) => h("small.state", { class: candidate.severity === "error" ? "bad" : "warn" }, translate(candidate.text)))));
 }
 
-/** Only what is open is drawn, so that 500 groups cost 500 lines. */
+/** Returns a collapsible section. Only open sections are drawn, so that 500 groups cost 500 lines. */
 function fold(draft, key, head, content, tools) {
   const open = draft.opened.has(key);
   return h("div.fold", { key, "data-path": key }, h("div.fold-head",
@@ -66,14 +66,14 @@ function fold(draft, key, head, content, tools) {
 }
 
 function section(draft, schema, path, value) {
-  const chosen = schema.allOf?.find((one) => one.if.properties.type.const === value.type)?.then ?? schema;
-  const keys = Object.entries({ ...chosen.properties, ...schema.allOf && schema.properties }).filter(([, one]) => !one.not)
+  const chosen = schema.allOf?.find((candidate) => candidate.if.properties.type.const === value.type)?.then ?? schema;
+  const keys = Object.entries({ ...chosen.properties, ...schema.allOf && schema.properties }).filter(([, candidate]) => !candidate.not)
     .sort((a, b) => isNested(a[1]) - isNested(b[1]));
-  const draw = ([key, one]) => entry(draft, one, [...path, key], value[key], chosen.required?.includes(key));
+  const draw = ([key, candidate]) => entry(draft, candidate, [...path, key], value[key], chosen.required?.includes(key));
   const used = keys.filter(([key]) => key in value || chosen.required?.includes(key));
   const unknown = chosen.additionalProperties === false ? Object.keys(value).filter((key) => !(key in chosen.properties)) : [];
   const more = `${nameOf(path)}+`;
-  const usual = keys.filter((one) => used.includes(one) || isMapping(one[1].additionalProperties) || one[1].else);
+  const usual = keys.filter((candidate) => used.includes(candidate) || isMapping(candidate[1].additionalProperties) || candidate[1].else);
   const foldable = used.length > 0 && keys.length > usual.length;
   const all = !foldable || draft.opened.has(more);
   if (!used.length) draft.opened.add(more);
@@ -85,7 +85,7 @@ function section(draft, schema, path, value) {
   ];
 }
 
-/** Adds to a mapping of names, or to a list of sections. */
+/** Returns the form that adds an entry to a mapping of names or to a list of sections. */
 function adder(draft, item, path, value) {
   const named = !Array.isArray(value);
   const submit = (event) => {
@@ -123,22 +123,22 @@ function body(draft, schema, path, value) {
     entry(draft, item, [...path, step], child, false, true)), adder(draft, item, path, held)];
 }
 
-/** `own`: the operator has added it, and may rename or remove it. */
+/** `own` is true if the operator added the entry, and may rename or remove it. */
 function entry(draft, schema, path, value, required, own = false) {
   if (!isNested(schema)) return field(draft, schema, path, value, required, own && removeButton(draft, path));
-  const errors = problemsBelow(draft, path).some((one) => one.severity === "error");
+  const errors = problemsBelow(draft, path).some((candidate) => candidate.severity === "error");
   const step = path.at(-1);
   const counted = !longForm(schema).properties && Object.keys(value ?? {}).length;
   const remark = typeof value === "string" ? value : counted || (typeof value?.type === "string" && value.type);
   return fold(draft, nameOf(path),
-    [h("strong", typeof step === "number" ? step + 1 : step), remark && h("span.tag", remark), errors && h("span.state.bad", said("error"))],
+    [h("strong", typeof step === "number" ? step + 1 : step), remark && h("span.tag", remark), errors && h("span.state.bad", translate("error"))],
     () => [own && typeof step === "string" && rename(draft, path), shortForm(draft, schema, path, value), body(draft, longForm(schema), path, value)],
     (own || (value !== undefined && !required && !counted)) && removeButton(draft, path));
 }
 
 export function form(draft) {
   const { values } = draft.report;
-  return isMapping(values) ? section(draft, draft.schema, [], values) : h("p.empty", t("The form returns when the text is YAML again."));
+  return isMapping(values) ? section(draft, draft.schema, [], values) : h("p.empty", t("The form is unavailable until the text is valid YAML."));
 }
 
 /** Opens every fold on the way to `path`. */

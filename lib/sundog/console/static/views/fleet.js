@@ -1,13 +1,13 @@
-// All clusters and single hosts on one page, the worst first.
+// All clusters and single hosts on one page, the least healthy first.
 import { live } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { health, hostState, worstFirst } from "../base/health.js";
-import { said, t } from "../base/language.js";
+import { health, nodeState, worstFirst } from "../base/health.js";
+import { translate, t } from "../base/language.js";
 import { link } from "../base/route.js";
 import { empty, loading, state, toneOf } from "../base/widgets.js";
 import { problemList } from "./problems.js";
 
-const hostsUp = (status) => Object.values(status.nodes ?? {}).map((node) => node.state === "up");
+const nodesUp = (status) => Object.values(status.nodes ?? {}).map((node) => node.state === "up");
 const groupsOnline = (status) => Object.values(status.groups).map((group) => group.serving === undefined ? group.state === "online" : group.serving);
 
 function figure(label, flags) {
@@ -17,28 +17,28 @@ function figure(label, flags) {
 }
 
 function summary(cluster) {
-  const { word, tone } = health(cluster);
+  const { stateLabel, tone } = health(cluster);
   const { status } = cluster;
   return h("article.card.cluster", { key: cluster.name, class: tone },
-    h("div", h("h2", h("a", { href: link(cluster, "overview") }, cluster.name)), state(word, tone),
+    h("div", h("h2", h("a", { href: link(cluster, "overview") }, cluster.name)), state(stateLabel, tone),
       status?.mode === "single" && h("p.muted", t("Single host"))),
     cluster.reachable && status ? [
-      figure(t("Hosts up"), hostsUp(status)), figure(t("Groups online"), groupsOnline(status)),
+      figure(t("Nodes up"), nodesUp(status)), figure(t("Groups online"), groupsOnline(status)),
       h("div.rest", h("div.dots", Object.keys(status.nodes ?? {}).map((name) => {
-        const label = `${name}: ${said(hostState(status, name))}`;
-        return h("span.state", { class: toneOf(hostState(status, name)), role: "img", "aria-label": label, title: label });
+        const label = `${name}: ${translate(nodeState(status, name))}`;
+        return h("span.state", { class: toneOf(nodeState(status, name)), role: "img", "aria-label": label, title: label });
       })), problemList(cluster, 3)),
-    ] : h("p.whole", h("strong", t("This cluster does not answer.")), h("br"), said(cluster.error)));
+    ] : h("p.whole", h("strong", t("This cluster is unreachable.")), h("br"), translate(cluster.error)));
 }
 
 export function fleet() {
   const clusters = worstFirst();
   if (!clusters.length) return live.loaded ? empty(t("There is no cluster that you may see.")) : loading();
-  const statuses = clusters.filter((one) => one.reachable && one.status).map((one) => one.status);
+  const statuses = clusters.filter((item) => item.reachable && item.status).map((item) => item.status);
   return [
     clusters.length > 1 && h("div.figures",
-      h("div.card", figure(t("Clusters healthy"), clusters.map((one) => health(one).word === "healthy"))),
-      h("div.card", figure(t("Hosts up"), statuses.flatMap(hostsUp))),
+      h("div.card", figure(t("Clusters healthy"), clusters.map((item) => health(item).stateLabel === "healthy"))),
+      h("div.card", figure(t("Nodes up"), statuses.flatMap(nodesUp))),
       h("div.card", figure(t("Groups online"), statuses.flatMap(groupsOnline)))),
     clusters.map(summary),
   ];

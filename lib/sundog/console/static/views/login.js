@@ -1,8 +1,8 @@
-// Logging in: as a page at first, and over the page when a session has ended, so that nothing typed is lost.
+// The login form: a page at first, and a dialog over the page when a session has ended, so that no input is lost.
 import { logIn, session } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { t } from "../base/language.js";
-import { labelled, refusal } from "../base/widgets.js";
+import { labelled, errorBanner } from "../base/widgets.js";
 
 let refused = null;
 
@@ -18,7 +18,7 @@ async function submit(event) {
 function form() {
   const focusIf = (wanted) => (input) => wanted && input.focus();
   return h("form.stack", { onsubmit: submit },
-    refused && refusal(refused),
+    refused && errorBanner(refused),
     session.logins.includes("password") && [
       labelled(t("User"), h("input", { name: "user", autocomplete: "username", autocapitalize: "none", required: true,
         value: session.user, created: focusIf(!session.user) })),
@@ -37,5 +37,5 @@ export function loginDialog() {
   return h("dialog.narrow", { key: "login", "aria-labelledby": "ended", created: (dialog) => dialog.showModal(),
     onclose: (event) => event.target.showModal() },
   h("div.stack", h("h2", { id: "ended" }, t("Your session has ended")),
-    h("p", t("Log in to go on. What you typed is kept.")), form()));
+    h("p", t("Log in to continue. Your input is kept.")), form()));
 }

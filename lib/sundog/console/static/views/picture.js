@@ -1,9 +1,9 @@
-// One cluster as a picture: hosts with their groups, a rail for each link, and the votes.
+// The cluster diagram: nodes with their groups, a line for each heartbeat link, and the voters.
 import { moveGroup } from "../actions/groups.js";
-import { may } from "../base/api.js";
+import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { groupState, hostOf, hostState } from "../base/health.js";
-import { said, t } from "../base/language.js";
+import { groupState, ownerOf, nodeState } from "../base/health.js";
+import { translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { state, toneOf } from "../base/widgets.js";
@@ -21,7 +21,7 @@ let shown = { cluster: null };
 
 const icon = (kind) => h("svg.icon", { viewBox: "0 0 24 24", "aria-hidden": true }, h("path", { d: ICONS[kind] ?? ICONS.other }));
 
-/** Where the groups that have changed their host are drawn at present. */
+/** Returns the current screen positions of the groups that have changed their node. */
 function departures(cluster) {
   const before = shown.cluster?.name === cluster.name && shown.cluster !== cluster ? shown.cluster.status.groups : null;
   shown = { cluster };
@@ -30,7 +30,7 @@ function departures(cluster) {
   for (const element of document.querySelectorAll(".picture [data-group]")) {
     const name = element.dataset.group;
     const [then, now] = [before[name], cluster.status.groups[name]];
-    if (then && now && hostOf(then) !== hostOf(now)) places.set(name, element.getBoundingClientRect());
+    if (then && now && ownerOf(then) !== ownerOf(now)) places.set(name, element.getBoundingClientRect());
   }
   return places;
 }
@@ -38,28 +38,28 @@ function departures(cluster) {
 function glide(element, from) {
   const to = element.getBoundingClientRect();
   const frames = { transform: [`translate(${from.x - to.x}px, ${from.y - to.y}px)`, "none"] };
-  // All places are read before the first animation starts: one layout serves all.
+  // All positions are read before the first animation starts, so that the browser needs only one layout.
   queueMicrotask(() => element.animate(frames, { duration: GLIDE_MS, easing: "ease-in-out" }));
 }
 
 function chip(cluster, name, dense, from) {
   const group = cluster.status.groups[name];
-  const word = groupState(cluster.status, name);
-  return h("a.chip", { key: name, class: toneOf(word), href: link(cluster, "groups", name), "data-group": name,
-    title: said(word), created: from && ((element) => glide(element, from)) },
-  h("strong.state", { class: toneOf(word) }, name), (!dense || word !== "online") && h("span", said(word)),
+  const stateLabel = groupState(cluster.status, name);
+  return h("a.chip", { key: name, class: toneOf(stateLabel), href: link(cluster, "groups", name), "data-group": name,
+    title: translate(stateLabel), created: from && ((element) => glide(element, from)) },
+  h("strong.state", { class: toneOf(stateLabel) }, name), (!dense || stateLabel !== "online") && h("span", translate(stateLabel)),
   !dense && h("small", Object.keys(group.resources).join(" · ")));
 }
 
-/** Host -> link -> the states of that link towards the other hosts that are up, in both directions. */
+/** Returns, by node and link, the link's states in both directions towards the other nodes that are up. */
 export function linkStates(cluster) {
   const { nodes } = cluster.status;
   const found = new Map(Object.keys(nodes).map((name) => [name, new Map()]));
-  for (const { from, to, link: name, state: word } of (may(cluster, "read") && query(cluster, "links")?.links?.links) || []) {
+  for (const { from, to, link: name, state: stateLabel } of (hasRight(cluster, "read") && query(cluster, "links")?.links?.links) || []) {
     for (const [host, peer] of [[from, to], [to, from]]) {
       const links = found.get(host) ?? new Map();
       if (!links.has(name)) links.set(name, new Set());
-      if (nodes[peer]?.state === "up") links.get(name).add(word);
+      if (nodes[peer]?.state === "up") links.get(name).add(stateLabel);
     }
   }
   return found;
@@ -70,24 +70,24 @@ export const linkNames = (states) => [...new Set([...states.values()].flatMap((l
 function wiring(names, links, up) {
   return names.length > 0 && h("svg.wiring", { height: RAIL_GAP * names.length + 10 }, names.map((name, index) => {
     const [x, y, states] = [24 + 10 * (names.length - 1 - index), RAIL_GAP * (index + 1), links.get(name)];
-    const word = up ? ["up", "lost", "unheard"].find((one) => states?.has(one)) ?? "unknown" : "down";
-    return h("g", { class: toneOf(word) }, h("line.rail", { x1: 0, x2: "100%", y1: y, y2: y }), states && [
+    const stateLabel = up ? ["up", "lost", "unheard"].find((item) => states?.has(item)) ?? "unknown" : "down";
+    return h("g", { class: toneOf(stateLabel) }, h("line.rail", { x1: 0, x2: "100%", y1: y, y2: y }), states && [
       h("line.drop", { x1: x, x2: x, y1: 0, y2: y }),
-      word === "up" ? h("circle", { cx: x, cy: y, r: 4 }) : h("path", { d: `M${x - 4} ${y - 4}l8 8m0-8l-8 8` }),
-      h("text", { x: 24 + 10 * names.length, y: y - 6 }, `${name} · ${said(word)}`)]);
+      stateLabel === "up" ? h("circle", { cx: x, cy: y, r: 4 }) : h("path", { d: `M${x - 4} ${y - 4}l8 8m0-8l-8 8` }),
+      h("text", { x: 24 + 10 * names.length, y: y - 6 }, `${name} · ${translate(stateLabel)}`)]);
   }));
 }
 
 function votes(cluster) {
-  const quorum = cluster.status.mode !== "single" && may(cluster, "read") && query(cluster, "quorum")?.quorum;
+  const quorum = cluster.status.mode !== "single" && hasRight(cluster, "read") && query(cluster, "quorum")?.quorum;
   if (!quorum) return null;
-  const holders = Object.entries(quorum.holders);
-  const answers = ([, one]) => one.answers;
-  const drawn = holders.length > 7 ? holders.filter((one) => one[1].kind !== "node" || !answers(one)) : holders;
-  return h("div.votes", h("div", h("h3", t("Votes")), h("span.muted", t("{n} of {all} answer, {needed} needed",
-    { n: holders.filter(answers).length, all: holders.length, needed: quorum.majority[0] ?? "–" }))),
-  drawn.map(([name, one]) => h("div.vote", { key: name }, icon(one.kind),
-    h("div", h("strong", name), " ", h("span.muted", said(one.kind)), h("div", state(one.state, answers([name, one]) ? "good" : "bad"))))));
+  const voters = Object.entries(quorum.holders);
+  const answers = ([, item]) => item.answers;
+  const drawn = voters.length > 7 ? voters.filter((item) => item[1].kind !== "node" || !answers(item)) : voters;
+  return h("div.votes", h("div", h("h3", t("Votes")), h("span.muted", t("{n} of {all} votes present, {needed} needed for quorum",
+    { n: voters.filter(answers).length, all: voters.length, needed: quorum.majority[0] ?? "–" }))),
+  drawn.map(([name, item]) => h("div.vote", { key: name }, icon(item.kind),
+    h("div", h("strong", name), " ", h("span.muted", translate(item.kind)), h("div", state(item.state, answers([name, item]) ? "good" : "bad"))))));
 }
 
 export function picture(cluster) {
@@ -96,17 +96,17 @@ export function picture(cluster) {
   const from = departures(cluster);
   const chips = new Map([null, ...Object.keys(status.nodes)].map((name) => [name, []]));
   for (const [name, group] of Object.entries(status.groups)) {
-    (chips.get(hostOf(group)) ?? chips.get(null)).push(chip(cluster, name, dense, from.get(name)));
+    (chips.get(ownerOf(group)) ?? chips.get(null)).push(chip(cluster, name, dense, from.get(name)));
   }
   const states = linkStates(cluster);
   const rails = linkNames(states);
-  const takes = (name) => dragged && may(cluster, "manage", dragged) && ![null, name].includes(hostOf(status.groups[dragged]));
+  const takes = (name) => dragged && hasRight(cluster, "manage", dragged) && ![null, name].includes(ownerOf(status.groups[dragged]));
   const host = (name) => h("div.slot", { key: name },
-    h("div.host", { class: `${toneOf(hostState(status, name))} ${takes(name) ? "target" : ""}`, "data-host": name,
+    h("div.host", { class: `${toneOf(nodeState(status, name))} ${takes(name) ? "target" : ""}`, "data-host": name,
       ondragover: (event) => takes(name) && event.preventDefault(),
       ondrop: (event) => { event.preventDefault(); moveGroup(cluster, dragged, name); } },
-    h("div.host-head", icon("node"), h("h3", name), name === status.leader && h("span.tag", t("leader")), state(hostState(status, name))),
-    h("div.chips", chips.get(name).length ? chips.get(name) : h("p.muted", may(cluster, "read") ? t("No groups") : t("None of your groups")))),
+    h("div.host-head", icon("node"), h("h3", name), name === status.leader && h("span.tag", t("leader")), state(nodeState(status, name))),
+    h("div.chips", chips.get(name).length ? chips.get(name) : h("p.muted", hasRight(cluster, "read") ? t("No groups") : t("None of your groups")))),
     wiring(rails, states.get(name), status.nodes[name].state === "up"));
   return h("div.picture", { class: dense ? "dense" : "", ondragstart: (event) => { dragged = event.target.dataset?.group; },
     ondragend: () => { dragged = null; } },
