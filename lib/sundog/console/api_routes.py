@@ -51,7 +51,9 @@ async def openapi(request: Request) -> Response:
 
 async def clusters(request: Request) -> Response:
     console = console_of(request)
-    summaries = [console.feeds[name].told(rights) for name, rights in (await console.rights(request.state.session.user)).items()]
+    summaries = [
+        console.feeds[name].told(rights) for name, rights in (await console.rights(request.state.session.user)).items()
+    ]
     return Response(b'{"ok":true,"clusters":[' + b",".join(summaries) + b"]}", media_type="application/json")
 
 
@@ -92,7 +94,9 @@ async def ask(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answe
             outcome = f"refused: {too_large.what}"
             is_refused = True
             raise Refusal(409, too_large.what, too_large.remedy)
-        reply = await feed.ask({**asked, "as_user": user, "origin": origin}, ACT_WITHIN_S if is_action else READ_WITHIN_S)
+        reply = await feed.ask(
+            {**asked, "as_user": user, "origin": origin}, ACT_WITHIN_S if is_action else READ_WITHIN_S
+        )
         is_refused = not reply["ok"]
         outcome = "accepted" if reply["ok"] else f"refused: {reply.get('error')}"
         return reply
@@ -181,10 +185,16 @@ async def relay(request: Request) -> Response:
     endpoint = console.feed(request.path_params["cluster"]).endpoints[0]
     name = str(payload.get("op"))
     if not isinstance(endpoint, Local):
-        raise Refusal(404, "this console's host is not in that cluster", "list the consoles on the cluster's own nodes in console.yaml")
+        raise Refusal(
+            404,
+            "this console's host is not in that cluster",
+            "list the consoles on the cluster's own nodes in console.yaml",
+        )
     if name not in (*offered(), "watch") or "as_user" not in payload and OPERATIONS[name].right != READ:
         raise Refusal(403, f"a console may not relay {name[:80]}")
-    payload["origin"] = f"{payload.get('origin', '')!s:.80} by way of {request.state.token.name} at {address_of(request)}"
+    payload["origin"] = (
+        f"{payload.get('origin', '')!s:.80} by way of {request.state.token.name} at {address_of(request)}"
+    )
     stack = AsyncExitStack()
     try:
         reader = await stack.enter_async_context(endpoint.open(payload))

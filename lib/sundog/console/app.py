@@ -55,7 +55,11 @@ class _Connection(H11Protocol):
     def connection_made(self, transport: Any) -> None:
         super().connection_made(transport)
         self._patience = self.loop.call_later(REQUEST_WITHIN_S, self._overdue)
-        addresses = [connection.client and connection.client[0] for connection in self.connections if isinstance(connection, _Connection)]
+        addresses = [
+            connection.client and connection.client[0]
+            for connection in self.connections
+            if isinstance(connection, _Connection)
+        ]
         if addresses.count(self.client and self.client[0]) > MOST_OF_AN_ADDRESS:
             transport.abort()
 

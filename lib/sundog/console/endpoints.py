@@ -53,6 +53,7 @@ def drop(tasks: "Iterable[asyncio.Future[Any]]") -> None:
 
 class Endpoint:
     """One way to reach a coordinator. `name` and `remedy` appear in error messages."""
+
     name: str
     remedy: str
 

@@ -95,7 +95,11 @@ class Feed:
         Expired rights are refreshed in the background.
         """
         requested_at, pending = self._asked.get(user, (float("-inf"), None))
-        if self.error is None and time.monotonic() >= requested_at + RIGHTS_KEPT_S and (pending is None or pending.done()):
+        if (
+            self.error is None
+            and time.monotonic() >= requested_at + RIGHTS_KEPT_S
+            and (pending is None or pending.done())
+        ):
             self._asked[user] = time.monotonic(), asyncio.ensure_future(self._learn(user))
         return self._rights.get(user)
 
@@ -226,7 +230,10 @@ class Feed:
 
 
 def _verdict(status: Answer) -> Any:
-    problems = [(problem["code"], problem["severity"], problem["subject"], problem["node"]) for problem in status.get("problems", ())]
+    problems = [
+        (problem["code"], problem["severity"], problem["subject"], problem["node"])
+        for problem in status.get("problems", ())
+    ]
     return status.get("health"), problems
 
 

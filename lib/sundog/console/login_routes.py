@@ -67,7 +67,9 @@ async def log_in(request: Request) -> Response:
         and "\0" not in password
     )
     try:
-        reason = await console.passwords(user, password, address) if is_well_formed else "malformed user name or password"
+        reason = (
+            await console.passwords(user, password, address) if is_well_formed else "malformed user name or password"
+        )
     except SundogError as error:
         console.tell("LOGIN-FAILED", "warning", error.what, user, address)
         raise Refusal(503, error.what, error.remedy) from None
@@ -115,7 +117,9 @@ async def from_provider(request: Request) -> Response:
     _attempt(request, f"(oidc {address})")
     try:
         if not seed or not same(query.get("state", ""), oidc.state_of(seed)):
-            raise SundogError("the login was not started in this browser in the last ten minutes", "open the console and log in")
+            raise SundogError(
+                "the login was not started in this browser in the last ten minutes", "open the console and log in"
+            )
         if "code" not in query:
             raise SundogError(f"the provider returned no code: {oidc.error_text(query) or 'no reason given'}")
         login = await asyncio.to_thread(client.user, seed, query["code"])
@@ -147,7 +151,9 @@ async def _begin(request: Request, user: str, method: str, person: str = "") -> 
     console = console_of(request)
     if not await console.rights(user):
         console.tell("LOGIN-FAILED", "warning", "no rights in any cluster", user, address_of(request))
-        raise Refusal(403, f"{user} has no rights in any cluster", f"to grant the right, run as root: sundog allow {user} --read")
+        raise Refusal(
+            403, f"{user} has no rights in any cluster", f"to grant the right, run as root: sundog allow {user} --read"
+        )
     if request.state.session is not None:
         console.sessions.end(request.state.session)
     request.state.session = console.sessions.begin(user, person)

@@ -45,9 +45,15 @@ def parser() -> argparse.ArgumentParser:
         prog="sundog-console",
         description="The web console and API of Sundog. SMF runs it: svcadm enable "
         "sundog/console, then open https://localhost:3123/.",
-        epilog="Example: sundog-console --check. Exit status: 0 success; 1 failure; 2 usage error; 96 invalid configuration.",
+        epilog="Example: sundog-console --check. Exit status: 0 success; 1 failure; 2 usage error; 96 invalid "
+        "configuration.",
     )
-    result.add_argument("--config", default=settings.FILE, metavar="FILE", help="the console's configuration file (default: %(default)s)")
+    result.add_argument(
+        "--config",
+        default=settings.FILE,
+        metavar="FILE",
+        help="the console's configuration file (default: %(default)s)",
+    )
     result.add_argument("--background", action="store_true", help="continue in the background once the port is open")
     result.add_argument(
         "--check",

@@ -35,7 +35,10 @@ METRICS = {
     "node_leader": ("node", "1 if the node is the leader"),
     "node_groups": ("node", "Number of groups online on the node"),
     "report_age_seconds": ("node", "Age of the node's health report; +Inf if none was received"),
-    "daemon_age_seconds": ("node daemon", "Time since the last keepalive of failfast, monitord or alertd; +Inf if never"),
+    "daemon_age_seconds": (
+        "node daemon",
+        "Time since the last keepalive of failfast, monitord or alertd; +Inf if never",
+    ),
     "group_online": ("group", "1 if the group is online, its owner is up, and the cluster has quorum"),
     "group_serving": ("group", "1 if the group is known to provide its service, 0 if it does not or this is unknown"),
     "group_ill": ("group", "1 if the group is online but unhealthy"),

@@ -45,7 +45,9 @@ def offered() -> dict[str, Operation]:
     The fields `by` and `follow` are omitted: the session identifies the user, and /events streams the changes.
     """
     return {
-        name: operation._replace(words={key: field for key, field in operation.words.items() if key not in ("by", "follow")})
+        name: operation._replace(
+            words={key: field for key, field in operation.words.items() if key not in ("by", "follow")}
+        )
         for name, operation in OPERATIONS.items()
         if operation.who == COMMAND and operation.right != ROOT and not operation.follows
     }
@@ -57,9 +59,13 @@ def description() -> Plain:
     refusal = {**build_components([ErrorReply])[ErrorReply.__name__], "required": ["ok", "error", "remedy"]}
     health = {
         "type": "string",
-        "description": "ok, degraded, critical or stopped; unknown if the cluster is unreachable, or its coordinator is too old to report it",
+        "description": "ok, degraded, critical or stopped; unknown if the cluster is unreachable, or its coordinator "
+        "is too old to report it",
     }
-    status = {**build_schema(Optional[ClusterStatus]), "description": "The last known status, as in `sundog status --json`"}
+    status = {
+        **build_schema(Optional[ClusterStatus]),
+        "description": "The last known status, as in `sundog status --json`",
+    }
     return {
         "openapi": "3.1.0",
         "info": {
@@ -140,7 +146,8 @@ def _own_paths() -> Plain:
         "/api/v1/events": {
             "get": _method(
                 "follow-events",
-                "The event `cluster` with a Cluster, at once and at each change; `alive` every 5 s; `ended` when the session ends",
+                "The event `cluster` with a Cluster, at once and at each change; `alive` every 5 s; `ended` when the "
+                "session ends",
                 _content(_TEXT, "text/event-stream"),
                 401,
                 429,
@@ -160,7 +167,11 @@ def _own_paths() -> Plain:
                 requestBody=_body(_object(op=_TEXT)),
             )
         },
-        "/metrics": {"get": _method("get-metrics", "The metrics in Prometheus's text format", _content(_TEXT, "text/plain"), 401, 403)},
+        "/metrics": {
+            "get": _method(
+                "get-metrics", "The metrics in Prometheus's text format", _content(_TEXT, "text/plain"), 401, 403
+            )
+        },
     }
 
 
@@ -181,7 +192,8 @@ def _operation(name: str, operation: Operation) -> Plain:
         tags=[operation.right],
         parameters=_CLUSTER,
         requestBody=_body(_words(operation.words)),
-        description=f"{purpose}. Requires `{AUTHORISATIONS[operation.right]}`" + ", or the authorisation for that group" * operation.by_group,
+        description=f"{purpose}. Requires `{AUTHORISATIONS[operation.right]}`"
+        + ", or the authorisation for that group" * operation.by_group,
     )
 
 

@@ -46,7 +46,11 @@ class Https(Field):
             return "its host or port is invalid"
         if not good:
             return "it does not begin with https://HOST"
-        return "it contains a user name, a query, a space or a non-ASCII character" if re.search("[^!-~]|[@?#]", text) else ""
+        return (
+            "it contains a user name, a query, a space or a non-ASCII character"
+            if re.search("[^!-~]|[@?#]", text)
+            else ""
+        )
 
 
 class Account(Field):
@@ -249,7 +253,9 @@ def _settings(top: Record, report: Report, clusters: dict[str, list[Endpoint]]) 
             report.say(item.mark, f"tokens.{name}: 'user' and 'access: user' go together", "write both or neither")
         token = Token(name, read(item, "file", _token), item.value("access"), item.value("user", ""))
         if token.secret and any(token.secret == other.secret for other in tokens):
-            report.say(item.mark, f"tokens.{name} has the same secret as another token", "give each token its own secret")
+            report.say(
+                item.mark, f"tokens.{name} has the same secret as another token", "give each token its own secret"
+            )
         tokens.append(token)
     oidc = top.record("oidc")
     tls_section = top.record("tls")
@@ -283,7 +289,9 @@ def _settings(top: Record, report: Report, clusters: dict[str, list[Endpoint]]) 
         clusters,
         listen.address,
         listen.port,
-        read(tls_section, "key_file", lambda key: tls.serving(tls_section.value("certificate_file"), key)) if tls_section else None,
+        read(tls_section, "key_file", lambda key: tls.serving(tls_section.value("certificate_file"), key))
+        if tls_section
+        else None,
         logins,
         sessions.value("idle").seconds if "idle" in sessions else Settings.idle_s,
         sessions.value("longest").seconds if "longest" in sessions else Settings.longest_s,

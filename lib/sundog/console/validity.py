@@ -40,7 +40,9 @@ def read_validities(path: str) -> list[Validity]:
             blocks = list(pem.unarmor(file.read(), multiple=True))
         certificates = [x509.Certificate.load(der) for kind, _, der in blocks if kind.endswith("CERTIFICATE")]
         validities = [
-            Validity(certificate.not_valid_before.timestamp(), certificate.not_valid_after.timestamp(), bool(certificate.ca))
+            Validity(
+                certificate.not_valid_before.timestamp(), certificate.not_valid_after.timestamp(), bool(certificate.ca)
+            )
             for certificate in certificates
         ]
     except OSError as error:

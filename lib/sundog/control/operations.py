@@ -102,7 +102,8 @@ OPERATIONS: dict[str, Operation] = {
             "refused": Word("flag", False),
             "known": TEXTS,
         },
-        "Reports the result of an SMF method. `refused`: the start had no permit and changed nothing; `known`: the identities of the started resources, such as `\"pool tank\"` and its GUID",
+        "Reports the result of an SMF method. `refused`: the start had no permit and changed nothing; `known`: the "
+        'identities of the started resources, such as `"pool tank"` and its GUID',
     ),
     "rights": Operation(
         COMMAND,
@@ -207,7 +208,9 @@ OPERATIONS: dict[str, Operation] = {
         {"dry_run": Word("flag", False), "lost": Word("list", None), "by": ABSENT},
         "Forces quorum. If `lost` is given, the request is refused unless exactly these nodes are lost",
     ),
-    "quorum-survivor": Operation(COMMAND, ROOT, {}, "Between nodes: returns this node's state to the node that forces quorum"),
+    "quorum-survivor": Operation(
+        COMMAND, ROOT, {}, "Between nodes: returns this node's state to the node that forces quorum"
+    ),
     "links": Operation(
         COMMAND,
         READ,
@@ -258,7 +261,9 @@ OPERATIONS: dict[str, Operation] = {
             "advice": Word("flag", False),
             "here": Word("flag", False),
         },
-        "Searches the journals of all nodes. Names are separated by commas. To follow the journals, send back the `cursors` of the last reply and receive the new entries; `after` is a `since` for each node without a cursor. Only coordinators use `clock`",
+        "Searches the journals of all nodes. Names are separated by commas. To follow the journals, send back the "
+        "`cursors` of the last reply and receive the new entries; `after` is a `since` for each node without a cursor. "
+        "Only coordinators use `clock`",
         by_group=True,
     ),
     "incidents": Operation(
@@ -349,7 +354,8 @@ OPERATIONS: dict[str, Operation] = {
             "node": ABSENT,
             "by": ABSENT,
         },
-        "Sends a request for a group or the cluster to the leader. `explain` changes nothing and needs only the right to read; its text has the leader's line `NODE ASSESSMENT` for each node of the group",
+        "Sends a request for a group or the cluster to the leader. `explain` changes nothing and needs only the right "
+        "to read; its text has the leader's line `NODE ASSESSMENT` for each node of the group",
         by_group=True,
     ),
     "accept-loss": Operation(
@@ -398,7 +404,8 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         CONFIGURE,
         {"version": Word("number")},
-        "Replies when this node has set up the SMF instances of that configuration version, or has failed to. Sent by the node that applies it",
+        "Replies when this node has set up the SMF instances of that configuration version, or has failed to. Sent by "
+        "the node that applies it",
     ),
     "layout-report": Operation(
         COMMAND,
@@ -486,7 +493,8 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         ROOT,
         {"group": ABSENT},
-        "Searches now for resources that are active on this node without a permit. Sent by the node that ends maintenance",
+        "Searches now for resources that are active on this node without a permit. Sent by the node that ends "
+        "maintenance",
     ),
     "probe-facts": Operation(
         COMMAND,
@@ -516,7 +524,8 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         CONFIGURE,
         {"request": Word(allowed=("fence", "fence-forced", "fence-confirm")), "node": TEXT, "by": ABSENT},
-        "Fences a node, or confirms that it is powered off. The request applies to the boot of that node that this node's ledger records",
+        "Fences a node, or confirms that it is powered off. The request applies to the boot of that node that this "
+        "node's ledger records",
     ),
     "fence-test": Operation(
         COMMAND,
@@ -547,7 +556,9 @@ OPERATIONS: dict[str, Operation] = {
             "unverified": Word("flag", False),
             "failing_s": Word("real", 0),
         },
-        "Reports a confirmed health state; `resource` may be a monitor. `question`: the key of the health check, from `watched`; `unverified`: the monitor is new and has had no good result; `failing_s`: the seconds since its last good result",
+        "Reports a confirmed health state; `resource` may be a monitor. `question`: the key of the health check, from "
+        "`watched`; `unverified`: the monitor is new and has had no good result; `failing_s`: the seconds since its "
+        "last good result",
     ),
     "verified-monitors": Operation(
         COMMAND,
@@ -626,7 +637,8 @@ OPERATIONS: dict[str, Operation] = {
         MONITOR,
         ROOT,
         {},
-        "Reports that an address was removed or a datalink has changed. The node checks at once which groups could not get their addresses here, and informs the leader before it moves one",
+        "Reports that an address was removed or a datalink has changed. The node checks at once which groups could not "
+        "get their addresses here, and informs the leader before it moves one",
     ),
 }
 

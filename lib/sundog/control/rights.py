@@ -108,7 +108,9 @@ def rights_of(held: Sequence[str], zones: Mapping[str, Sequence[str]]) -> Rights
     return Rights(
         holds(held, AUTHORISATIONS[READ]),
         groups=frozenset(
-            group for group in zones if any(holds(held, authorisation) for authorisation in group_authorisations(group, zones[group]))
+            group
+            for group in zones
+            if any(holds(held, authorisation) for authorisation in group_authorisations(group, zones[group]))
         ),
     )
 

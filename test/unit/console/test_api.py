@@ -67,7 +67,7 @@ def test_wrong_requests_are_refused_in_words(console, shop):
     root = console.browser()
     path = "/api/v1/clusters/shop/request"
     for reply, status, said in (
-        (root.ask("maintain", request="suspend", grup="web"), 400, "unknown word 'grup'"),
+        (root.ask("maintain", request="suspend", grup="web"), 400, "unknown field 'grup'"),
         (root.ask("request", request="move"), 400, "group is missing"),
         (root.ask("log", follow=True), 400, "follow"),
         (root.post(path, b"{\xff"), 400, "not JSON"),

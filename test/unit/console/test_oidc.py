@@ -115,7 +115,7 @@ def test_a_known_address_gets_the_rights_of_its_account(console, changes):
     assert browser.get(back).headers["Location"] == "/"
     session = browser.get("/api/v1/session").json
     assert (session["user"], session["rights"]["shop"]["groups"]) == ("ann", ["web"])
-    assert "takes no passwords" in console.stranger().log_in().json["error"]
+    assert "password login is disabled" in console.stranger().log_in().json["error"]
 
 
 @pytest.mark.parametrize(
@@ -142,8 +142,8 @@ def test_a_wrong_token_opens_no_session(console, changes, said):
 
 def test_a_login_is_finished_only_by_the_browser_that_began_it(console):
     (other, own), (third, _), (_, back) = (at_the_provider(console) for _ in range(3))
-    assert "not begun in this browser" in console.stranger().get(back).text
-    assert "not begun in this browser" in third.get(back).text
+    assert "not started in this browser" in console.stranger().get(back).text
+    assert "not started in this browser" in third.get(back).text
     assert "invalid_grant: wrong verifier" in other.get(own).text
 
 

@@ -167,7 +167,7 @@ def test_an_alert_names_the_problem(tmp_path):
 )
 def test_every_panel_has_data_and_counts_a_cluster_once(tmp_path, parts, counts):
     # n3 is down in every status here, and so the state of its host monitor is unknown, as is that of n2's.
-    counts = {**counts, "Hosts down": 1, "Monitors unknown": counts.get("Monitors unknown", 0) + 2}
+    counts = {**counts, "Nodes down": 1, "Monitors unknown": counts.get("Monitors unknown", 0) + 2}
     checks = []
     for panel in dashboard()["panels"]:
         query = panel["targets"][0]["expr"].replace("$cluster", "shop")

@@ -41,7 +41,7 @@ def test_a_file_of_comments_means_the_own_cluster_on_localhost(load):
     given = load("# listen: 0.0.0.0:3123\n")
     assert (given.address, given.port, list(given.clusters), given.certificate) == ("127.0.0.1", 3123, ["shop"], None)
     assert load("tls: {certificate_file: /etc/sundog/shop.pem, key_file: /etc/sundog/key.pem}").certificate
-    with pytest.raises(ConfigError, match="this host is in no cluster"):
+    with pytest.raises(ConfigError, match="this host is not in a cluster"):
         load("", "absent")
 
 

@@ -12,10 +12,10 @@ from sundog.control.client import Control, NoDaemon
 @pytest.mark.parametrize(
     ("said", "what", "remedy"),
     [
-        (b"", "went away", ""),
-        (b'{"ok": tr', "went away", ""),
-        (b"220 mail.example.com\n", "this is not an answer", "is it Sundog's socket?"),
-        (b"[1]\n", "this is not an answer", "is it Sundog's socket?"),
+        (b"", "closed the connection", ""),
+        (b'{"ok": tr', "closed the connection", ""),
+        (b"220 mail.example.com\n", "malformed reply", "Sundog's control socket"),
+        (b"[1]\n", "malformed reply", "Sundog's control socket"),
     ],
 )
 def test_who_hangs_up_is_told_from_who_speaks_another_protocol(

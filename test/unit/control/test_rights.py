@@ -113,7 +113,7 @@ def test_the_journal_has_the_name_that_the_kernel_tells(shop):
     assert shop.requests == [("move", "web")]
     assert shop.said() == [
         "ann asks: move web",
-        "ann may not ask for 'move payroll', which takes solaris.smf.manage.sundog/payroll",
+        "ann may not ask for 'move payroll', which requires solaris.smf.manage.sundog/payroll",
     ]
 
 

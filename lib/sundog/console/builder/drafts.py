@@ -46,7 +46,10 @@ def checked(draft: Draft, in_force: bool = False) -> dict[str, Any]:
         "values": yaml_editor.value_of(root) if root else None,
         "missing": missing,
         "problems": [
-            {**problem.plain(), "path": yaml_editor.path_at(root, *problem.mark) if root and problem.file == FILE else []}
+            {
+                **problem.plain(),
+                "path": yaml_editor.path_at(root, *problem.mark) if root and problem.file == FILE else [],
+            }
             for problem in reading.problems
         ],
     }
@@ -69,7 +72,8 @@ def merged(base: Draft, mine: Draft, theirs: Draft) -> tuple[Draft, int]:
     Return the result and the number of conflicts, which are marked as in git.
     """
     texts = {
-        name: _merged(*(draft.get(name, "").splitlines() for draft in (base, mine, theirs))) for name in {**mine, **theirs}
+        name: _merged(*(draft.get(name, "").splitlines() for draft in (base, mine, theirs)))
+        for name in {**mine, **theirs}
     }
     return (
         {name: "\n".join([*lines, ""]) for name, (lines, _) in texts.items() if lines or name == FILE},
@@ -87,7 +91,9 @@ def _merged(base: list[str], mine: list[str], theirs: list[str]) -> tuple[list[s
         while changes and (changes[0].begin < end or changes[0].begin == begin):
             overlap.append(changes.pop(0))
             end = max(end, overlap[-1].end)
-        my, their = (_applied(base, begin, end, [hunk for hunk in overlap if hunk.mine == side]) for side in (True, False))
+        my, their = (
+            _applied(base, begin, end, [hunk for hunk in overlap if hunk.mine == side]) for side in (True, False)
+        )
         lines += base[position:begin]
         if my is None or their is None or my == their:
             lines += my or their or []

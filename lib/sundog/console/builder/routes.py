@@ -45,7 +45,9 @@ def _route(name: str, handler: Callable[[Words], Answer]) -> Route:
         except SundogError as error:
             return JSONResponse(error.answer(), 400)
         except UnicodeEncodeError:
-            return JSONResponse(SundogError("the text contains an invalid Unicode character", "remove it", code="invalid").answer(), 400)
+            return JSONResponse(
+                SundogError("the text contains an invalid Unicode character", "remove it", code="invalid").answer(), 400
+            )
 
     return Route(f"/api/v1/builder/{name}", endpoint, methods=["POST"])
 

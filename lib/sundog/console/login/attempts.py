@@ -37,7 +37,10 @@ class Attempts:
             ([attempt for attempt in self._failed if attempt.user == new.user], OF_USER),
             (self._failed, IN_ALL),
         )
-        wait_s = max((failures[-limit].at + WINDOW_S - new.at for failures, limit in counts if len(failures) >= limit), default=0.0)
+        wait_s = max(
+            (failures[-limit].at + WINDOW_S - new.at for failures, limit in counts if len(failures) >= limit),
+            default=0.0,
+        )
         if not wait_s:
             self._failed.append(new)
         return wait_s

@@ -137,7 +137,9 @@ class Client:
         if time.monotonic() > self._discovered_at + _DISCOVERY_KEPT_S:
             metadata = self._fetch(issuer + "/.well-known/openid-configuration", {})
             if str(metadata.get("issuer")).rstrip("/") != issuer:
-                raise SundogError(f"the provider's issuer is {metadata.get('issuer')}", "set oidc.issuer in console.yaml")
+                raise SundogError(
+                    f"the provider's issuer is {metadata.get('issuer')}", "set oidc.issuer in console.yaml"
+                )
             self._discovered = metadata
             self._discovered_at = time.monotonic()
         url = str(self._discovered.get(f"{name}_endpoint"))

@@ -47,8 +47,8 @@ def test_a_problem_comes_with_its_path_and_a_missing_file_by_name(ask):
         ("A b c", "a B c", "A B c"),
         ("a c", "a b c d", "a c d"),
         ("a X c", "a X c", "a X c"),
-        ("a X c", "a Y c", "a <<<<<<< your draft X ======= Y >>>>>>> in force c"),
-        ("a c", "a Y c", "a <<<<<<< your draft ======= Y >>>>>>> in force c"),
+        ("a X c", "a Y c", "a <<<<<<< your draft X ======= Y >>>>>>> active configuration c"),
+        ("a c", "a Y c", "a <<<<<<< your draft ======= Y >>>>>>> active configuration c"),
     ],
 )
 def test_a_merge_loses_nobodys_change(ask, mine, theirs, merged):
@@ -86,7 +86,7 @@ def test_a_file_from_windows_is_read(ask, encoding):
     [
         ("import", {"name": "a.yaml", "content": encoded("\n# 店".encode("shift_jis"))}, "not UTF-8 on line 2"),
         ("import", {"name": "a.yaml", "content": encoded(b"#" * (7 << 20))}, "larger than 4 MiB"),
-        ("import", {"name": "a.tar", "content": encoded(b"text")}, "no tar archive"),
+        ("import", {"name": "a.tar", "content": encoded(b"text")}, "not a tar archive"),
         ("export", {"draft": {**SHOP, "../x": ""}}, "not a path inside"),
         ("member", {"draft": SHOP, "kind": "node", "name": "n1", "value": {"addresses": ["10.77.0.9"]}}, "already"),
         ("member", {"draft": SHOP, "kind": "node", "name": "n4", "value": {"addresses": ["10.77.0"]}}, "10.77.0"),
@@ -94,7 +94,7 @@ def test_a_file_from_windows_is_read(ask, encoding):
         ("check", {"draft": {}}, "no cluster.yaml"),
         ("edit", {"source": "a: [", "path": ["a"], "value": "b"}, "cluster.yaml:1"),
         ("edit", {"source": "a: b", "path": [], "value": "b"}, "cannot be edited automatically"),
-        ("edit", {"source": "a: b", "path": ["a"], "value": [1]}, "not made of texts"),
+        ("edit", {"source": "a: b", "path": ["a"], "value": [1]}, "must consist of strings"),
     ],
 )
 def test_bad_input_is_named(ask, work, words, error):
