@@ -1,4 +1,4 @@
-"""Commands decide by codes. They read the sentences of an earlier coordinator, and of no other."""
+"""Commands branch on codes. They parse sentences only if these come from a coordinator of an earlier version."""
 
 import json
 

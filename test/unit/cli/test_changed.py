@@ -122,7 +122,7 @@ NOT_IN_STEPS = {
 
 
 def commands(command=top, words=()):
-    """Every command that can be typed, by its words."""
+    """Return every command that can be run, keyed by its command line."""
     if not isinstance(command, click.Group):
         return {" ".join(words): command}
     context = click.Context(command)
@@ -134,7 +134,7 @@ def commands(command=top, words=()):
 
 
 def records_a_change(function, seen):
-    """Does it call Session.record_change, itself or through other functions of the command line?"""
+    """Return whether `function` calls Session.record_change, directly or through other functions in cli/."""
     function = inspect.unwrap(function)
     if function in seen or not function.__module__.startswith("sundog.cli"):
         return False

@@ -1,4 +1,4 @@
-"""`sundog check` and `sundog apply`: nothing with an error is applied, and files arrive whole."""
+"""`sundog check` and `sundog apply`: an invalid configuration is never applied, and files are installed atomically."""
 
 import json
 import os
@@ -53,10 +53,10 @@ groups:
 
 @pytest.fixture(autouse=True)
 def few_types(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The command reads with the resource types of this test."""
+    """Make the command use the resource types of this test."""
     for module in (host_check, changes):
         monkeypatch.setattr(module, "examine_file", lambda file, _: examine_file(file, TYPES))
-    monkeypatch.setattr(table, "looked_at", lambda host, types: [])  # the host that tests run on is no Solaris
+    monkeypatch.setattr(table, "looked_at", lambda host, types: [])  # the test host is not Solaris
 
 
 @pytest.fixture

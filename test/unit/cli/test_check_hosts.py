@@ -1,4 +1,4 @@
-"""`sundog check FILE` says so when the hosts could not check the file."""
+"""`sundog check FILE` warns when the nodes could not check the file."""
 
 import json
 from types import SimpleNamespace

@@ -12,7 +12,7 @@ TWO = {"web": group(), "db": group(owner="n2"), "old": group(state="offline", wa
 
 
 def becomes(coordinator: Coordinator, **groups: dict[str, Any]) -> None:  # noqa: F811
-    """Each group changes by itself."""
+    """Make the next request change these groups, one status update for each."""
 
     def follow(request: dict[str, Any]) -> None:
         with coordinator.changed:

@@ -1,4 +1,4 @@
-"""`sundog collect`: what is in the archive, and that no secret is."""
+"""`sundog collect`: the contents of the support bundle, which must include no secret."""
 
 import base64
 import json

@@ -1,4 +1,4 @@
-"""The operator's command against a coordinator that listens on a real socket: words, JSON, exit statuses."""
+"""The command against a fake coordinator on a real socket: text output, JSON and exit statuses."""
 
 import json
 import signal
@@ -30,7 +30,7 @@ def coordinator(tmp_path: Path) -> Iterator[Coordinator]:
 
 @pytest.fixture
 def sundog(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Sundog:
-    """Run the command: (exit status, standard output, standard error)."""
+    """Return a function that runs the command and returns its exit status, standard output and standard error."""
 
     def call(*args: str) -> tuple[int, str, str]:
         code = run(["--control", str(tmp_path / "control"), *args])
@@ -103,13 +103,13 @@ def test_status_as_json_is_the_status_itself(coordinator: Coordinator, sundog: S
 
 @contextmanager
 def running(coordinator: Coordinator, *args: str) -> Iterator[Callable[[], Any]]:
-    """The command in a process of its own: what reads its next line of JSON. Control-C must end it well."""
+    """Run the command in its own process, and yield a reader of its JSON lines. Ctrl-C must end it cleanly."""
     process = subprocess.Popen(
         [sys.executable, "-m", "sundog.cli.main", "--control", coordinator.path, *args, "--json"],
         stdout=subprocess.PIPE,
         text=True,
         env={"PYTHONPATH": str(Path(__file__).parents[3] / "lib")},
-        # A shell that runs the tests in the background has them ignore control-C.
+        # A shell that runs the tests in the background makes them ignore SIGINT.
         preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
     )
     assert process.stdout is not None
@@ -170,7 +170,7 @@ def test_log_shows_the_last_entries(coordinator: Coordinator, sundog: Sundog) ->
 
 
 def leads_to(coordinator: Coordinator, *changes: dict[str, Any]) -> None:
-    """A request is accepted, and these changes follow."""
+    """Make the coordinator accept the next request, and then report these changes."""
 
     def follow(request: dict[str, Any]) -> None:
         for change in changes:
@@ -342,7 +342,7 @@ def test_without_a_coordinator_every_question_ends_with_3(sundog: Sundog, args: 
 
 
 def test_a_host_in_no_cluster_is_told_how_to_get_into_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """To enable the services would only bring them into maintenance."""
+    """Enabling the services would only put them into SMF's maintenance state."""
     for there, said in ((False, "'sundog init' to create one"), (True, "svcadm enable -r sundog")):
         monkeypatch.setattr(client, "CLUSTER", str(tmp_path if there else tmp_path / "none"))
         monkeypatch.setattr(client, "CONTROL", str(tmp_path / "control"))

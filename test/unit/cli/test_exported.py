@@ -1,4 +1,4 @@
-"""The directory that `sundog export` wrote is taken wherever a configuration file is."""
+"""A directory that `sundog export` wrote is accepted wherever a configuration file is."""
 
 import pytest
 

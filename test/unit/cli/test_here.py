@@ -1,4 +1,4 @@
-"""What Sundog assumes of a host: each row finds the host that is another one, and says what to do."""
+"""Sundog's requirements for a host: each check detects its deviation, and gives a remedy."""
 
 from pathlib import Path
 from types import SimpleNamespace
@@ -85,7 +85,7 @@ def no_votes_yet(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def look(name: str, answer: str = "", text: str = "") -> table.Found:
-    """One row, on a host that is as assumed but for one answer."""
+    """Check one requirement on a host that meets all of them, except for one command's output."""
     answers: dict[str, Any] = {key: (0, said, "") for key, said in SOLARIS.items()}
     answers.update({key: (1, "", said) for key, said in ERRORS.items()})
     if answer:

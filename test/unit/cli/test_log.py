@@ -1,4 +1,4 @@
-"""`sundog log`: filters, journals from files, and lines of one's own."""
+"""`sundog log`: filters, journal files, and operators' notes."""
 
 import json
 from datetime import datetime, timezone
@@ -35,7 +35,7 @@ ENTRIES = [
 
 @pytest.fixture
 def journal(tmp_path, monkeypatch):
-    """This host's, in two files, the second with a torn line."""
+    """This node's journal in two files, the second of which has a truncated line."""
     path = tmp_path / "journal"
     (tmp_path / "journal.1").write_text("".join(json.dumps(one) + "\n" for one in ENTRIES[:2]))
     path.write_text("".join(json.dumps(one) + "\r\n" for one in ENTRIES[2:]) + '{"time": "2026')

@@ -1,4 +1,4 @@
-"""A --timeout that is left out grows by the timeouts of the resources; one that is given does not."""
+"""The default --timeout is extended by the timeouts of the resources; an explicit one is not."""
 
 import click
 import pytest

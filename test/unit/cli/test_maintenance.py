@@ -1,4 +1,4 @@
-"""Suspending, draining and resuming, as an operator types it."""
+"""The commands that suspend, drain and resume."""
 
 import asyncio
 import json

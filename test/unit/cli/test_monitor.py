@@ -1,4 +1,4 @@
-"""`sundog monitor`: what is asked of the groups, and one question asked now."""
+"""`sundog monitor`: the check results of monitors, and running one check on demand."""
 
 import json
 from pathlib import Path

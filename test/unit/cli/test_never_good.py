@@ -1,4 +1,4 @@
-"""A monitor that was never good counts from its group's next start: whoever asks for one is warned."""
+"""An unverified monitor takes effect at its group's next start, so commands that cause one print a warning."""
 
 import pytest
 
@@ -28,7 +28,7 @@ def preview(name, *others):
 
 @pytest.fixture
 def monitor(coordinator):  # noqa: F811
-    """Of a group on another host than the one that is asked."""
+    """Return a monitor of a group that runs on another node than the one that is queried."""
     row = {
         "group": "web",
         "monitor": "page",

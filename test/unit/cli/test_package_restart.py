@@ -1,4 +1,4 @@
-"""The restart after a package upgrade: when timeouts are stretched for it, and when that stretch is ended."""
+"""The restart after a package upgrade: when a timeout multiplier is set for it, and when that is removed."""
 
 import time
 
@@ -13,7 +13,7 @@ TIMEOUT_S = 0.5
 
 
 class Host:
-    """A node whose coordinator stretches timeouts when it is asked to."""
+    """A node whose coordinator sets a timeout multiplier on request."""
 
     def __init__(self, server, monkeypatch):
         self.server = server

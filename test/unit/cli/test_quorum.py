@@ -1,4 +1,4 @@
-"""`sundog quorum add`: what a coordinator would refuse to use is not put into the configuration first."""
+"""`sundog quorum add` refuses an unusable quorum disk before it changes the configuration."""
 
 import base64
 import threading
@@ -25,7 +25,7 @@ links: {{public: {{type: lan, network: 10.0.0.0/24}}}}
 
 @pytest.fixture
 def coordinator(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Coordinator]:
-    """Of a cluster that has the vote holder disk1 as soon as its configuration names it."""
+    """A coordinator whose cluster has the voter disk1 as soon as the configuration lists it."""
     monkeypatch.setattr(configuration, "DIRECTORY", str(tmp_path))
     (tmp_path / "key").touch(0o600)
     (tmp_path / "key").write_bytes(base64.b64encode(KEY))

@@ -1,4 +1,4 @@
-"""`sundog simulate` on a file: votes, links and homes."""
+"""`sundog simulate` on a configuration file: quorum, links and placement."""
 
 import json
 

@@ -168,7 +168,7 @@ def test_the_journal_has_how_long_each_resource_took():
     steps.ends("web", "svc:/system/sundog/group:web")
     now[0] = 4.0
     assert steps.beside("GROUP-ONLINE", "web") == {"steps": {"zpool data": [3.0, 2.5], "floating-ip ip": [1.0, 0.5]}}
-    steps.ends("web", resource("zpool", "data"))  # stopped by somebody else
+    steps.ends("web", resource("zpool", "data"))  # stopped from outside Sundog
     steps.beside("GROUP-STOPPING", "web")
     now[0] = 6.0
     steps.ends("web", resource("zpool", "data"))

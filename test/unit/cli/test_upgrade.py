@@ -1,4 +1,4 @@
-"""What `sundog upgrade` makes of the exit statuses of pkg(1) and ssh(1)."""
+"""How `sundog upgrade` handles the exit statuses of pkg(1) and ssh(1)."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Who cannot read cluster.yaml has the coordinator do what their rights allow."""
+"""For a user who cannot read cluster.yaml, the coordinator does the work that their rights allow."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""The TAB key: click's own completion, with names from the coordinator."""
+"""Shell completion: click's own mechanism, with names from the coordinator."""
 
 import os
 import subprocess

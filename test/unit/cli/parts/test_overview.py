@@ -1,4 +1,4 @@
-"""The cluster at a glance: what is wrong first, and forty groups on a terminal of 80 columns."""
+"""The status overview: problems come first, and forty groups fit a terminal of 80 columns."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""What a command says of its present step, and when the operator does not wait for it."""
+"""The progress line, and the message when an operator interrupts a wait."""
 
 import io
 import sys

@@ -1,4 +1,4 @@
-"""Answers as they look on a terminal and in a pipe."""
+"""Formatting of tables, ages and colours, for a terminal and for a pipe."""
 
 import re
 

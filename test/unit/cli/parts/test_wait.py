@@ -1,4 +1,4 @@
-"""When a request about a group has come to its end."""
+"""Deciding whether a request for a group has succeeded, failed or is still in progress."""
 
 from typing import Any
 
