@@ -1,4 +1,7 @@
-"""The coordinator's end on SMF's request: its groups go on if it is restarted, and are handed over if disabled."""
+"""Shuts the coordinator down at SMF's request.
+
+Its groups keep running if it is restarted, and are handed over if it is disabled.
+"""
 
 import asyncio
 from concurrent.futures import Executor
@@ -15,7 +18,7 @@ _TAKEN_BACK_WITHIN_S = 1.0
 
 
 class Shutdown:
-    """`begun` is set when the daemon has adopted what runs here."""
+    """Drives the shutdown. `begun` is set once the daemon has adopted the groups that run on this node."""
 
     def __init__(
         self, daemon: Daemon, host: Surroundings, readiness: Readiness, fast: Executor, begun: asyncio.Event
@@ -26,23 +29,25 @@ class Shutdown:
         self.fast = fast
         self.begun = begun
         self.loop = daemon.loop
-        self.leaving = False  # SMF has asked for the end
+        self.leaving = False  # SMF has asked the coordinator to stop
         self.handing_over = asyncio.Lock()
 
     def begin(self) -> None:
-        self._stop_in_time()  # before anything is asked
+        """Start the shutdown that SMF has requested."""
+        self._stop_in_time()  # before SMF is queried, which may hang
         self.leaving = True
         self.daemon.begin(self._leave())
 
     def _stop_in_time(self) -> None:
-        """A host that hangs while it goes down is reset; what has its deadline keeps it."""
+        """Have failfast reset the host if the shutdown hangs. A handover that is under way keeps its deadline."""
         if not self.handing_over.locked():
             self.daemon.orders.stop_by(self.loop.time() + time_limits.shutdown_s(self.daemon.settlement.cluster))
 
     async def take_back(self) -> None:
-        """Leave no deadline for an end that is here, however it came: SMF may start nobody who would take it back.
+        """Clear the shutdown deadline before the daemon exits, for whatever reason: SMF may start no successor to clear
+        it.
 
-        What still runs has the lease's deadline.
+        Groups that still run remain protected by the lease's deadline.
         """
         if self.leaving:
             self.daemon.orders.stop_by(None)
@@ -50,18 +55,22 @@ class Shutdown:
 
     async def _leave(self) -> None:
         if await self._disabled():
-            await self.begun.wait()  # what runs here is not known before: failfast would be disarmed over it
+            # until then the running groups are unknown, and failfast would be disarmed while they run
+            await self.begun.wait()
             await unless_called_off(self.daemon, self._hand_over(), self._disabled)
         self.daemon.end(None)
 
     async def go_down(self) -> None:
-        """With the host, which stops the groups first: the signal comes when nothing is left to hand over."""
+        """Hand the groups over when the host shuts down.
+
+        The host stops the groups first, so SMF's signal would only arrive when nothing is left to hand over.
+        """
         await self.daemon.execution.goes_down.wait()
         self._stop_in_time()
         await self._hand_over()
         while await self._disabled():
             await asyncio.sleep(_ASK_AGAIN_S)
-        self.daemon.end(None)  # it stays up after all: SMF starts a daemon that takes groups again
+        self.daemon.end(None)  # the host stays up after all, so SMF starts a new daemon that accepts groups again
 
     async def _hand_over(self) -> None:
         async with self.handing_over:
@@ -75,13 +84,20 @@ class Shutdown:
             await self.daemon.history.hand_over()
 
     async def _disabled(self) -> bool:
-        """Asked of SMF until it answers. Not in the thread that a hanging pool may hold."""
-        said = ""
+        """Return whether the coordinator's service is disabled, retrying until SMF answers.
+
+        The query has its own executor, because a hung pool may block the usual thread.
+        """
+        last_error = ""
         while True:
             try:
                 return await self.loop.run_in_executor(self.fast, self.host.coordinator_disabled)
             except SundogError as error:
-                if str(error) != said:
-                    said = str(error)
-                    self.daemon.tell("SVCS-FAILED", "error", f"is the coordinator to stop its groups? {said}")
+                if str(error) != last_error:
+                    last_error = str(error)
+                    self.daemon.tell(
+                        "SVCS-FAILED",
+                        "error",
+                        f"cannot determine whether the coordinator must stop its groups: {last_error}",
+                    )
             await asyncio.sleep(_ASK_AGAIN_S)

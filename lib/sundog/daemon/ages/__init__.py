@@ -1,1 +1,1 @@
-"""Since when nodes and groups are as they are: kept for the operator, nothing is decided by it."""
+"""State timestamps of nodes and groups. They are only displayed, and no decision depends on them."""

@@ -1,8 +1,8 @@
-"""Since when a node is heard, or silent: for the operator's eyes, nothing is decided by it."""
+"""Tracks since when each node has been reachable or silent, for display only."""
 
 
 class Presence:
-    """Instants and durations are seconds of one monotonic clock."""
+    """All times and durations are seconds of one monotonic clock."""
 
     def __init__(self, timeout_s: float, began_at: float) -> None:
         self.timeout_s = timeout_s
@@ -19,6 +19,6 @@ class Presence:
         return [name for name, at in self._last.items() if now - at <= self.timeout_s]
 
     def since_s(self, name: str, up: bool, now: float) -> float:
-        """How long it has been so."""
-        known = self._up_since if up else self._last
-        return round(now - known.get(name, self.began_at), 1)
+        """Return how long the node has been reachable (if `up`) or silent."""
+        times = self._up_since if up else self._last
+        return round(now - times.get(name, self.began_at), 1)

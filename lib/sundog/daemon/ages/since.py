@@ -1,6 +1,6 @@
-"""Since when each group is in its state, and for its present reason: for the operator's eyes, nothing is decided by it.
+"""Tracks since when each group has had its state and its reason, for display only.
 
-Kept in a file that a boot empties, so that it is known after a restart of the daemon too.
+The times are kept in a file that is deleted at boot, so they survive a restart of the daemon.
 """
 
 import json
@@ -13,19 +13,22 @@ from sundog.core.ledger.ledger import GroupEntry
 
 
 class Row(NamedTuple):
-    """What was seen of a group, and since when. `at` is a monotonic second of this boot, the others are UTC."""
+    """A group's state and reason, and when each began.
+
+    `at` is in monotonic seconds of this boot; the other times are UTC.
+    """
 
     state: str
     why: str
     at: float
     since: str
     why_since: str
-    earlier: bool = False  # it was so already when this host learned of it
+    earlier: bool = False  # the state began before this node learned of it
     why_earlier: bool = False
 
 
 class Since:
-    """`follow` is told of every ledger; the first one that shows something else is taken for the instant of it."""
+    """Takes the time of the first ledger that shows a new state or reason as the time of that change."""
 
     def __init__(self, path: str) -> None:
         self.path = path
@@ -33,7 +36,7 @@ class Since:
         self._rows: dict[str, Row] = _read(path)
 
     def follow(self, now: float, groups: Mapping[str, GroupEntry], late: bool = False) -> None:
-        """`late`: this host was not there when it came about."""
+        """Record the changes in a new ledger. `late` is true if this node was absent when they happened."""
         if groups is self._groups:
             return
         before = self._groups
@@ -45,29 +48,29 @@ class Since:
                 rows[name] = self._rows[name]
                 continue
             new = Row(f"{entry.state} {entry.owner} {entry.epoch}", entry.why, now, clock, clock, late, late)
-            was = self._rows.get(name, new)
-            rows[name] = (
-                new
-                if was.state != new.state
-                else was
-                if was.why == new.why
-                else was._replace(why=new.why, why_since=clock, why_earlier=late)
-            )
+            previous = self._rows.get(name, new)
+            if previous.state != new.state:
+                rows[name] = new
+            elif previous.why == new.why:
+                rows[name] = previous
+            else:
+                rows[name] = previous._replace(why=new.why, why_since=clock, why_earlier=late)
         if rows != self._rows:
             self._rows = rows
             self._keep()
 
     def _keep(self) -> None:
-        beside = f"{self.path}.{os.getpid()}"
+        temporary = f"{self.path}.{os.getpid()}"
         try:
-            with open(os.open(beside, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
+            with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
                 file.write(json.dumps(self._rows))
-            os.replace(beside, self.path)
+            os.replace(temporary, self.path)
         except OSError:
-            # It is only lost to the next run of the daemon.
+            # The only loss is that a restarted daemon does not know the times.
             return
 
     def told(self, now: float, group: str) -> GroupTimes:
+        """Return the group's timestamps for the status."""
         row = self._rows.get(group)
         if row is None:
             return {"since_s": None, "since": None, "why_since": None}
@@ -80,13 +83,13 @@ class Since:
 
 
 def _read(path: str) -> dict[str, Row]:
-    """What the run before has kept in this boot; nothing if there is none, or it is no such file."""
+    """Read the rows that an earlier daemon saved in this boot. Return {} if the file is missing or damaged."""
     try:
         with open(path, encoding="utf-8") as file:
-            kept: dict[str, list[Any]] = json.load(file)
+            saved: dict[str, list[Any]] = json.load(file)
         return {
             name: Row(str(state), str(why), float(at), str(since), str(why_since), *map(bool, earlier))
-            for name, (state, why, at, since, why_since, *earlier) in kept.items()
+            for name, (state, why, at, since, why_since, *earlier) in saved.items()
         }
     except (OSError, ValueError, TypeError, AttributeError):
         return {}

@@ -1,1 +1,1 @@
-"""Planned changes: what one will do, what each host says to it, and the restarts that it needs."""
+"""Plans, previews, checks and carries out an operator's changes, including restarts and the automatic rollback."""

@@ -1,4 +1,7 @@
-"""Waits for resources that were added to running groups, or restarted in them. Only their owners know how they fare."""
+"""Waits for resources that a change adds to running groups, or restarts in them.
+
+Only their owners know their states.
+"""
 
 import asyncio
 from typing import Mapping
@@ -9,7 +12,7 @@ from sundog.daemon.loop import Daemon
 
 WITHIN_S = 300.0
 _LOOK_S = 0.5
-#: A look costs each owner a TLS handshake and a whole status, while it is busy with the starts.
+#: Each poll costs every owner a TLS handshake and a full status, while it is busy with the starts.
 _MORE_FOR_A_GROUP_S = 0.02
 _SLOWEST_S = 3.0
 
@@ -17,33 +20,34 @@ _SLOWEST_S = 3.0
 async def unstarted(
     daemon: Daemon, added: Mapping[str, list[str]], failures: Mapping[str, set[tuple[str, int]]]
 ) -> dict[str, str]:
-    """By group, why one of these resources has not started. A group that is stopped meanwhile is left out.
+    """Wait for the resources in `added`. Return, by group, why one of them has not started.
 
-    `failures`: by group, those that it had before the change. Recovery may move it before its owner is asked.
+    A group that is stopped in the meantime is left out. `failures` has each group's failures from before the change. A
+    new failure counts as a failed start, because recovery may move the group before its owner is polled.
     """
-    within_s = WITHIN_S + time_limits.in_turn_s(daemon.settlement.cluster, added)
+    timeout_s = WITHIN_S + time_limits.in_turn_s(daemon.settlement.cluster, added)
     failed = {}
     waiting = dict(added)
-    until = daemon.loop.time() + within_s
+    until = daemon.loop.time() + timeout_s
     while waiting and daemon.loop.time() < until:
         await asyncio.sleep(min(_LOOK_S + _MORE_FOR_A_GROUP_S * len(waiting), _SLOWEST_S))
         owners = {name: owner(daemon.node.ledger, name) or "" for name in waiting}
-        answers = await daemon.peers.ask_all({"op": "status"}, sorted({*owners.values()} - {"", daemon.name}))
+        replies = await daemon.peers.ask_all({"op": "status"}, sorted({*owners.values()} - {"", daemon.name}))
         for name, node in owners.items():
             states = (
                 daemon.execution.states(name)
                 if node == daemon.name
-                else answers.get(node, {}).get("status", {}).get("groups", {}).get(name, {}).get("resources", {})
+                else replies.get(node, {}).get("status", {}).get("groups", {}).get(name, {}).get("resources", {})
             )
-            broken = [one for one in waiting[name] if states.get(one) == "maintenance"]
-            for one in daemon.node.ledger.groups[name].failures:
-                if (one.node, one.count) not in failures[name]:
-                    failed[name] = f"failed on {one.node}: {one.reason}"
+            broken = [resource for resource in waiting[name] if states.get(resource) == "maintenance"]
+            for failure in daemon.node.ledger.groups[name].failures:
+                if (failure.node, failure.count) not in failures[name]:
+                    failed[name] = f"failed on {failure.node}: {failure.reason}"
             if broken:
                 failed[name] = f"it runs on {node} without {', '.join(broken)}, which does not start"
-            if name in failed or not node or all(states.get(one) == "online" for one in waiting[name]):
+            if name in failed or not node or all(states.get(resource) == "online" for resource in waiting[name]):
                 del waiting[name]
     return {
         **failed,
-        **{name: f"{', '.join(names)} has not started within {within_s:g} s" for name, names in waiting.items()},
+        **{name: f"{', '.join(names)} has not started within {timeout_s:g} s" for name, names in waiting.items()},
     }

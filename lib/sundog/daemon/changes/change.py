@@ -1,4 +1,6 @@
-"""Carries out one change of the configuration: stops what it concerns, puts it in force, and waits for the starts."""
+"""Carries out one configuration change: stops the affected groups, activates the configuration, and waits for the
+starts.
+"""
 
 import asyncio
 from functools import partial
@@ -18,15 +20,15 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Answer
 
 _POLL_S = 0.05
-#: The leader needs a heartbeat or two to learn that an owner has given something up.
-_RELEASED_WITHIN = 3  # timeouts
+#: The leader needs a heartbeat or two to learn that an owner has released a resource.
+_RELEASED_WITHIN = 3  # multiples of timing.timeout
 
 
 class Change:
     """Carries out a plan, which must be up to date. Raises SundogError if the plan is refused.
 
-    `stop`: groups and resources may stop for it. `in_steps`: as Removal.in_steps. `undone`: the change that this one
-    rolls back.
+    `stop` allows groups and resources to stop for the change. `in_steps` is `Removal.in_steps`. `undone` is the change
+    that this one rolls back.
     """
 
     def __init__(
@@ -40,70 +42,84 @@ class Change:
         if plan.conflict is not None:
             raise plan.conflict
         self._failures = {name: probation.failures(ledger.groups[name]) for name in plan.live_groups}
-        refused = None if stop else requests.still_active(plan.resources_to_stop, ledger)
-        if refused is not None:
-            raise ConfigProblem(refused.text, refused.remedy)
-        # Under an earlier leader, nodes give up their groups first by a configuration that stops nothing else.
+        refusal = None if stop else requests.still_active(plan.resources_to_stop, ledger)
+        if refusal is not None:
+            raise ConfigProblem(refusal.text, refusal.remedy)
+        # With a leader of an earlier version, nodes first give up their groups through an intermediate configuration
+        # that stops nothing else.
         self._leaves = in_steps and bool(plan.busy_nodes())
-        whole: list[str] = []
+        groups_to_restart: list[str] = []
         if stop and not self._leaves:
             if plan.refusal is not None:
                 raise plan.refusal
-            whole += plan.groups_to_stop
-        whole += [
+            groups_to_restart += plan.groups_to_stop
+        groups_to_restart += [
             name
-            for name in sorted(plan.own_groups.difference(whole))
+            for name in sorted(plan.own_groups.difference(groups_to_restart))
             if name in plan.old.groups and (ledger.groups[name].restarter or not impact.owner(ledger, name))
         ]
-        self.restart: Restart = Restart(daemon, whole, plan.old, undone.restart.homes if undone else {})
-        #: By group, why the change has to be undone: its verification has failed, or it is stuck halfway.
+        self.restart: Restart = Restart(daemon, groups_to_restart, plan.old, undone.restart.homes if undone else {})
+        #: By group, why the change must be rolled back: its verification has failed, or its owner cannot complete the
+        #: change.
         self.unhealthy: dict[str, str] = {}
 
     async def protect_healthy_groups(self) -> None:
-        """Have `finish` verify the groups that the change concerns, that are healthy, and that are to run after."""
+        """Select the groups that `finish` verifies: those that are affected, healthy now, and meant to run
+        afterwards.
+        """
         old = self.plan.old
         new = self.plan.new
         impacts = [] if self._leaves else await in_thread(self.daemon.loop, partial(self.plan.impacts, {}))
-        concerned = [
-            one.group
-            for one in impacts
-            if one.node
-            and one.to
+        affected = [
+            effect.group
+            for effect in impacts
+            if effect.node
+            and effect.to
             and (
-                one.action != impact.KEEP or impact.is_watched_differently(old.groups[one.group], new.groups[one.group])
+                effect.action != impact.KEEP
+                or impact.is_watched_differently(old.groups[effect.group], new.groups[effect.group])
             )
         ]
-        self.verification = await Verification.of_healthy(self.daemon, old, new, concerned)
+        self.verification = await Verification.of_healthy(self.daemon, old, new, affected)
 
     async def put_in_force(self, origin: Origin) -> Answer:
-        """Unless the answer has `leaving`, `finish` has to follow. Raises SundogError where nothing was applied."""
+        """Stop the affected groups and submit the configuration. Raises SundogError if nothing was applied.
+
+        Call `finish` afterwards, unless the reply has `leaving`.
+        """
         daemon = self.daemon
         restart = self.restart
-        in_force = self.daemon.node.ledger.config_digest
+        previous_digest = self.daemon.node.ledger.config_digest
         try:
             await self._must_be_unused()
             await self.verification.begin(self.plan.base or 0)
             await restart.stop()
-            answer = await submit(
+            reply = await submit(
                 daemon.settlement, self.plan, in_steps=self._leaves, stops_later=self._stop and self._leaves
             )
         except SundogError as error:
             await self.verification.end()
             failed = await restart.start()
-            error.what += "".join(f"; group {name} is not back: {why}" for name, why in failed.items())
+            error.what += "".join(
+                f"; group {name} did not come back online: {reason}" for name, reason in failed.items()
+            )
             raise
-        if self.plan.new.digest != in_force and not answer.get("leaving"):
-            await versions.record(daemon, answer["version"], self.plan.new.digest, str(self.plan.diff), origin)
-        return answer
+        if self.plan.new.digest != previous_digest and not reply.get("leaving"):
+            await versions.record(daemon, reply["version"], self.plan.new.digest, str(self.plan.diff), origin)
+        return reply
 
     async def finish(self, version: int) -> Answer:
-        """Start what has stopped: `failed` and `layout_failures` of the answer. With `unhealthy`, see undo.py."""
+        """Start the stopped groups again. Return the fields `failed` and `layout_failures` of the reply.
+
+        If `unhealthy` is set afterwards, the caller rolls the change back (undo.py).
+        """
         restart = self.restart
         self.unhealthy = await self._not_taken(version, self.plan.resources_to_stop)
         if self.unhealthy:
             return {"failed": self.unhealthy, "layout_failures": []}
         await self._released()
-        # A group that runs on may have failed by the new configuration already, which must not be cleared.
+        # A group that kept running may already have failed under the new configuration. That failure must not be
+        # cleared.
         cleared = [name for name in self.plan.resources_to_stop if self._failures[name]]
         replaced = [name for name in self.plan.diff.changed if name not in self.plan.live_groups or name in cleared]
         await restart.applied(version, {*replaced, *self.plan.own_groups.intersection(restart.homes)})
@@ -112,37 +128,42 @@ class Change:
         return await self._started(version)
 
     async def give_up(self) -> None:
-        """After `unhealthy`, where no rollback follows: ordinary recovery takes over."""
+        """Hand the unhealthy groups over to normal recovery. Call this if no rollback follows."""
         await self.verification.end()
         entries = self.daemon.node.ledger.groups
         others = [name for name in self.restart.homes if entries[name].restarter not in ("", self.daemon.name)]
         await self.restart.ask_back([*self.plan.diff.removed, *others])
 
     async def _must_be_unused(self) -> None:
-        """As before the stop of a whole group, users of the resources are looked for first."""
+        """Raise SundogError if blocking processes use a resource that must stop, as before the stop of a
+        whole group.
+        """
         for name, resources in {} if self._leaves else self.plan.resources_to_stop.items():
-            found = await preview.obstacles_on(
+            blockers = await preview.obstacles_on(
                 self.daemon, self.plan.old.groups[name], impact.owner(self.daemon.node.ledger, name), resources
             )
-            if found:
+            if blockers:
                 raise SundogError(
-                    f"nothing was applied: group {name} is in use: {'; '.join(found)}",
-                    f"end that use, or first run 'sundog group offline {name} --force'",
+                    f"nothing was applied: group {name} is in use: {'; '.join(blockers)}",
+                    f"end the blocking processes, or first run 'sundog group offline {name} --force'",
                 )
 
     async def _not_taken(self, version: int, groups: Collection[str]) -> dict[str, str]:
-        """Wait until the owners of these groups have the configuration. By group, why its owner has not."""
+        """Wait until the owners of these groups have activated the configuration.
+
+        Return, by group, why an owner failed to.
+        """
         owners = {name: impact.owner(self.daemon.node.ledger, name) or "" for name in groups}
         failures = await self.daemon.layouts.after_apply(version, set(owners.values())) if owners else []
         return {
-            name: f"{node}: {one['cause']}"
+            name: f"{node}: {failure['cause']}"
             for name, node in owners.items()
-            for one in failures
-            if one["node"] == node and one["group"] in (None, name)
+            for failure in failures
+            if failure["node"] == node and failure["group"] in (None, name)
         }
 
     async def _released(self) -> None:
-        """Wait until the ledger has let go of what was stopped: another group may be about to get it."""
+        """Wait until the ledger no longer reserves the stopped resources, which another group may be about to take."""
         daemon = self.daemon
         until = daemon.loop.time() + _RELEASED_WITHIN * daemon.cluster.timing.timeout_s
         while daemon.loop.time() < until and any(
@@ -159,7 +180,7 @@ class Change:
         refused = await restart.ask_back(self.plan.diff.removed)
         verified = list(verification.ignored)
         self.unhealthy = (
-            {name: why for name, why in refused.items() if name in verified}
+            {name: reason for name, reason in refused.items() if name in verified}
             or await self._not_taken(version, [name for name in verified if name not in restart.homes])
             or await verification.outcome(self.plan.new, {*restart.homes, *self.plan.live_groups})
         )
@@ -169,23 +190,23 @@ class Change:
         not_back, failures = await asyncio.gather(
             restart.wait(self.plan.diff.removed, refused), daemon.layouts.after_apply(version)
         )
-        behind = {one["node"] for one in failures if one["group"] is None}
+        outdated_nodes = {failure["node"] for failure in failures if failure["group"] is None}
         starting = {
             name: names
             for name, names in self._starts().items()
-            if name not in verified and impact.owner(daemon.node.ledger, name) not in behind
+            if name not in verified and impact.owner(daemon.node.ledger, name) not in outdated_nodes
         }
         not_started = await unstarted(daemon, starting, self._failures)
         return {"failed": {**not_back, **not_started, **layouts.by_group(failures)}, "layout_failures": failures}
 
     def _starts(self) -> Mapping[str, list[str]]:
-        """By group that stays online, the resources that start."""
+        """Return, for each group that stays online, the resources that start."""
         return {
             name: [
-                one.name
-                for one in self.plan.new.groups[name].resources
-                if one not in self.plan.old.groups[name].resources
-                or one.name in self.plan.resources_to_stop.get(name, ())
+                resource.name
+                for resource in self.plan.new.groups[name].resources
+                if resource not in self.plan.old.groups[name].resources
+                or resource.name in self.plan.resources_to_stop.get(name, ())
             ]
             for name in self.plan.live_groups
         }

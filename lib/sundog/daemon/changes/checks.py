@@ -1,7 +1,7 @@
-"""What each host says to a configuration before it is applied. Nothing is changed.
+"""Checks a configuration on every node before it is applied. The checks change nothing.
 
-A problem is an error where it would hit a running group on its present host, or leave a group without any host, or keep
-a coordinator from starting. Elsewhere it is a warning.
+A problem is an error if it would affect a running group on its current node, leave a group without any node, or keep a
+coordinator from starting. Any other problem is a warning.
 """
 
 import asyncio
@@ -27,37 +27,41 @@ from sundog.resource.parts.precheck import Finding, Planned
 #: Listing the pools reads every disk of a host.
 WITHIN_S = 60.0
 _TRAVEL_S = 10.0
-#: Things on which other resources of the group may stand.
+#: The kinds of exclusive resources that other resources of the group may depend on implicitly.
 _FOUNDATIONS = ("pool ", "dataset ", "mountpoint ", "vnic ")
 
 Verdict = dict[str, Any]
 
 
 async def on_every_host(daemon: Daemon, new: Cluster) -> dict[str, Verdict]:
-    """By node: checked, errors, warnings. A host that is down gets the configuration when it is back."""
+    """Check `new` on all its nodes. Return `checked`, `errors` and `warnings` for each node.
+
+    A node that is down is not checked. It gets the configuration when it returns.
+    """
     request = {"op": "check", "source": new.source, "files": dict(new.files)}
     own, others = await asyncio.gather(
         on_this_host(daemon, new.source, new.files),
         daemon.peers.ask_all(request, [node for node in daemon.peers.up() if node in new.nodes], WITHIN_S + _TRAVEL_S),
     )
-    answers = {**others, daemon.name: {"check": own}}
-    found = {
-        node: answers.get(node, {}).get("check") or _unchecked(answers.get(node, {}).get("error", "it is not up"))
+    replies = {**others, daemon.name: {"check": own}}
+    results = {
+        node: replies.get(node, {}).get("check") or _unchecked(replies.get(node, {}).get("error", "it is not up"))
         for node in new.nodes
     }
-    _refuse_homeless(daemon, new, found)
-    kept = _left(new)
+    _refuse_homeless(daemon, new, results)
+    remaining = _left(new)
     for text, group in _left(daemon.settlement.cluster).items():
-        if text not in kept:
-            # Once, and under the host where the remedy is to be typed.
-            verdict = found.get(owner(daemon.node.ledger, group) or "") or next(iter(found.values()))
-            verdict["warnings"].append(f"group {group}: {text}")
-    if daemon.name in found and daemon.settlement.cluster.nodes.keys() - new.nodes.keys():
-        found[daemon.name]["warnings"] += fragile(new)
-    return found
+        if text not in remaining:
+            # Warn once, under the node where the operator has to run the remedy.
+            result = results.get(owner(daemon.node.ledger, group) or "") or next(iter(results.values()))
+            result["warnings"].append(f"group {group}: {text}")
+    if daemon.name in results and daemon.settlement.cluster.nodes.keys() - new.nodes.keys():
+        results[daemon.name]["warnings"] += fragile(new)
+    return results
 
 
 async def on_this_host(daemon: Daemon, source: str, files: Mapping[str, str]) -> Verdict:
+    """Check a configuration on this node. The keys of the result are sent to other nodes."""
     try:
         new = await daemon.settlement.read(source, files)
         await daemon.settlement.remember()
@@ -68,35 +72,42 @@ async def on_this_host(daemon: Daemon, source: str, files: Mapping[str, str]) ->
     groups = _new_here(old, new, daemon.name)
     plans = _plans(daemon, new, groups)
     try:
-        found = await dry_start(daemon, new, _with_preflight(groups, plans))
-        more = await _in_time(daemon, partial(daemon.execution.smf.precheck, plans, new.files))
+        preflight_problems = await dry_start(daemon, new, _with_preflight(groups, plans))
+        precheck_findings = await _in_time(daemon, partial(daemon.execution.smf.precheck, plans, new.files))
     except SundogError as error:
         return _unchecked(str(error))
-    findings = [*more, *(Finding(group, text, False) for group, problems in found.items() for text in problems)]
+    findings = [
+        *precheck_findings,
+        *(Finding(group, text, False) for group, problems in preflight_problems.items() for text in problems),
+    ]
     is_error = {
-        f"group {one.group}: {one.text}": one.is_conflict or one.group in active
-        for one in reversed(findings)
-        if not one.is_adoptable
+        f"group {finding.group}: {finding.text}": finding.is_conflict or finding.group in active
+        for finding in reversed(findings)
+        if not finding.is_adoptable
     }
-    lacks: dict[str, list[str]] = {}
-    for one in dict.fromkeys(findings):
-        if not one.is_adoptable and not is_error[f"group {one.group}: {one.text}"]:
-            lacks.setdefault(one.group, []).append(one.text)
-    unsent = await in_thread(daemon.loop, partial(_alerts_lack, new))
+    missing: dict[str, list[str]] = {}
+    for finding in dict.fromkeys(findings):
+        if not finding.is_adoptable and not is_error[f"group {finding.group}: {finding.text}"]:
+            missing.setdefault(finding.group, []).append(finding.text)
+    alert_warnings = await in_thread(daemon.loop, partial(_alerts_lack, new))
     fatal = await in_thread(daemon.loop, partial(_boot_refusals, old, new))
     return {
         "checked": True,
         "errors": [text for text in reversed(is_error) if is_error[text]] + fatal,
-        "warnings": [text for text in reversed(is_error) if not is_error[text]] + unsent,
-        "lacks": lacks,
-        "unfit": sorted({one.group for one in findings} - {one.group for one in findings if one.is_adoptable}),
+        "warnings": [text for text in reversed(is_error) if not is_error[text]] + alert_warnings,
+        "lacks": missing,
+        "unfit": sorted(
+            {finding.group for finding in findings} - {finding.group for finding in findings if finding.is_adoptable}
+        ),
     }
 
 
 async def dry_start(daemon: Daemon, cluster: Cluster, groups: list[Group]) -> dict[str, list[str]]:
-    """What would keep each of the groups from starting on this host. Raises SundogError."""
-    known = {group.name: daemon.node.known(group.name) for group in groups}
-    return dict(await _in_time(daemon, partial(daemon.execution.smf.dry_start, cluster, daemon.name, groups, known)))
+    """Return, by group, the problems that would keep it from starting on this node. Raises SundogError."""
+    identities = {group.name: daemon.node.known(group.name) for group in groups}
+    return dict(
+        await _in_time(daemon, partial(daemon.execution.smf.dry_start, cluster, daemon.name, groups, identities))
+    )
 
 
 async def _in_time(daemon: Daemon, check: Callable[[], Any]) -> Any:
@@ -104,76 +115,88 @@ async def _in_time(daemon: Daemon, check: Callable[[], Any]) -> Any:
         return await asyncio.wait_for(in_thread(daemon.loop, check), WITHIN_S)
     except asyncio.TimeoutError:
         raise SundogError(
-            f"the checks on {daemon.name} did not end within {WITHIN_S:g} s", "see whether 'zpool import' answers there"
+            f"the checks on {daemon.name} did not finish within {WITHIN_S:g} s",
+            "check whether 'zpool import' hangs there",
         ) from None
 
 
-def refusal(verdicts: Mapping[str, Verdict]) -> str:
-    return "; ".join(f"{node}: {text}" for node, verdict in verdicts.items() for text in verdict["errors"])
+def refusal(results: Mapping[str, Verdict]) -> str:
+    """Join the errors of all nodes into one message, which is empty if there are none."""
+    return "; ".join(f"{node}: {text}" for node, result in results.items() for text in result["errors"])
 
 
 def _new_here(old: Cluster, new: Cluster, node: str) -> list[Group]:
-    """The groups, cut down to the resources and monitors that are new to this host."""
-    found = []
+    """Return the node's groups, reduced to the resources and monitors that are new to the node."""
+    groups = []
     for group in (group for group in new.groups.values() if node in group.nodes):
         before = old.groups.get(group.name)
         if before is not None and node in before.nodes:
             names = altered(old, new, group)
             group = replace(
                 group,
-                resources=tuple(one for one in group.resources if one.name in names),
-                monitors=tuple(one for one in group.monitors if one not in before.monitors),
+                resources=tuple(item for item in group.resources if item.name in names),
+                monitors=tuple(item for item in group.monitors if item not in before.monitors),
             )
-        found.append(group)
-    return found
+        groups.append(group)
+    return groups
 
 
 def _plans(daemon: Daemon, new: Cluster, groups: list[Group]) -> list[Planned]:
-    """Which checks each resource of `groups` can have on this host."""
+    """Decide which checks can run on this node for each resource of `groups`."""
     old = daemon.settlement.cluster
     active = daemon.execution.active()
-    # A preflight would take what runs here for a leftover, and would read a changed file in its old version.
-    running = {thing for name in active for thing in old.groups[name].holds}
+    # A preflight would mistake a running resource for a leftover, and would read the old version of a changed file.
+    running = {held for name in active for held in old.groups[name].holds}
     unwritten = [name for name, text in new.files.items() if old.files.get(name) != text]
-    # What the cluster knows already may be active without a group's right, which is not for a change to judge.
-    claimed = {thing for group in old.groups.values() for thing in group.holds}
-    claimed.update(thing for entry in daemon.node.ledger.groups.values() for thing in entry.holds)
+    # A resource that the cluster already knows may be active without a permit. That is not for this check to report.
+    claimed = {held for group in old.groups.values() for held in group.holds}
+    claimed.update(held for entry in daemon.node.ledger.groups.values() for held in entry.holds)
     plans = []
-    for cut in groups:
-        group = new.groups[cut.name]
-        up = (
+    for reduced in groups:
+        group = new.groups[reduced.name]
+        online = (
             {name for name, state in daemon.execution.states(group.name).items() if state == ONLINE}.difference(
-                one.name for one in cut.resources
+                resource.name for resource in reduced.resources
             )
             if group.name in active
             else set()
         )
-        for one in cut.resources:
-            has_preflight = running.isdisjoint(one.holds) and not any(word in unwritten for word in one.words)
+        for resource in reduced.resources:
+            has_preflight = running.isdisjoint(resource.holds) and not any(
+                argument in unwritten for argument in resource.words
+            )
             plans.append(
-                Planned(group, one, has_preflight, _is_supported(group, one, up), claimed.isdisjoint(one.holds))
+                Planned(
+                    group,
+                    resource,
+                    has_preflight,
+                    _is_supported(group, resource, online),
+                    claimed.isdisjoint(resource.holds),
+                )
             )
     return plans
 
 
-def _is_supported(group: Group, resource: Resource, up: set[str]) -> bool:
-    """Do the resources run here that it needs, and those whose storage or link it may use without saying so?"""
-    foundations = {one.name for one in group.resources if any(thing.startswith(_FOUNDATIONS) for thing in one.holds)}
-    above = needing(group, resource.name)
-    return bool(up or group.rules.independent) and (needed(group, resource) | foundations) - above <= up
+def _is_supported(group: Group, resource: Resource, online: set[str]) -> bool:
+    """Return whether the resource's dependencies are online here, including storage and datalinks that it may use
+    implicitly.
+    """
+    implicit = {other.name for other in group.resources if any(held.startswith(_FOUNDATIONS) for held in other.holds)}
+    dependents = needing(group, resource.name)
+    return bool(online or group.rules.independent) and (needed(group, resource) | implicit) - dependents <= online
 
 
 def _with_preflight(groups: list[Group], plans: list[Planned]) -> list[Group]:
-    without = {(one.group.name, one.resource.name) for one in plans if not one.has_preflight}
-    found = [
-        replace(group, resources=tuple(one for one in group.resources if (group.name, one.name) not in without))
+    skipped = {(item.group.name, item.resource.name) for item in plans if not item.has_preflight}
+    reduced = [
+        replace(group, resources=tuple(item for item in group.resources if (group.name, item.name) not in skipped))
         for group in groups
     ]
-    return [group for group in found if group.resources or group.monitors]
+    return [group for group in reduced if group.resources or group.monitors]
 
 
-def _refuse_homeless(daemon: Daemon, new: Cluster, verdicts: Mapping[str, Verdict]) -> None:
-    """Make errors of the warnings about a group that is to start, and that none of its hosts could start."""
+def _refuse_homeless(daemon: Daemon, new: Cluster, results: Mapping[str, Verdict]) -> None:
+    """Add an error for each group that is meant to start, but could start on none of its nodes."""
     ledger = daemon.node.ledger
     for name, group in new.groups.items():
         entry = ledger.groups.get(name, NEW)
@@ -182,41 +205,50 @@ def _refuse_homeless(daemon: Daemon, new: Cluster, verdicts: Mapping[str, Verdic
             wanted == ONLINE
             and entry.state == OFFLINE
             and group.rules.start == "automatic"
-            and all(name in verdicts[node].get("unfit", ()) for node in group.nodes)
+            and all(name in results[node].get("unfit", ()) for node in group.nodes)
         ):
-            first = verdicts[group.nodes[0]]
-            lacks = first["lacks"].get(name, []) if "lacks" in first else legacy.warnings_about(name, first["warnings"])
-            first["errors"].append(f"group {name} could start on none of its nodes: {'; '.join(lacks)}")
+            first = results[group.nodes[0]]
+            missing = (
+                first["lacks"].get(name, []) if "lacks" in first else legacy.warnings_about(name, first["warnings"])
+            )
+            first["errors"].append(f"group {name} could start on none of its nodes: {'; '.join(missing)}")
 
 
 def _boot_refusals(old: Cluster, new: Cluster) -> list[str]:
-    """What this host lacks for a new vote holder, without which its coordinator would not start again."""
+    """Return the missing prerequisites of new quorum devices, without which this coordinator would not restart."""
     try:
-        for name, holder in new.holders.items():
-            if isinstance(holder, ZooKeeperHolder) and old.holders.get(name) != holder:
+        for name, device in new.holders.items():
+            if isinstance(device, ZooKeeperHolder) and old.holders.get(name) != device:
                 from sundog.link.zookeeper import require_client
 
-                require_client(holder)
+                require_client(device)
     except ConfigProblem as error:
         return [f"its coordinator would not start again: {error}"]
     return []
 
 
 def _left(cluster: Cluster) -> dict[str, str]:
-    """What its resources would leave behind if they were taken out -> their group."""
-    types = RESOURCES.names()  # a type whose file is gone must not hold up the change that drops it
+    """Return a description of what each resource would leave behind if it were removed, mapped to its group."""
+    types = RESOURCES.names()  # a type whose file is gone must not block the change that removes it
     return {
-        str(leaves(one.params)): group.name
+        str(leaves(resource.params)): group.name
         for group in cluster.groups.values()
-        for one in group.resources
-        if one.type in types and (leaves := RESOURCES.hook(one.type, "leaves")) is not None
+        for resource in group.resources
+        if resource.type in types and (leaves := RESOURCES.hook(resource.type, "leaves")) is not None
     }
 
 
 def _alerts_lack(new: Cluster) -> list[str]:
-    """Never an error: no group needs an alert to run."""
-    return [f"alert {name}: {text}" for name, one in new.alerts.items() for text in alert.lacks(one.type, one.params)]
+    """Return the missing prerequisites of the alerts.
+
+    They are only warnings, because no group needs an alert to run.
+    """
+    return [
+        f"alert {name}: {text}"
+        for name, config in new.alerts.items()
+        for text in alert.lacks(config.type, config.params)
+    ]
 
 
-def _unchecked(why: str) -> Verdict:
-    return {"checked": False, "errors": [], "warnings": [f"not checked: {why}"]}
+def _unchecked(reason: str) -> Verdict:
+    return {"checked": False, "errors": [], "warnings": [f"not checked: {reason}"]}

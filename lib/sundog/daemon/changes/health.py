@@ -1,4 +1,4 @@
-"""Is a group healthy, by its owner's status? Pure."""
+"""Decides from the status of a group's owner whether the group is healthy. All functions are pure."""
 
 from typing import Any, Iterator, Mapping, NamedTuple
 
@@ -9,67 +9,79 @@ from sundog.core.ledger.check_result import BAD, GOOD, UNKNOWN
 from sundog.daemon.groups.findings import MAINTENANCE, ONLINE
 from sundog.daemon.monitors.verdicts import OFF, WAITING
 
-#: What a server may take to come up unless its resource says more, and the longest wait for a check's first turn.
+#: The time that a server may take to come up, unless its resource allows more. Also the longest wait for a check's
+#: first run.
 COMES_UP_S = 60.0
-#: A new monitor fails when it has had its tries, or has found nothing good for so long.
+#: A new monitor fails when it has used up its tries, or has had no good result for this long.
 _NEW_MONITOR_S = 20.0
 
-#: A group in the status of its owner.
+#: A group's entry in the status of its owner.
 Seen = Mapping[str, Any]
 
 
 class Health(NamedTuple):
-    """`failure`: why it is not healthy. `pending`: what has yet to show that it is. Both empty: it is healthy."""
+    """`failure` says why the group is unhealthy, and `pending` what is still awaited.
+
+    If both are empty, it is healthy.
+    """
 
     failure: str = ""
     pending: str = ""
 
 
-def is_healthy(seen: Seen) -> bool:
-    """Before a change: all of it runs, and no check has failed."""
-    return all(state == ONLINE for state in seen.get("resources", {}).values()) and all(
-        row["state"] != BAD for _, row in _checks(seen)
+def is_healthy(status: Seen) -> bool:
+    """Return whether all resources are online and no check has failed. This is the test before a change."""
+    return all(state == ONLINE for state in status.get("resources", {}).values()) and all(
+        row["state"] != BAD for _, row in _checks(status)
     )
 
 
-def inconclusive(seen: Seen) -> set[str]:
-    """The checks that cannot tell. If they could not before a change, that says nothing of the change."""
-    return {name for name, row in _checks(seen) if row["state"] == UNKNOWN}
+def inconclusive(status: Seen) -> set[str]:
+    """Return the checks whose result is unknown.
+
+    If it was unknown before a change, it says nothing about the change.
+    """
+    return {name for name, row in _checks(status) if row["state"] == UNKNOWN}
 
 
-def judge(group: Group, seen: Seen, online_s: float, has_started: bool, ignored: set[str]) -> Health:
-    """After a change. `online_s`: since all its resources are online. `has_started`: some of them for this change."""
-    states = seen.get("resources", {})
+def judge(group: Group, status: Seen, online_s: float, has_started: bool, ignored: set[str]) -> Health:
+    """Evaluate a group after a change.
+
+    `online_s` is the time since all its resources came online. `has_started` is true if some of them started for this
+    change. The checks in `ignored` count only if their result is bad.
+    """
+    states = status.get("resources", {})
     broken = [name for name, state in states.items() if state == MAINTENANCE]
     if broken:
         return Health(failure=f"{', '.join(broken)} does not start")
-    found = [
+    results = [
         _judge_check(group, name, row, online_s, has_started)
-        for name, row in _checks(seen)
+        for name, row in _checks(status)
         if row["state"] == BAD or row["state"] not in (GOOD, OFF) and name not in ignored
     ]
     pending: list[str] = [f"{name} is {state}" for name, state in states.items() if state != ONLINE]
-    pending += [one.pending for one in found if one.pending]
-    return Health("; ".join(one.failure for one in found if one.failure), ", ".join(pending))
+    pending += [result.pending for result in results if result.pending]
+    return Health("; ".join(result.failure for result in results if result.failure), ", ".join(pending))
 
 
-def _checks(seen: Seen) -> Iterator[tuple[str, Seen]]:
-    """Those whose verdict counts."""
-    yield from seen.get("watch", {}).items()
-    yield from ((name, row) for name, row in seen.get("monitors", {}).items() if row.get("acts", True))
+def _checks(status: Seen) -> Iterator[tuple[str, Seen]]:
+    """Yield the name and status row of each health check, and of each monitor that can trigger recovery."""
+    yield from status.get("watch", {}).items()
+    yield from ((name, row) for name, row in status.get("monitors", {}).items() if row.get("acts", True))
 
 
 def _judge_check(group: Group, name: str, row: Seen, online_s: float, has_started: bool) -> Health:
-    monitor = next((one for one in group.monitors if one.name == name), None)
-    resource = next((one for one in group.resources if one.name == (monitor.resource if monitor else name)), None)
+    monitor = next((item for item in group.monitors if item.name == name), None)
+    resource = next((item for item in group.resources if item.name == (monitor.resource if monitor else name)), None)
     if resource is None:
-        return Health()  # of a later configuration
+        return Health()  # the check belongs to a later configuration
     check = f"monitor {name}" if monitor else f"the health check of {name}"
     failed = Health(failure=f"{check} fails: {row['said'] or 'it has no result'}")
     if row["state"] == BAD:
         return failed
     if row["state"] == WAITING:
-        # With a remark no sundog-monitord runs. A check that is made rarely must not hold up the command.
+        # A waiting check has a text only if sundog-monitord is not running. Neither that nor a check with a long
+        # interval may delay the command.
         is_rare = (monitor or resource).watch.every_s > COMES_UP_S
         if row["said"] or is_rare and online_s >= COMES_UP_S:
             return Health()

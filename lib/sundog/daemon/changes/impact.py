@@ -1,4 +1,4 @@
-"""What a new configuration does to each group, and for how long. Pure."""
+"""Forecasts what a new configuration does to each group, and for how long. All functions are pure."""
 
 from dataclasses import replace
 from typing import Collection, Iterator, Mapping, NamedTuple, Optional
@@ -18,9 +18,11 @@ INTERRUPTING = (STOP, RESTART, MOVE)
 
 
 class Impact(NamedTuple):
-    """`node`, `to`: where it runs now, and afterwards. `seconds`: by experience; None: there is none.
+    """The effect of a change on one group. The field names are JSON keys.
 
-    `stops`, `starts`: the resources that a restart concerns; `keeps`: those that run on meanwhile.
+    `node` is where the group runs now, and `to` where it runs afterwards. `seconds` is an estimate from the cluster
+    history, or None without one. `stops` and `starts` are the resources that a restart affects, and `keeps` are those
+    that keep running.
     """
 
     group: str
@@ -35,29 +37,30 @@ class Impact(NamedTuple):
 
 
 def owner(ledger: Ledger, group: str) -> Optional[str]:
+    """Return the node that runs the group, or None if the group is offline."""
     entry = ledger.groups.get(group, GroupEntry())
     return None if entry.state == OFFLINE else entry.owner
 
 
 def must_stop(change: Diff, ledger: Ledger, extended: Collection[str]) -> list[str]:
-    """The groups that have to be offline for the change, and are not."""
+    """Return the groups that must be offline for the change, and are not."""
     return [name for name in change.removed + change.changed if name not in extended and owner(ledger, name)]
 
 
 def dependents(cluster: Cluster, ledger: Ledger, groups: Collection[str]) -> list[str]:
-    """The running groups that stop with these, because they run `after` one of them."""
-    found = set(groups)
+    """Return the running groups that must stop with `groups`, because they are ordered `after` one of them."""
+    closure = set(groups)
     while True:
-        more = {name for name, group in cluster.groups.items() if found.intersection(group.rules.after)} - found
+        more = {name for name, group in cluster.groups.items() if closure.intersection(group.rules.after)} - closure
         if not more:
-            return [name for name in cluster.groups if name in found and name not in groups and owner(ledger, name)]
-        found |= more
+            return [name for name in cluster.groups if name in closure and name not in groups and owner(ledger, name)]
+        closure |= more
 
 
 def impacts(
     old: Cluster, new: Cluster, change: Diff, ledger: Ledger, extended: Collection[str], times: Mapping[str, Times]
 ) -> list[Impact]:
-    """The gravest first; a group that the change does not concern is left out."""
+    """Return the impact on each affected group, the most disruptive first."""
     stopped = must_stop(change, ledger, extended)
     waiting = dependents(old, ledger, stopped)
     displaced = [
@@ -78,59 +81,61 @@ def impacts(
         if name in entries and name not in extended
     )
     unchanged, _ = played(old, _nodes(old, ledger), ledger)
-    later, why_stopped, why_placed = played_in_steps(
+    later, stop_reasons, placement_reasons = played_in_steps(
         new, _nodes(new, ledger), replace(ledger, groups={**entries, **freed})
     )
 
     def impact(name: str) -> Impact:
         node = owner(ledger, name)
         to = owner(later, name)
-        took = times.get(name, Times())
+        durations = times.get(name, Times())
         if name in change.removed:
-            return Impact(name, STOP if node else KEEP, node, None, "it is removed", took.stop_s if node else None)
+            return Impact(name, STOP if node else KEEP, node, None, "it is removed", durations.stop_s if node else None)
         if name in change.added:
             return Impact(name, START if to else KEEP, None, to, "it is new" + ("" if to else ", and stays offline"))
-        why = "; ".join(_differences(old, new, old.groups[name], new.groups[name]))
+        reason = "; ".join(_differences(old, new, old.groups[name], new.groups[name]))
         if name in displaced:
-            return Impact(name, MOVE if to else STOP, node, to, f"{node} is no longer among its nodes", took.away_s)
+            return Impact(
+                name, MOVE if to else STOP, node, to, f"{node} is no longer among its nodes", durations.away_s
+            )
         if name in stopped or name in waiting:
-            why = why if name in stopped else "it runs after a group that stops"
+            reason = reason if name in stopped else "it runs after a group that stops"
             if to == node:
                 return Impact(
                     name,
                     RESTART,
                     node,
                     node,
-                    why,
-                    took.away_s,
-                    *(tuple(one.name for one in cluster.groups[name].resources) for cluster in (old, new)),
+                    reason,
+                    durations.away_s,
+                    *(tuple(item.name for item in cluster.groups[name].resources) for cluster in (old, new)),
                 )
-            why += f"; it cannot start on {node} again" if to else f"; {later.groups[name].why}"
-            return Impact(name, MOVE if to else STOP, node, to, why, took.away_s if to else took.stop_s)
+            reason += f"; it cannot start on {node} again" if to else f"; {later.groups[name].why}"
+            return Impact(name, MOVE if to else STOP, node, to, reason, durations.away_s if to else durations.stop_s)
         if entries.get(name, NEW).state == ONLINE and to != node == owner(unchanged, name):
             return Impact(
                 name,
                 MOVE if to else STOP,
                 node,
                 to,
-                why_stopped.get(name) or why_placed[name],
-                took.away_s if to else took.stop_s,
+                stop_reasons.get(name) or placement_reasons[name],
+                durations.away_s if to else durations.stop_s,
             )
-        if to and not node and (why or not owner(unchanged, name)):
-            return Impact(name, START, None, to, why or f"{to} can run it now", took.start_s)
+        if to and not node and (reason or not owner(unchanged, name)):
+            return Impact(name, START, None, to, reason or f"{to} can run it now", durations.start_s)
         if name in extended and name in change.partial:
-            return _partial_restart(old, new, name, node, why)
-        return Impact(name, EXTEND if name in extended else KEEP, node, node, why)
+            return _partial_restart(old, new, name, node, reason)
+        return Impact(name, EXTEND if name in extended else KEEP, node, node, reason)
 
-    found = (one for one in map(impact, {**old.groups, **new.groups}) if one.why)
-    return sorted(found, key=lambda one: ACTIONS.index(one.action))
+    results = (item for item in map(impact, {**old.groups, **new.groups}) if item.why)
+    return sorted(results, key=lambda item: ACTIONS.index(item.action))
 
 
-def _partial_restart(old: Cluster, new: Cluster, name: str, node: Optional[str], why: str) -> Impact:
+def _partial_restart(old: Cluster, new: Cluster, name: str, node: Optional[str], reason: str) -> Impact:
     stops = tuple(affected(old, new, name))
-    keeps = tuple(one.name for one in old.groups[name].resources if one.name not in stops)
-    starts = tuple(one.name for one in new.groups[name].resources if one.name not in keeps)
-    return Impact(name, RESTART, node, node, why, None, stops, starts, keeps)
+    keeps = tuple(resource.name for resource in old.groups[name].resources if resource.name not in stops)
+    starts = tuple(resource.name for resource in new.groups[name].resources if resource.name not in keeps)
+    return Impact(name, RESTART, node, node, reason, None, stops, starts, keeps)
 
 
 def _nodes(cluster: Cluster, ledger: Ledger) -> Nodes:
@@ -143,17 +148,25 @@ def _nodes(cluster: Cluster, ledger: Ledger) -> Nodes:
 
 
 def altered(old: Cluster, new: Cluster, group: Group) -> list[str]:
-    """The resources of a group of `new` that are added, have other parameters, or name a file that has changed."""
+    """Return the resources of a group in `new` that are added, have other parameters, or name a file that
+    has changed.
+    """
     before = old.groups[group.name].resources if group.name in old.groups else ()
     files = [name for name, text in new.files.items() if old.files.get(name) != text]
-    return [one.name for one in group.resources if one not in before or any(word in files for word in one.words)]
+    return [
+        resource.name
+        for resource in group.resources
+        if resource not in before or any(argument in files for argument in resource.words)
+    ]
 
 
 def _differences(old: Cluster, new: Cluster, before: Group, after: Group) -> Iterator[str]:
-    had, has = ({one.name: one for one in group.resources} for group in (before, after))
-    yield from (f"{name} {'changes' if name in had else 'is added'}" for name in altered(old, new, after))
-    yield from (f"{name} is removed" for name in had if name not in has)
-    # The groups that run after this one are no rule of its own.
+    old_resources, new_resources = (
+        {resource.name: resource for resource in group.resources} for group in (before, after)
+    )
+    yield from (f"{name} {'changes' if name in old_resources else 'is added'}" for name in altered(old, new, after))
+    yield from (f"{name} is removed" for name in old_resources if name not in new_resources)
+    # `before` and `depth` are derived from the ordering of other groups, so they are not a change of this one.
     rules = replace(before.rules, before=after.rules.before, depth=after.rules.depth)
     if (before.nodes, before.failback, rules) != (after.nodes, after.failback, after.rules):
         yield "its placement changes"
@@ -162,15 +175,18 @@ def _differences(old: Cluster, new: Cluster, before: Group, after: Group) -> Ite
 
 
 def is_watched_differently(before: Group, after: Group) -> bool:
-    has = {one.name: (one.watch, one.steps) for one in after.resources}
+    """Return whether the group's monitors, health checks or recovery scripts differ."""
+    settings = {resource.name: (resource.watch, resource.steps) for resource in after.resources}
     return before.monitors != after.monitors or any(
-        has[one.name] != (one.watch, one.steps) for one in before.resources if one.name in has
+        settings[resource.name] != (resource.watch, resource.steps)
+        for resource in before.resources
+        if resource.name in settings
     )
 
 
 def lines(old: Cluster, new: Cluster) -> list[str]:
-    """The unified diff of cluster.yaml and of the files that it names."""
-    before, after = ({"cluster.yaml": one.source, **one.files} for one in (old, new))
+    """Return the unified diff of cluster.yaml and of the files that it names."""
+    before, after = ({"cluster.yaml": config.source, **config.files} for config in (old, new))
     return [
         line
         for name in {**before, **after}

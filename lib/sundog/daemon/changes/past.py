@@ -1,4 +1,4 @@
-"""What the cluster remembers: earlier configurations, and how long its groups took."""
+"""Looks up earlier configurations, and how long groups took to stop and start."""
 
 import os
 from functools import partial
@@ -14,65 +14,72 @@ from sundog.incident.experience import Times
 
 
 async def times(daemon: Daemon, groups: Iterable[str]) -> dict[str, Times]:
+    """Return how long each group took to stop and start, according to the cluster history."""
     try:
-        found = await daemon.children.call(
+        durations = await daemon.children.call(
             "sundog.incident.experience:of_folder", groups=list(groups), folder=os.path.dirname(daemon.journal.path)
         )
-    except SundogError:  # an unreadable chronicle must not prevent a change
-        found = {}
-    return {name: Times(*found.get(name, ())) for name in groups}
+    except SundogError:  # an unreadable cluster history must not prevent a change
+        durations = {}
+    return {name: Times(*durations.get(name, ())) for name in groups}
 
 
 async def configuration(daemon: Daemon, version: int, here: bool = False) -> Record:
-    """Its version, source and files; 0: the one in force. `here`: no other host is asked. Raises SundogError."""
+    """Return `version`, `source` and `files` of a configuration. Raises SundogError.
+
+    Version 0 means the active configuration. If `here` is true, no other node is asked.
+    """
     settlement = daemon.settlement
     newest = daemon.node.ledger.config_version
     version = version or newest
     if version == settlement.version or not daemon.node.ledger.config_digest:
         return {"version": newest, "source": settlement.cluster.source, "files": dict(settlement.cluster.files)}
-    found = None
+    record = None
     if 0 < version <= newest:
-        found = await in_thread(daemon.loop, partial(settlement.history.get, version))
-        if found is None and not here:
+        record = await in_thread(daemon.loop, partial(settlement.history.get, version))
+        if record is None and not here:
             answers = await daemon.peers.ask_all({"op": "export", "version": version, "here": True}, daemon.peers.up())
-            found = next((answer for answer in answers.values() if answer.get("ok")), None)
-    if found is None:
+            record = next((answer for answer in answers.values() if answer.get("ok")), None)
+    if record is None:
         raise SundogError(
-            f"no host has configuration {version}; {newest} is in force, and the last {KEPT} are kept",
+            f"no node has configuration {version}; {newest} is active, and the last {KEPT} are kept",
             "sundog rollback --list",
         )
-    return {key: found[key] for key in ("version", "source", "files")}
+    return {key: record[key] for key in ("version", "source", "files")}
 
 
 async def rollback_target(daemon: Daemon, version: int, base: int) -> int:
-    """Return `version`, or for 0 the one before `base`; never an intermediate step. Raises SundogError."""
+    """Return `version`, or for 0 the version before `base`, but never an intermediate step. Raises SundogError."""
     target = version or base - 1
     if not version and await _has_failed(daemon, target):
         raise SundogError(
             f"the previous configuration, {target}, has failed and was rolled back already",
             "'sundog rollback --list' shows the versions; name the one that you want",
         )
-    going = await _removed_after(daemon, target) if 1 < target < base else []
-    if going and version:
+    removed = await _removed_after(daemon, target) if 1 < target < base else []
+    if removed and version:
         raise SundogError(
-            f"configuration {version} is only a step of the removal of {', '.join(going)}",
+            f"configuration {version} is only a step of the removal of {', '.join(removed)}",
             f"roll back to {version - 1} or {version + 1}",
         )
-    return target - 1 if going else target
+    return target - 1 if removed else target
 
 
 async def _has_failed(daemon: Daemon, version: int) -> bool:
-    listed = await versions.listing(daemon, daemon.node.ledger.config_version, here=False)
-    return any(one["undoes"] == version for one in listed)
+    summaries = await versions.listing(daemon, daemon.node.ledger.config_version, here=False)
+    return any(summary["undoes"] == version for summary in summaries)
 
 
 async def _removed_after(daemon: Daemon, version: int) -> list[str]:
-    """Earlier versions of Sundog remove a node by two configurations. Return the nodes if `version` is the first."""
+    """Return the nodes being removed if `version` is the intermediate step of a removal, and otherwise [].
+
+    Earlier versions of Sundog remove a node with two configurations.
+    """
     try:
         step = (await configuration(daemon, version))["source"]
         if "votes: 0" not in step:
             return []
         before, after = [(await configuration(daemon, other))["source"] for other in (version - 1, version + 1)]
-    except SundogError:  # one of them is not kept any more
+    except SundogError:  # one of the versions is no longer stored
         return []
     return list(await in_thread(daemon.loop, partial(removal_step, before, step, after)))

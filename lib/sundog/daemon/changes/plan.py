@@ -30,7 +30,7 @@ LinkStatesByNode = Mapping[str, Mapping[str, str]]
 
 @dataclass(frozen=True)
 class ChangePlan:
-    """What it takes to get from `old`, which is in force, to `new`."""
+    """The steps needed to get from the active configuration `old` to `new`."""
 
     old: Cluster
     new: Cluster
@@ -45,7 +45,7 @@ class ChangePlan:
     local_config: Cluster
     link_states: LinkStatesByNode
 
-    #: The groups that stay online while their resources change, each with all that it holds afterwards.
+    #: The groups that stay online while their resources change, each with its exclusive resources afterwards.
     live_groups: Mapping[str, tuple[str, ...]]
     #: The running groups that stop as a whole, including those that run `after` one of them.
     groups_to_stop: tuple[str, ...]
@@ -54,14 +54,14 @@ class ChangePlan:
 
     #: Another change is under way.
     conflict: Optional[SundogError]
-    #: The change is outdated, or this cluster cannot take the new configuration.
+    #: The change is outdated, or this cluster cannot use the new configuration.
     invalid: Optional[SundogError]
-    #: Something that has to stop cannot: it is suspended, or its node is down and not fenced.
+    #: A group or resource that must stop cannot: it is suspended, or its node is down and not fenced.
     blocked: Optional[SundogError]
 
     @property
     def refusal(self) -> Optional[SundogError]:
-        """Why the change would be refused even if groups may stop for it."""
+        """The reason why the change would be refused even if groups may stop for it."""
         return self.conflict or self.invalid or self.blocked
 
     def updated(self, settlement: Settlement) -> "ChangePlan":
@@ -94,10 +94,10 @@ def make_plan(
 async def submit(
     settlement: Settlement, plan: ChangePlan, in_steps: bool = False, stops_later: bool = False
 ) -> dict[str, Any]:
-    """Ask the leader to put the new configuration in force. Raises SundogError.
+    """Ask the leader to activate the new configuration. Raises SundogError.
 
-    `in_steps` is for a leader of an earlier version: nodes to be removed first give up their groups and votes, by an
-    intermediate configuration. The reply then names them under `leaving`, and the change has to be submitted again.
+    `in_steps` is for a leader of an earlier version: nodes to be removed first give up their groups and votes, through
+    an intermediate configuration. The reply then names them under `leaving`, and the change must be submitted again.
     `stops_later` says that the groups that change will have been stopped by then.
     """
     bundle = await settlement.prepare(plan.new)
@@ -148,13 +148,16 @@ def _link_states(settlement: Settlement, old: Cluster, diff: Diff) -> LinkStates
 
 
 def _find_conflict(settlement: Settlement, ledger: Ledger, own_groups: Collection[str]) -> Optional[SundogError]:
-    """A change that overtook another would be judged by groups that are down only for that one."""
+    """Return an error if another change has stopped a group.
+
+    A change that overtook another would be verified against groups that are down only because of that other change.
+    """
     for name, entry in ledger.groups.items():
         is_own = name in own_groups and entry.restarter == settlement.name
         if entry.restarter not in ("", restarts.LEADER) and name in settlement.cluster.groups and not is_own:
             return SundogError(
                 f"another change is under way on {entry.restarter}, and has stopped group {name}",
-                f"wait for its end: 'sundog status --watch'; 'sundog group online {name}' calls it off",
+                f"wait until it ends ('sundog status --watch'), or cancel it with 'sundog group online {name}'",
             )
     return None
 

@@ -1,4 +1,4 @@
-"""What a request for a group, or a drain, would do: what stops, how long by experience, and what could hold it up."""
+"""Previews a group request or a drain: which groups stop, how long that takes, and which processes would block it."""
 
 import asyncio
 from dataclasses import replace
@@ -25,26 +25,26 @@ from sundog.errors import SundogError
 from sundog.incident.experience import Times
 
 Preview = dict[str, Any]
-#: Asking who uses a group starts processes on its host.
+#: Each search for blocking processes starts processes on the group's node.
 _AT_ONCE = 4
 
 
 async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Preview:
-    """The leader's own rules are played on this node's ledger, with the leader's verdicts on the nodes."""
-    verdicts = {one["node"]: one["verdict"] for one in (await daemon.explain(group.name))["candidates"]}
+    """Preview a request by running the leader's rules on this node's ledger, with the leader's view of the nodes."""
+    verdicts = {item["node"]: item["verdict"] for item in (await daemon.explain(group.name))["candidates"]}
     cluster = daemon.settlement.cluster
     ledger = daemon.node.ledger
     if cluster.groups.get(group.name) is not group:
-        raise SundogError("the configuration has just changed", "ask again")
+        raise SundogError("the configuration has just changed", "try again")
     source = owner(ledger, group.name)
     nodes = nodes_by_ledger(
         cluster, ledger, {name: {group.name: verdict} for name, verdict in verdicts.items() if verdict not in FITTING}
     )
     outcome = requests.carry_out(_group_request(request, group.name, node), ledger, group, nodes)
-    asked = taken_along(cluster.groups, ledger, outcome.ledger)
+    requested = taken_along(cluster.groups, ledger, outcome.ledger)
     async with daemon.forecasting:
         before, after = await in_thread(
-            daemon.loop, lambda: [played(cluster, nodes, one)[0] for one in (ledger, asked)]
+            daemon.loop, lambda: [played(cluster, nodes, item)[0] for item in (ledger, requested)]
         )
     target = owner(after, group.name) if outcome.ok else source
     refusal = None if outcome.ok else outcome.text
@@ -53,26 +53,27 @@ async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Prev
     others = [name for name in cluster.groups if name != group.name and owner(before, name) != owner(after, name)]
     stopping = [group.name, *others] if target != source else others
     times = await past.times(daemon, [group.name, *others])
-    users = await _users(daemon, cluster, ledger, stopping)
+    blockers = await _users(daemon, cluster, ledger, stopping)
     return {
-        **_way(group, source, target, times[group.name], users),
+        **_way(group, source, target, times[group.name], blockers),
         "request": request,
         "refusal": refusal,
         "others": [
-            _way(cluster.groups[name], owner(ledger, name), owner(after, name), times[name], users) for name in others
+            _way(cluster.groups[name], owner(ledger, name), owner(after, name), times[name], blockers)
+            for name in others
         ],
     }
 
 
 def _group_request(name: str, group: str, node: str) -> GroupRequest:
-    """`name` is "move", "online" or "offline"."""
+    """Build the request for `name`, which is "move", "online" or "offline"."""
     if name == "offline":
         return OfflineGroup(group)
     return OnlineGroup(group, node) if name == "online" else MoveGroup(group, node)
 
 
 async def of_drain(daemon: Daemon, node: str, nodes: Nodes) -> list[Preview]:
-    """The node's groups in the order in which they would leave, then those that would stay."""
+    """Preview a drain. Return the node's groups in the order in which they would leave, then those that would stay."""
     cluster = daemon.settlement.cluster
     ledger = daemon.node.ledger
     if node not in cluster.nodes:
@@ -80,22 +81,23 @@ async def of_drain(daemon: Daemon, node: str, nodes: Nodes) -> list[Preview]:
     async with daemon.forecasting:
         targets, stays = await in_thread(daemon.loop, lambda: drained(cluster, nodes, ledger, node))
     times = await past.times(daemon, targets)
-    users = await _users(daemon, cluster, ledger, targets)
-    return [_way(cluster.groups[name], node, target, times[name], users) for name, target in targets.items()] + [
-        {**_way(cluster.groups[name], node, node, Times(), users), "refusal": why} for name, why in stays.items()
+    blockers = await _users(daemon, cluster, ledger, targets)
+    return [_way(cluster.groups[name], node, target, times[name], blockers) for name, target in targets.items()] + [
+        {**_way(cluster.groups[name], node, node, Times(), blockers), "refusal": reason}
+        for name, reason in stays.items()
     ]
 
 
 def drained(
     cluster: Cluster, nodes: Nodes, ledger: Ledger, node: str
 ) -> tuple[dict[str, Optional[str]], dict[str, str]]:
-    """Where each group goes that leaves, and why each of the rest stays. Pure."""
+    """Return the target of each group that leaves the node, and the reason why each other group stays. Pure."""
     nodes = replace(nodes, down={**nodes.down, node: "it is drained"}, load=Load(cluster))
-    here = [name for name in cluster.groups if owner(ledger, name) == node]
+    local_groups = [name for name in cluster.groups if owner(ledger, name) == node]
     targets: dict[str, Optional[str]] = {}
-    for _ in range(len(here) + 1):
+    for _ in range(len(local_groups) + 1):
         ledger = played(cluster, nodes, ledger)[0]
-        targets.update((name, owner(ledger, name)) for name in here if owner(ledger, name) != node)
+        targets.update((name, owner(ledger, name)) for name in local_groups if owner(ledger, name) != node)
         ledger = taken_along(
             cluster.groups,
             ledger,
@@ -105,17 +107,17 @@ def drained(
         name: "it is suspended"
         if suspended(ledger.upkeep, name)
         else place(cluster.groups[name], nodes, ledger).reasons
-        for name in here
+        for name in local_groups
         if name not in targets
     }
 
 
 def _way(
-    group: Group, source: Optional[str], target: Optional[str], times: Times, users: dict[str, list[str]]
+    group: Group, source: Optional[str], target: Optional[str], times: Times, blockers: dict[str, list[str]]
 ) -> Preview:
     stops = source not in (None, target)
     starts = target not in (None, source)
-    order = list(TopologicalSorter({one.name: one.needs for one in group.resources}).static_order())
+    order = list(TopologicalSorter({resource.name: resource.needs for resource in group.resources}).static_order())
     return {
         "group": group.name,
         "from": source,
@@ -128,31 +130,32 @@ def _way(
         "start_s": times.start_s if starts else None,
         "away_s": times.away_s if stops and starts else None,
         "samples": len(times.starts),
-        "obstacles": users[group.name] if stops else [],
+        "obstacles": blockers[group.name] if stops else [],
     }
 
 
 async def _users(daemon: Daemon, cluster: Cluster, ledger: Ledger, names: Collection[str]) -> dict[str, list[str]]:
-    turns = asyncio.Semaphore(_AT_ONCE)
+    semaphore = asyncio.Semaphore(_AT_ONCE)
 
-    async def of(name: str) -> list[str]:
-        async with turns:
+    async def blockers_of(name: str) -> list[str]:
+        async with semaphore:
             return await obstacles_on(daemon, cluster.groups[name], owner(ledger, name))
 
-    return dict(zip(names, await asyncio.gather(*map(of, names))))
+    return dict(zip(names, await asyncio.gather(*map(blockers_of, names))))
 
 
 async def obstacles(daemon: Daemon, group: Group, only: Sequence[str] = ()) -> list[str]:
-    """Who would hold up the stop of the group on this host, or `only` of these resources."""
+    """Return the processes that would block the stop of the group on this node, or of `only` these resources."""
     if group.name not in daemon.execution.active():
         return []
     if only:
-        group = replace(group, resources=tuple(one for one in group.resources if one.name in only))
-    found = await Attendant(daemon.loop, daemon.execution.smf).before(group)
-    return [*filter(None, [found.lost]), *found.holders]
+        group = replace(group, resources=tuple(resource for resource in group.resources if resource.name in only))
+    result = await Attendant(daemon.loop, daemon.execution.smf).before(group)
+    return [*filter(None, [result.lost]), *result.holders]
 
 
 async def obstacles_on(daemon: Daemon, group: Group, node: Optional[str], only: Sequence[str] = ()) -> list[str]:
+    """Return the blocking processes of the group on `node`. An unreachable node counts as a blocker."""
     if node is None or node == daemon.name:
         return await obstacles(daemon, group, only)
     try:
@@ -160,5 +163,5 @@ async def obstacles_on(daemon: Daemon, group: Group, node: Optional[str], only: 
             node, {"op": "obstacles", "group": group.name, "resources": list(only)}, 2 * ANSWER_WITHIN_S
         )
     except SundogError as error:
-        return [f"{node} could not be asked who uses the group: {error.what}"]
+        return [f"{node} could not be checked for blocking processes: {error.what}"]
     return list(answer["obstacles"])

@@ -1,6 +1,7 @@
-"""Empty the nodes that a new configuration removes. The leader's part is in core/lead/departure.py.
+"""Moves groups and votes off the nodes that a new configuration removes. The leader's part is in
+core/lead/departure.py.
 
-The coordinator does this, so an operator's control-C or lost connection leaves no removal half done.
+The coordinator does this, so that an operator's control-C or a lost connection leaves no removal half done.
 """
 
 import asyncio
@@ -18,7 +19,8 @@ from sundog.core.vote import voters
 from sundog.daemon.loop import Daemon
 from sundog.errors import ConfigProblem, NotPermitted
 
-#: For a group that is in use, or a vote that stays. A group that is stopping or starting gets the longer time.
+#: The first timeout applies while a group is in use or a vote remains, the second while a group is stopping or
+#: starting.
 WITHIN_S = 120.0
 MOVES_WITHIN_S = 900.0
 _ASK_S = 0.2
@@ -26,7 +28,10 @@ _RENEW_S = 1.0
 
 
 async def has_current_leader(daemon: Daemon) -> bool:
-    """Does the leader know departures and replacements? Raises NotPermitted if there is no leader."""
+    """Return whether the leader's version supports node removal and replacement.
+
+    Raises NotPermitted without a leader.
+    """
     if daemon.node.ledger.format >= formats.THIRD:
         return True
     try:
@@ -39,7 +44,7 @@ async def has_current_leader(daemon: Daemon) -> bool:
 
 
 def must_be_fenced(going: Sequence[str], ledger: Ledger) -> None:
-    """Raises NotPermitted for a node that is down and may still run groups."""
+    """Raise NotPermitted if a node to be removed is down and may still run groups."""
     refused = departure.unfenced(going, ledger)
     if refused is not None:
         raise NotPermitted(f"nothing was applied: {refused.text}", refused.remedy)
@@ -55,14 +60,14 @@ class RemovalDeadline:
 
     def has_passed(self) -> bool:
         daemon = self._daemon
-        within_s = WITHIN_S
+        timeout_s = WITHIN_S
         if any(daemon.node.ledger.groups[name].state in (STOPPING, STARTING) for name in self._groups):
-            within_s = MOVES_WITHIN_S + time_limits.in_turn_s(daemon.settlement.cluster, self._groups)
-        return daemon.loop.time() > self._began_at + within_s
+            timeout_s = MOVES_WITHIN_S + time_limits.in_turn_s(daemon.settlement.cluster, self._groups)
+        return daemon.loop.time() > self._began_at + timeout_s
 
 
 class Removal:
-    """While this context is open, the nodes take no groups, and get no vote back. Raises NotPermitted."""
+    """A context during which the nodes to be removed get no groups and no votes. Raises NotPermitted."""
 
     def __init__(self, daemon: Daemon, new: Cluster, change: Diff) -> None:
         self._daemon = daemon
@@ -86,9 +91,9 @@ class Removal:
             self._daemon.begin(self._call_off())
 
     async def empty(self, stopped: Sequence[str], may_stop: bool, deadline: RemovalDeadline) -> dict[str, str]:
-        """Wait until the nodes have no groups, except those `stopped` for the change, and no vote.
+        """Wait until the nodes have no vote and no groups, except those `stopped` for the change.
 
-        Return what they still have when the time is up, by node; an empty mapping lets them go.
+        Return an empty mapping if the nodes can be removed. After the deadline, return what they still have, by node.
         """
         if not self._going or self.in_steps:
             return {}
@@ -101,14 +106,14 @@ class Removal:
         self._asked = True
         while True:
             try:
-                left = await self._ask()
+                remaining = await self._ask()
             except NotPermitted as refused:
                 raise NotPermitted(f"nothing was applied: {refused.what}", refused.remedy) from None
-            if not left:
+            if not remaining:
                 self._renewing = asyncio.ensure_future(self._renew())
                 return {}
             if deadline.has_passed():
-                return {self._going[0]: left}
+                return {self._going[0]: remaining}
             await asyncio.sleep(_ASK_S)
 
     async def _ask(self) -> str:
@@ -118,12 +123,12 @@ class Removal:
         return str(answer["text"])
 
     async def _renew(self) -> None:
-        """Other groups may take long to stop for the change. The final request reports any refusal."""
+        """Keep the request alive while other groups stop for the change. The final request reports any refusal."""
         while self._renewing is not None:
             await asyncio.sleep(_RENEW_S)
             with suppress(NotPermitted):
                 await self._ask()
 
     async def _call_off(self) -> None:
-        with suppress(NotPermitted):  # the leader forgets the departure by itself, only later
+        with suppress(NotPermitted):  # the leader eventually drops the removal by itself
             await self._daemon.request(CancelRemoval(self._going))

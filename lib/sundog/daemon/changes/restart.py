@@ -1,7 +1,7 @@
-"""Takes groups offline for a change and brings them back where they ran, whether the change is accepted or not.
+"""Takes groups offline for a change, and starts them again where they ran, whether or not the change is accepted.
 
-The coordinator does this, so an operator's control-C or lost connection leaves no group offline. If the
-coordinator dies, the leader starts them (core/place/restarts.py).
+The coordinator does this, so that an operator's control-C or a lost connection leaves no group offline. If the
+coordinator dies, the leader starts the groups (core/place/restarts.py).
 """
 
 import asyncio
@@ -30,32 +30,38 @@ WITHIN_S = 900.0
 _ARRIVES_WITHIN_S = 60.0
 _LOOK_S = 0.05
 _ASK_S = 0.2
-#: The ledger remembers so many requests; more at once could be carried out twice after a change of leader.
+#: The ledger remembers this many requests. With more at once, one could be carried out twice after a change of leader.
 _AT_ONCE = 16
-#: A state that looks final must last so many timeouts: this node's ledger, or another's configuration, may lag.
+#: A state that looks final must last this many times `timing.timeout`, because this node's ledger or another node's
+#: configuration may lag.
 _LASTS = 3
 
-#: None: the group is where it should be; "": it is on its way; otherwise why it does not get there.
+#: Returns None if the group has reached the expected state, "" if it is on its way, and otherwise why it cannot get
+#: there.
 Judge = Callable[[GroupEntry], Optional[str]]
 
 
 class Restart:
-    """`old`: the configuration in force. `homes`: where groups ran before the change that this one rolls back."""
+    """Stops a set of groups, and starts them again.
+
+    `old` is the active configuration. For a rollback, `homes` has the nodes on which the groups ran before the failed
+    change.
+    """
 
     def __init__(self, daemon: Daemon, groups: Sequence[str], old: Cluster, homes: Mapping[str, str] = {}) -> None:
         self._daemon = daemon
-        # The leader refuses a node for a group while one that it runs after is not asked for.
+        # The leader refuses to place a group on a node until the groups that it is ordered after have been requested.
         ordered = sorted(groups, key=lambda name: old.groups[name].rules.depth)
         self._before = {name: daemon.node.ledger.groups[name] for name in ordered}
         self.homes = {
             name: homes.get(name) or entry.target or entry.owner or "" for name, entry in self._before.items()
         }
-        self._mended: dict[str, GroupEntry] = {}  # were down by failures of the resources that are replaced
+        self._mended: dict[str, GroupEntry] = {}  # groups that were down because of resources that the change replaces
         # The leader may clear such failures as soon as the configuration changes, before `applied` sees them.
         self._down = {name: entry for name, entry in daemon.node.ledger.groups.items() if _is_down_by_failures(entry)}
 
     async def stop(self) -> None:
-        """Raises SundogError where a group does not stop."""
+        """Stop the groups. Raises SundogError if one does not stop."""
         daemon = self._daemon
         failed = await self._ask_all(
             OfflineGroups(tuple(self._before), daemon.name),
@@ -65,18 +71,18 @@ class Restart:
         wanted = [name for name in failed if daemon.node.ledger.groups[name].cause.code == codes.ONLINE_REQUESTED]
         if wanted:
             raise SundogError(
-                f"nothing was applied: group {', '.join(wanted)} was asked for meanwhile",
+                f"nothing was applied: group {', '.join(wanted)} was requested online in the meantime",
                 "apply it again when the groups may stop",
             )
         if failed:
             raise SundogError(
                 "nothing was applied: "
-                + "; ".join(f"group {name} did not stop: {why}" for name, why in failed.items()),
-                f"see to that, or first run 'sundog group offline {min(failed)} --force'",
+                + "; ".join(f"group {name} did not stop: {reason}" for name, reason in failed.items()),
+                f"fix the cause, or first run 'sundog group offline {min(failed)} --force'",
             )
 
     async def applied(self, version: int, replaced: Collection[str]) -> None:
-        """Prepare the start by the new configuration. Failures of the old resources must not keep a group down."""
+        """Prepare the start with the new configuration. Failures of the old resources must not keep a group down."""
         entries = self._daemon.node.ledger.groups
         failed = [
             name
@@ -99,7 +105,7 @@ class Restart:
         )
 
     async def _arrived(self, version: int) -> None:
-        """Wait until the former owners have it: the leader would pass over one that lags."""
+        """Wait until the former owners have this version, because the leader would skip a node that lags."""
         daemon = self._daemon
         until = daemon.loop.time() + _ARRIVES_WITHIN_S
         waiting = set(self.homes.values())
@@ -112,16 +118,16 @@ class Restart:
             waiting = {node for node, answer in answers.items() if answer["ok"] and (answer["here"] or 0) < version}
 
     async def start(self, removed: Sequence[str] = ()) -> dict[str, str]:
-        """The groups that have not come back, and why."""
+        """Start the groups, except those `removed`, and wait. Return, by group, why one did not come back online."""
         return await self.wait(removed, await self.ask_back(removed))
 
     async def wait(self, removed: Sequence[str], refused: Mapping[str, str]) -> dict[str, str]:
-        """As `start`, after `ask_back`."""
-        coming = [name for name in (*self._wanted(removed), *self._mended) if name not in refused]
-        return {**refused, **await self._wait(coming, _started)}
+        """Wait for the starts that `ask_back` has requested. Return, by group, why one did not come back online."""
+        starting = [name for name in (*self._wanted(removed), *self._mended) if name not in refused]
+        return {**refused, **await self._wait(starting, _started)}
 
     async def ask_back(self, removed: Sequence[str]) -> dict[str, str]:
-        """Ask for the starts, without waiting for them. The refusals, by group."""
+        """Request the starts without waiting for them. Return the refusals by group."""
         homes = {name: self.homes[name] for name in self._wanted(removed)}
         return await self._ask_all(OnlineGroups(homes, self._daemon.name), homes, self._online)
 
@@ -140,24 +146,28 @@ class Restart:
                 await daemon.request(OnlineGroup(name, node, restarter=daemon.name))
                 return
             except NotPermitted:
-                # Nobody else ends this restart while this coordinator lives, so it waits for a leader.
+                # While this coordinator runs, nothing else completes this restart, so keep trying until there is a
+                # leader.
                 if not node and daemon.node.leader is not None:
                     raise
                 node = ""
 
     async def _ask_at_once(self, batch: BatchRequest, groups: Collection[str]) -> list[str]:
-        """The groups that are left to be asked for singly: all of them where the leader is of an earlier version."""
+        """Send one request for all groups.
+
+        Return those that need a request each: all, if the leader has an earlier version.
+        """
         daemon = self._daemon
         if len(groups) > 1 and daemon.node.ledger.format >= formats.SECOND:
             with suppress(NotPermitted):
-                said = await daemon.request(batch)
-                return [name for name in groups if name in said.get("verdicts", groups)]
+                reply = await daemon.request(batch)
+                return [name for name in groups if name in reply.get("verdicts", groups)]
         return list(groups)
 
     async def _ask_all(
         self, batch: BatchRequest, groups: Collection[str], ask: Callable[[str], Awaitable[object]]
     ) -> dict[str, str]:
-        """By the one request `batch`, then by `ask` for each of its `groups` that is left. The refusals, by group."""
+        """Send `batch`, then call `ask` for each of `groups` that it did not cover. Return the refusals by group."""
         refused = {}
         queue = iter(await self._ask_at_once(batch, groups))
 
@@ -172,32 +182,39 @@ class Restart:
         return refused
 
     async def _wait(self, groups: Iterable[str], judge: Judge, all_or_none: bool = False) -> dict[str, str]:
-        """`all_or_none`: one that does not get there ends the wait for the others."""
+        """Wait until the groups reach the state that `judge` tests. Return, by group, why one did not.
+
+        With `all_or_none`, the first group that cannot get there ends the wait for the others.
+        """
         loop = self._daemon.loop
-        began_at = moved_at = loop.time()
-        within_s = WITHIN_S + time_limits.in_turn_s(self._daemon.settlement.cluster, groups)
+        began_at = progress_at = loop.time()
+        timeout_s = WITHIN_S + time_limits.in_turn_s(self._daemon.settlement.cluster, groups)
         while True:
             entries = self._daemon.node.ledger.groups
-            verdicts = {name: judge(entries[name]) for name in groups}
-            left = {name: why for name, why in verdicts.items() if why is not None}
-            if all_or_none and any(left.values()):
-                left = {name: why for name, why in left.items() if why}
-            if not all(left.values()):
-                moved_at = loop.time()
+            results = {name: judge(entries[name]) for name in groups}
+            remaining = {name: reason for name, reason in results.items() if reason is not None}
+            if all_or_none and any(remaining.values()):
+                remaining = {name: reason for name, reason in remaining.items() if reason}
+            if not all(remaining.values()):
+                progress_at = loop.time()
             if (
-                all(self._failed_everywhere(name, entries[name]) and why for name, why in left.items())
-                or loop.time() > moved_at + _LASTS * self._daemon.cluster.timing.timeout_s
-                or loop.time() > began_at + within_s
+                all(self._failed_everywhere(name, entries[name]) and reason for name, reason in remaining.items())
+                or loop.time() > progress_at + _LASTS * self._daemon.cluster.timing.timeout_s
+                or loop.time() > began_at + timeout_s
             ):
                 return {
-                    name: why or f"it is still {entries[name].state} after {within_s:g} s" for name, why in left.items()
+                    name: reason or f"it is still {entries[name].state} after {timeout_s:g} s"
+                    for name, reason in remaining.items()
                 }
             await asyncio.sleep(_LOOK_S)
 
     def _failed_everywhere(self, name: str, entry: GroupEntry) -> bool:
-        """No lag explains that, and the group is down until the operator hears of it."""
+        """Return whether the group has new failures on all its nodes.
+
+        Lag cannot explain that, so waiting would only prolong the outage.
+        """
         before = self._before.get(name) or self._mended[name]
-        failed = {one.node for one in entry.failures if one not in before.failures}
+        failed = {failure.node for failure in entry.failures if failure not in before.failures}
         group = self._daemon.settlement.cluster.groups.get(name)
         return group is not None and failed >= set(group.nodes)
 

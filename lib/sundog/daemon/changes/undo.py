@@ -1,6 +1,6 @@
-"""Rolls a change back that has made a healthy group unhealthy, or whose resources could not be stopped.
+"""Rolls back a change that has made a healthy group unhealthy, or whose resources could not be stopped.
 
-The coordinator does this, so it also happens when the operator's terminal is lost.
+The coordinator does this, so the rollback also happens if the operator's terminal is lost.
 """
 
 from sundog.daemon.changes.change import Change
@@ -9,17 +9,19 @@ from sundog.daemon.changes.versions import Origin
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Answer
 
-#: A group may change its state between the plan of the rollback and the leader's answer.
+#: A group may change its state between the planning of the rollback and the leader's reply.
 _ATTEMPTS = 3
 
 
 async def undo(change: Change, version: int, author: str) -> Answer:
-    """What the answer of `apply` gets: `rolled_back`, or `not_rolled_back` with the reason."""
+    """Roll the change back. Return the fields for the reply to `apply`: `rolled_back`, or `not_rolled_back` with the
+    reason.
+    """
     daemon = change.daemon
-    causes = "; ".join(f"group {name}: {why}" for name, why in change.unhealthy.items())
+    causes = "; ".join(f"group {name}: {reason}" for name, reason in change.unhealthy.items())
     origin = Origin(author, f"automatic rollback of configuration {version}", undoes=version)
     try:
-        answer = await _roll_back(change, version, origin)
+        reply = await _roll_back(change, version, origin)
     except SundogError as error:
         daemon.tell(
             "CHANGE-NOT-UNDONE", "error", f"configuration {version} was not rolled back: {error.what}; {causes}"
@@ -30,34 +32,34 @@ async def undo(change: Change, version: int, author: str) -> Answer:
     daemon.tell("CHANGE-UNDONE", "warning", text, min(change.unhealthy))
     return {
         "text": text,
-        "version": answer["version"],
-        "layout_failures": answer["layout_failures"],
-        "rolled_back": {"version": version, "restored": change.plan.base, "failed": answer["failed"]},
+        "version": reply["version"],
+        "layout_failures": reply["layout_failures"],
+        "rolled_back": {"version": version, "restored": change.plan.base, "failed": reply["failed"]},
     }
 
 
 async def _roll_back(change: Change, version: int, origin: Origin) -> Answer:
-    """Raises SundogError."""
+    """Apply the configuration from before the change, and return the reply. Raises SundogError."""
     daemon = change.daemon
     attempts = 0
-    failed = change.plan
-    if failed.diff.coming or failed.diff.going:
+    failed_plan = change.plan
+    if failed_plan.diff.coming or failed_plan.diff.going:
         raise SundogError("the change adds or removes nodes")
-    previous = await daemon.settlement.read(failed.old.source, failed.old.files)
+    previous = await daemon.settlement.read(failed_plan.old.source, failed_plan.old.files)
     own_groups = {*change.restart.homes, *change.verification.ignored}
     while True:
         if daemon.node.ledger.config_version > version:
             raise SundogError(f"configuration {daemon.node.ledger.config_version} was applied meanwhile")
-        plan = make_plan(daemon.settlement, failed.new, previous, version, own_groups)
-        back = Change(daemon, plan, stop=True, undone=change)
+        plan = make_plan(daemon.settlement, failed_plan.new, previous, version, own_groups)
+        rollback = Change(daemon, plan, stop=True, undone=change)
         try:
-            answer = await back.put_in_force(origin)
+            reply = await rollback.put_in_force(origin)
             break
         except ConfigProblem:
             attempts += 1
             if attempts == _ATTEMPTS:
                 raise
-    answer.update(await back.finish(answer["version"]))
-    if back.unhealthy:
-        await back.give_up()
-    return answer
+    reply.update(await rollback.finish(reply["version"]))
+    if rollback.unhealthy:
+        await rollback.give_up()
+    return reply

@@ -1,6 +1,7 @@
-"""Do the groups that were healthy before a change come up healthy after it?
+"""Verifies that the groups that were healthy before a change are healthy after it.
 
-Meanwhile they are on probation (core/lead/probation.py): one that fails is neither restarted nor moved.
+During the verification the groups are on probation (core/lead/probation.py): a group that fails is neither restarted
+nor moved.
 """
 
 import asyncio
@@ -20,32 +21,34 @@ from sundog.daemon.loop import Daemon
 from sundog.errors import NotPermitted
 
 WITHIN_S = 900.0
-#: A server that rejects its new arguments ends a moment after its start.
+#: A started group must stay healthy this long, because a server that rejects its new arguments exits shortly after its
+#: start.
 STEADY_S = 3.0
 _POLL_S = 0.05
-#: Each round costs each owner a TLS handshake and a whole status.
+#: Each poll costs every owner a TLS handshake and a full status.
 _ASK_S = 0.5
 _MORE_FOR_A_GROUP_S = 0.02
 _SLOWEST_S = 3.0
-#: A trouble in the ledger must last so many timeouts: it may be of the previous configuration.
+#: A problem in the ledger must last this many times `timing.timeout`, because it may stem from the previous
+#: configuration.
 _LASTS = 3
 
 
 @dataclass
 class Progress:
-    """Of one group. Instants are of the loop's clock."""
+    """The state of one group's verification. Times are from the event loop's clock."""
 
-    ignored: set[str]  # checks that could not tell before the change
-    failures: set[tuple[str, int]] = field(default_factory=set)  # that were there before its start
+    ignored: set[str]  # checks whose result was unknown before the change
+    failures: set[tuple[str, int]] = field(default_factory=set)  # failures from before the group's start
     pending: str = "it has not started"
-    troubled_at: Optional[float] = None  # since when it is ill, or no node can run it
+    troubled_at: Optional[float] = None  # since when the group is unhealthy, or no node can run it
     online_at: Optional[float] = None
     healthy_at: Optional[float] = None
 
 
 class Verification:
     def __init__(self, daemon: Daemon, ignored: Mapping[str, set[str]]) -> None:
-        """`ignored`: the groups, each with the checks that do not count."""
+        """`ignored` maps each group to verify to the checks that do not count."""
         self._daemon = daemon
         self.ignored = ignored
         self._progress = {name: Progress(checks) for name, checks in ignored.items()}
@@ -53,7 +56,7 @@ class Verification:
 
     @classmethod
     async def of_healthy(cls, daemon: Daemon, old: Cluster, new: Cluster, groups: Iterable[str]) -> "Verification":
-        """For those of the groups that are healthy now."""
+        """Create a verification for those of `groups` that are healthy now."""
         ledger = daemon.node.ledger
         online = [
             name
@@ -62,28 +65,31 @@ class Verification:
             and not ledger.groups[name].is_unhealthy
             and suspended(ledger.upkeep, name) is None
         ]
-        seen = await _seen_by_owners(daemon, online)
+        statuses = await _seen_by_owners(daemon, online)
         edited = {
-            name: {one.name for one in new.groups[name].monitors if one not in old.groups[name].monitors}
+            name: {monitor.name for monitor in new.groups[name].monitors if monitor not in old.groups[name].monitors}
             for name in online
         }
         return cls(
             daemon,
             {
-                name: health.inconclusive(seen.get(name, {})) - edited[name]
+                name: health.inconclusive(statuses.get(name, {})) - edited[name]
                 for name in online
-                if health.is_healthy(seen.get(name, {}))
+                if health.is_healthy(statuses.get(name, {}))
             },
         )
 
     async def begin(self, base_version: int) -> None:
-        """In a cluster that is half upgraded recovery is not held back. Raises NotPermitted."""
+        """Put the groups on probation. Raises NotPermitted.
+
+        In a partly upgraded cluster there is no probation, and recovery works as usual.
+        """
         if self._progress and self._daemon.node.ledger.format >= formats.THIRD:
             self._mark = probation.mark(self._daemon.name, base_version)
             await self._daemon.request(BeginProbation(tuple(self.ignored), self._mark))
 
     async def end(self) -> None:
-        """Nobody else ends the probation while this coordinator lives, so without a leader it is asked for again."""
+        """End the probation. Without a leader, retry later: while this coordinator runs, nothing else ends it."""
         if not self._mark:
             return
         try:
@@ -97,31 +103,37 @@ class Verification:
         await self.end()
 
     def note_failures(self) -> None:
-        """Failures that the groups have now are not of the start to come."""
+        """Remember the current failures, so that they are not blamed on the coming start."""
         for name, progress in self._progress.items():
             progress.failures = probation.failures(self._entry(name))
 
     async def outcome(self, new: Cluster, started: Collection[str]) -> dict[str, str]:
-        """Nothing when all are healthy; else, as soon as one is not, why. `started`: those with resources to start."""
+        """Wait until all groups are healthy, and return {}. As soon as one fails, return the reasons by group.
+
+        `started` names the groups in which resources start for the change.
+        """
         loop = self._daemon.loop
-        within_s = WITHIN_S + time_limits.in_turn_s(new, self._progress)
-        until = loop.time() + within_s
-        ask_at = loop.time()
+        timeout_s = WITHIN_S + time_limits.in_turn_s(new, self._progress)
+        until = loop.time() + timeout_s
+        poll_at = loop.time()
         while self._progress and loop.time() < until:
             failed = {name: self._by_ledger(name) for name in list(self._progress)}
-            if not any(failed.values()) and loop.time() >= ask_at:
-                seen = await _seen_by_owners(self._daemon, self._progress)
-                failed = {name: self._by_owner(new.groups[name], one, name in started) for name, one in seen.items()}
-                ask_at = loop.time() + min(_ASK_S + _MORE_FOR_A_GROUP_S * len(self._progress), _SLOWEST_S)
+            if not any(failed.values()) and loop.time() >= poll_at:
+                statuses = await _seen_by_owners(self._daemon, self._progress)
+                failed = {
+                    name: self._by_owner(new.groups[name], item, name in started) for name, item in statuses.items()
+                }
+                poll_at = loop.time() + min(_ASK_S + _MORE_FOR_A_GROUP_S * len(self._progress), _SLOWEST_S)
             if any(failed.values()):
-                return {name: why for name, why in failed.items() if why}
+                return {name: reason for name, reason in failed.items() if reason}
             await asyncio.sleep(_POLL_S)
-        return {name: f"after {within_s:g} s {one.pending}" for name, one in self._progress.items()}
+        return {name: f"after {timeout_s:g} s {item.pending}" for name, item in self._progress.items()}
 
     def _entry(self, name: str) -> GroupEntry:
         return self._daemon.node.ledger.groups.get(name, NEW)
 
     def _by_ledger(self, name: str) -> str:
+        """Return why the group has failed according to the ledger, or ""."""
         entry = self._entry(name)
         progress = self._progress[name]
         now = self._daemon.loop.time()
@@ -137,26 +149,27 @@ class Verification:
             progress.pending = f"it is {entry.state}: {entry.why}"
         if entry.state == STOP_FAILED:
             return entry.why
-        is_homeless = entry.state == OFFLINE and entry.cause.code in codes.UNPLACED
-        trouble = entry.why if is_homeless else whys.illness(entry)
-        progress.troubled_at = (progress.troubled_at or now) if trouble else None
-        lasts_s = _LASTS * self._daemon.cluster.timing.timeout_s
-        return trouble if now >= (progress.troubled_at or now) + lasts_s else ""
+        has_no_node = entry.state == OFFLINE and entry.cause.code in codes.UNPLACED
+        problem = entry.why if has_no_node else whys.illness(entry)
+        progress.troubled_at = (progress.troubled_at or now) if problem else None
+        confirm_s = _LASTS * self._daemon.cluster.timing.timeout_s
+        return problem if now >= (progress.troubled_at or now) + confirm_s else ""
 
-    def _by_owner(self, group: Group, seen: health.Seen, has_started: bool) -> str:
+    def _by_owner(self, group: Group, status: health.Seen, has_started: bool) -> str:
+        """Return why the group has failed according to its owner, or "". Stop tracking a group that has passed."""
         entry = self._entry(group.name)
         progress = self._progress[group.name]
         now = self._daemon.loop.time()
         if entry.state != ONLINE:
             return ""
-        if progress.online_at is None and all(state == ONLINE for state in seen.get("resources", {}).values()):
+        if progress.online_at is None and all(state == ONLINE for state in status.get("resources", {}).values()):
             progress.online_at = now
-        found = health.judge(group, seen, now - (progress.online_at or now), has_started, progress.ignored)
-        if found.failure:
+        result = health.judge(group, status, now - (progress.online_at or now), has_started, progress.ignored)
+        if result.failure:
             # Only the owner's error names the cause of a failed start.
-            return f"on {entry.owner}, {seen.get('start_error') or found.failure}"
-        if found.pending or entry.is_unhealthy:
-            progress.pending = found.pending or whys.illness(entry)
+            return f"on {entry.owner}, {status.get('start_error') or result.failure}"
+        if result.pending or entry.is_unhealthy:
+            progress.pending = result.pending or whys.illness(entry)
             progress.healthy_at = None
         elif progress.healthy_at is None:
             progress.healthy_at = now
@@ -166,7 +179,10 @@ class Verification:
 
 
 async def _seen_by_owners(daemon: Daemon, groups: Iterable[str]) -> dict[str, health.Seen]:
-    """Of the groups that are online and whose owner answers. Empty where its version cannot be asked."""
+    """Return the owner's status of each online group whose owner replies.
+
+    It is empty if the owner's version is too old.
+    """
     entries = daemon.node.ledger.groups
     owners = {name: entries[name].owner or "" for name in groups if entries.get(name, NEW).state == ONLINE}
     answers: dict[str, Any] = await daemon.peers.ask_all({"op": "status"}, sorted(set(owners.values())))

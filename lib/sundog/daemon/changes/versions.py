@@ -1,4 +1,4 @@
-"""The list of configuration versions, with author and comment, kept the same on all nodes."""
+"""Keeps the list of configuration versions, with author and comment, the same on all nodes."""
 
 import time
 from contextlib import suppress
@@ -13,7 +13,7 @@ _PEERS_WITHIN_S = 3.0
 
 
 class Origin(NamedTuple):
-    """Who asked for a change, and why."""
+    """The author of a change, and the author's comment."""
 
     author: str = ""
     comment: str = ""
@@ -30,7 +30,9 @@ async def record(daemon: Daemon, version: int, digest: str, change: str, origin:
 
 
 async def store(daemon: Daemon, summary: Summary) -> None:
-    """A summary that cannot be written fails no change: the next listing gets it from another node."""
+    """Store a summary. A write error does not fail the change, because the next listing gets the summary from another
+    node.
+    """
     with suppress(OSError):
         await in_thread(daemon.loop, partial(daemon.settlement.history.annotate, summary))
 
@@ -40,10 +42,10 @@ async def listing(daemon: Daemon, newest: int, here: bool) -> list[Record]:
     own: list[Record] = await in_thread(daemon.loop, partial(daemon.settlement.history.versions, newest))
     if here:
         return own
-    known: dict[int, Summary] = {one["version"]: Summary(**one) for one in own}
-    best = dict(known)
+    local: dict[int, Summary] = {row["version"]: Summary(**row) for row in own}
+    best = dict(local)
     answers = await daemon.peers.ask_all({"op": "versions", "here": True}, daemon.peers.up(), _PEERS_WITHIN_S)
-    offered: list[Any] = [one for answer in answers.values() for one in answer.get("versions", ())]
+    offered: list[Any] = [row for answer in answers.values() for row in answer.get("versions", ())]
     for summary in filter(None, map(summary_of, offered)):
         other = best.get(summary.version)
         if newest - KEPT < summary.version <= newest and (
@@ -51,6 +53,6 @@ async def listing(daemon: Daemon, newest: int, here: bool) -> list[Record]:
         ):
             best[summary.version] = summary
     for version, summary in best.items():
-        if summary != known.get(version):
+        if summary != local.get(version):
             await store(daemon, summary)
     return [best[version]._asdict() for version in sorted(best)]

@@ -1,1 +1,1 @@
-"""The passive vote holders that this node uses."""
+"""This node's access to quorum devices and ping targets."""

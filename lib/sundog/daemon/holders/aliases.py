@@ -1,7 +1,8 @@
-"""Two names for one store: a partition that is seen over two controllers, a witness with two addresses.
+"""Detects two quorum devices that are one store, such as a partition seen over two controllers or a witness with two
+addresses.
 
-It is one memory and has one vote. Each name has a worker, and what one of them had acknowledged the other would write
-over with something older. So of a node's workers only that of the name which comes first uses the store.
+Such a store has only one vote. Each name has its own worker, and one worker could overwrite a block that the other had
+acknowledged with an older one. So only the worker of the first name may use the store.
 """
 
 import threading
@@ -13,35 +14,35 @@ from sundog.link.holder import HolderFailed, HolderRefused
 
 
 class Aliases:
-    """Told by the holders' threads which life they have found."""
+    """Tracks the store ID that each worker thread has found, and refuses a second name for the same store."""
 
     def __init__(self, racks: Racks) -> None:
         self._racks = racks
         self._lock = threading.Lock()
-        self._found: dict[str, str] = {}  # holder -> life
-        self._using: dict[str, str] = {}  # the same, of those that may be writing now
+        self._found: dict[str, str] = {}  # device name -> store ID
+        self._using: dict[str, str] = {}  # the same, for the devices that may be writing now
 
     @contextmanager
-    def using(self, holder: str, life: str) -> Iterator[None]:
-        """While a holder writes to the store of this life. Raises HolderRefused, HolderFailed."""
+    def using(self, device: str, store_id: str) -> Iterator[None]:
+        """Reserve the store with this ID while a device's worker writes to it. Raises HolderRefused, HolderFailed."""
         with self._lock:
-            self._found[holder] = life
-            first = next((name for name in self._racks.known if self._found.get(name) == life), holder)
-            if first != holder:
+            self._found[device] = store_id
+            first = next((name for name in self._racks.known if self._found.get(name) == store_id), device)
+            if first != device:
                 raise HolderRefused(
-                    f"it is the same store as holder {first}, and has one vote",
-                    f"sundog quorum remove {holder}; another vote needs another disk or host",
+                    f"it is the same store as quorum device {first}, and has only one vote",
+                    f"run 'sundog quorum remove {device}'; another vote needs another disk or host",
                 )
-            if life in self._using.values():
-                raise HolderFailed("a write under its other name is not over yet", "it is tried again by itself")
-            self._using[holder] = life
+            if store_id in self._using.values():
+                raise HolderFailed("a write under its other name has not finished", "it is retried automatically")
+            self._using[device] = store_id
         try:
             yield
         finally:
             with self._lock:
-                del self._using[holder]
+                del self._using[device]
 
-    def leave(self, holder: str) -> None:
-        """The holder's thread has ended."""
+    def leave(self, device: str) -> None:
+        """Forget a device whose worker thread has ended."""
         with self._lock:
-            self._found.pop(holder, None)
+            self._found.pop(device, None)

@@ -1,6 +1,7 @@
-"""Where the passive holders of this and of earlier configurations are, kept in a file.
+"""Keeps the locations of the quorum devices of the current and of earlier configurations in a file.
 
-A holder that the configuration names no more still votes until the ledger has another set, over a restart too.
+A device that was removed from the configuration still votes until the ledger has a new voter set, even across a
+restart.
 """
 
 import dataclasses
@@ -17,7 +18,7 @@ _LATER = ("devices", "certificate", "client_certificate")
 
 
 class Racks:
-    """`known`: name -> holder. Raises ConfigProblem when the file at `path` is damaged."""
+    """The known quorum devices by name. Raises ConfigProblem if the file at `path` is damaged."""
 
     def __init__(self, path: str) -> None:
         self._path = path
@@ -28,36 +29,39 @@ class Racks:
         except FileNotFoundError:
             pass
         except (ValueError, AttributeError, TypeError, KeyError):
-            raise ConfigProblem(
-                f"{path}: damaged", f"remove {path}: it is written anew from the configuration"
-            ) from None
+            raise ConfigProblem(f"{path}: damaged", f"remove {path}: it is recreated from the configuration") from None
 
     def with_retired(self, cluster: Cluster) -> Cluster:
-        """The configuration that this node starts with, and what it knows of those before."""
+        """Return the configuration that this node starts with, with the devices of earlier configurations
+        as `retired`.
+        """
         earlier = {
-            name: holder
-            for name, holder in self.known.items()
+            name: device
+            for name, device in self.known.items()
             if name not in cluster.holders and name not in cluster.beating
         }
         self.follow(cluster, earlier)
         return replace(cluster, retired=earlier)
 
     def follow(self, cluster: Cluster, keep: Iterable[str]) -> None:
-        """Remember the holders of `cluster`, and of the others those in `keep`; durable when it returns."""
+        """Record the devices of `cluster`, and keep those other devices that `keep` names.
+
+        The file is durable on return.
+        """
         new = {**{name: self.known[name] for name in keep if name in self.known}, **cluster.holders, **cluster.beating}
         if new != self.known:
             self.known = new
-            specs = {name: {"kind": holder.kind, **_spec(holder)} for name, holder in sorted(new.items())}
+            specs = {name: {"kind": device.kind, **_spec(device)} for name, device in sorted(new.items())}
             write_whole(self._path, json.dumps(specs).encode() + b"\n")
 
 
-def _spec(holder: PassiveHolder) -> dict[str, Any]:
-    """Without what earlier versions did not know, where it is not used."""
-    return {key: value for key, value in dataclasses.asdict(holder).items() if key not in _LATER or value}
+def _spec(device: PassiveHolder) -> dict[str, Any]:
+    """Return the device's fields. Unused fields that earlier versions do not know are left out."""
+    return {key: value for key, value in dataclasses.asdict(device).items() if key not in _LATER or value}
 
 
 def _holder(kind: str, **values: Any) -> PassiveHolder:
-    found: PassiveHolder = _KINDS[kind](
+    device: PassiveHolder = _KINDS[kind](
         **{key: tuple(value) if isinstance(value, list) else value for key, value in values.items()}
     )
-    return found
+    return device

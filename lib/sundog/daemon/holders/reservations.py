@@ -1,7 +1,7 @@
-"""Keeps this node's key on the disks of fence devices of type scsi, and acts when it is taken away.
+"""Keeps this node's key on the disks of `scsi` fence devices, and resets the host if the key is removed.
 
-A node that has come into the cluster claims the disks of all nodes, before anything starts here: no start method gets
-a permit while a disk of this node's answers and has not its key. From then on it looks every 10 s.
+A node that has joined the cluster claims the disks of all nodes before any group starts on it. No start method gets a
+permit while one of this node's disks responds but lacks its key. After that the node checks the disks every 10 s.
 """
 
 import asyncio
@@ -16,11 +16,11 @@ from sundog.fence.parts.device import FenceFailed, NoAnswer
 from sundog.solaris.run import Run, run
 
 LOOK_EACH_S = 10.0
-#: A disk that waits for the key of another node is looked at sooner.
+#: A disk that waits for the key of another node is checked sooner.
 AGAIN_S = 1.0
-#: For all disks together; a start method waits for its permit for 15 s, and for a look that is under way.
+#: For all disks together. A start method waits 15 s for its permit, which must also cover a check that is under way.
 WITHIN_S = 5.0
-#: Beside the states of a claim: the disk does not answer; it is not as it has to be.
+#: Two more states besides those of a claim: the disk does not respond, or the claim has failed.
 SILENT = "silent"
 FAILED = "failed"
 
@@ -28,9 +28,12 @@ Tell = Callable[[str, str, str], None]  # code, severity, text
 
 
 class Reservations:
-    """`lease`: when the lease of this boot ends, if it has its place in the cluster. `members`: who is in that.
-    `running`: groups that are, or may be, active here. `condemn` ends the host now. `changed`: the disks are other than
-    they were last. `leased_from`: when the heartbeat left that the lease answers."""
+    """Claims and checks the disks.
+
+    `lease` returns when this boot's lease expires, or None if the node has not joined. `leased_from` returns the send
+    time of the heartbeat that the lease answers. `members` returns the cluster's members, and `running` the groups that
+    are or may be active here. `condemn` resets the host at once. `changed` is called when the state of a disk changes.
+    """
 
     def __init__(
         self,
@@ -57,9 +60,9 @@ class Reservations:
         self.tell = tell
         self.run = run
         self.leased_from = leased_from
-        self._states: dict[str, tuple[str, str]] = {}  # disk -> how it is, and what was said of it
-        self._writers: set[str] = set()  # groups that had their permit, or were found running
-        self._keyed: set[str] = set()  # disks on which our key has been seen
+        self._states: dict[str, tuple[str, str]] = {}  # disk -> state and message
+        self._writers: set[str] = set()  # groups that have received their permit, or were found running
+        self._keyed: set[str] = set()  # disks on which this node's key has been seen
         self._had_right = False
         self._renewals: list[tuple[float, "asyncio.Future[None]"]] = []
         self._condemned = False
@@ -67,25 +70,28 @@ class Reservations:
         self._one = asyncio.Lock()
 
     def adopt(self, groups: Collection[str]) -> None:
-        """What ran here before the daemon started may write."""
+        """Allow writes by the groups that were running before the daemon started."""
         self._writers.update(groups)
 
     @property
     def right(self) -> bool:
-        """Has this boot a lease, and its place in the cluster?"""
+        """Whether this boot has joined the cluster and has a valid lease."""
         until = self.lease()
         return until is not None and self.loop.time() < until
 
     def obstacles(self) -> list[str]:
-        """What the last look found on this node's own disks that keeps every group from starting here."""
+        """Return the problems of this node's own disks, as of the last check, that keep every group from
+        starting here.
+        """
         refusing = {disk: text for disk, (state, text) in self._states.items() if state in (BARRED, FAILED)}
         own_disks = scsi.disks_of(self.cluster(), self.name) if refusing else ()
         return [refusing[disk] for disk in own_disks if disk in refusing]
 
     def follow(self, heard: bool = False) -> None:
-        """Called before each step of the core: what has stopped writes no more, and a new right is used at once.
+        """Forget the groups that have stopped, and check the disks at once on a new lease. Call before each step of the
+        core.
 
-        `heard`: the step is about a frame. These are most, and stop nothing; they may bring the right.
+        `heard` is true if the step handles a frame. Most steps do. They stop no group, but may bring a lease.
         """
         if heard and self._had_right and not self._renewals:
             return
@@ -94,46 +100,50 @@ class Reservations:
         for since, renewed in self._renewals:
             if self.lease() is not None and self.leased_from() > since and not renewed.done():
                 renewed.set_result(None)
-        had = self._had_right
+        had_lease = self._had_right
         self._had_right = self.right
-        if self._had_right and not had:
+        if self._had_right and not had_lease:
             self._wake.set()
 
     async def keep(self) -> None:
-        """Look at the disks for ever."""
+        """Check the disks until the task is cancelled."""
         while True:
             disks = scsi.all_disks(self.cluster(), self.name)
             if disks and self.right:
                 await self._look(disks)
-            opens = any(state == OPEN for state, _ in self._states.values())
+            has_open_disk = any(state == OPEN for state, _ in self._states.values())
             try:
-                await asyncio.wait_for(self._wake.wait(), AGAIN_S if opens and self.right else LOOK_EACH_S)
+                await asyncio.wait_for(self._wake.wait(), AGAIN_S if has_open_disk and self.right else LOOK_EACH_S)
             except asyncio.TimeoutError:
                 continue
             self._wake.clear()
 
     async def ready(self, group: str) -> bool:
-        """See to it that this node's key is on its own disks before the group may write; was there anything to do?
+        """Ensure that this node's key is on its own disks before the group may write. Return whether any disk was
+        checked.
 
-        A disk that does not answer keeps nobody from starting: it may be half of a mirror. Nor does one that nobody
-        has reserved; as long as one is not, it proves nothing of any node (scsi.py). Raises NotPermitted.
+        A disk that does not respond blocks no start, because it may be half of a mirror. Neither does a disk that no
+        node has reserved; such a disk proves nothing about any node (scsi.py). Raises NotPermitted.
         """
         if group in self._writers:
             return False
         disks = scsi.disks_of(self.cluster(), self.name)
-        found = await self._look(disks) if disks else {}
-        wrong = [one.text for one in found.values() if one.state in (BARRED, FAILED)]
-        if wrong:
-            raise NotPermitted(f"group {group}: {'; '.join(wrong)}", "sundog fence test tells how the disks are")
-        if any(one.put for one in found.values()):
+        claims = await self._look(disks) if disks else {}
+        problems = [claim.text for claim in claims.values() if claim.state in (BARRED, FAILED)]
+        if problems:
+            raise NotPermitted(
+                f"group {group}: {'; '.join(problems)}", "run 'sundog fence test' to see the state of the disks"
+            )
+        if any(claim.put for claim in claims.values()):
             await self._renewed(group)
         self._writers.add(group)
         return bool(disks)
 
     async def _renewed(self, group: str) -> None:
-        """Wait for a lease for what this node has said after its key was put there (rule 12). Raises NotPermitted.
+        """Wait for a lease that answers a heartbeat sent after the key was registered (rule 12). Raises NotPermitted.
 
-        It may have been paused just before that, and barred meanwhile: the cluster has gone on without it then.
+        The node may have been paused just before it registered, and fenced in the meantime. The cluster has then
+        continued without it.
         """
         timing = self.cluster().timing
         renewal = (self.loop.time(), self.loop.create_future())
@@ -142,27 +152,27 @@ class Reservations:
             await asyncio.wait_for(renewal[1], timing.timeout_s)
         except asyncio.TimeoutError:
             raise NotPermitted(
-                f"group {group}: this node has had no new lease since its key is on the disks",
-                "sundog status tells whether it hears the leader",
+                f"group {group}: this node's lease has not been renewed since it registered its key on the disks",
+                "run 'sundog status' to see whether it reaches the leader",
             ) from None
         finally:
             self._renewals.remove(renewal)
 
     async def _look(self, disks: Sequence[str]) -> dict[str, Claim]:
-        """Claim the disks, and do what follows of what was found."""
+        """Claim the disks, log changes, and reset the host if it was fenced. Return the claims by disk."""
         async with self._one:
-            found = await self._claimed(disks)
-        for disk, one in found.items():
-            self._say(disk, one)
-            if one.state in (HELD, OPEN):
+            claims = await self._claimed(disks)
+        for disk, claim in claims.items():
+            self._say(disk, claim)
+            if claim.state in (HELD, OPEN):
                 self._keyed.add(disk)
-            elif one.state == BARRED and disk in self._keyed and self._writers and self.right:
+            elif claim.state == BARRED and disk in self._keyed and self._writers and self.right:
                 self._end(disk)
-        return found
+        return claims
 
     async def _claimed(self, disks: Sequence[str]) -> dict[str, Claim]:
         name = self.cluster().name
-        by = Claimant(
+        claimant = Claimant(
             name,
             scsi.key(name, self.name),
             {node: scsi.key(name, node) for node in self.members()},
@@ -171,34 +181,37 @@ class Reservations:
         )
         outcomes: Mapping[str, Union[Claim, FenceFailed]]
         try:
-            outcomes = await in_thread(self.loop, lambda: claim_all(disks, by, WITHIN_S, self.run))
+            outcomes = await in_thread(self.loop, lambda: claim_all(disks, claimant, WITHIN_S, self.run))
         except NoThread as error:
             outcomes = dict.fromkeys(disks, FenceFailed(error.what, error.remedy, error.said))
-        return {
-            disk: one if isinstance(one, Claim) else Claim(SILENT if isinstance(one, NoAnswer) else FAILED, str(one))
-            for disk, one in outcomes.items()
-        }
+        claims = {}
+        for disk, outcome in outcomes.items():
+            if isinstance(outcome, Claim):
+                claims[disk] = outcome
+            else:
+                claims[disk] = Claim(SILENT if isinstance(outcome, NoAnswer) else FAILED, str(outcome))
+        return claims
 
-    def _say(self, disk: str, one: Claim) -> None:
+    def _say(self, disk: str, claim: Claim) -> None:
         before = self._states.get(disk)
-        self._states[disk] = (one.state, one.text)
+        self._states[disk] = (claim.state, claim.text)
         if self._states[disk] == before:
             return
         self.changed()
-        if one.state == HELD:
-            self.tell("SCSI-HELD", "notice", f"disk {disk} is reserved, and this node has its key there")
-        elif one.state == OPEN:
-            self.tell("SCSI-OPEN", "notice", one.text)
+        if claim.state == HELD:
+            self.tell("SCSI-HELD", "notice", f"disk {disk} is reserved, and this node's key is registered on it")
+        elif claim.state == OPEN:
+            self.tell("SCSI-OPEN", "notice", claim.text)
         else:
-            self.tell("SCSI-KEYLESS", "warning", one.text)
+            self.tell("SCSI-KEYLESS", "warning", claim.text)
 
     def _end(self, disk: str) -> None:
-        """Another node has taken our key away, and may start what runs here: it cannot go on here."""
+        """Reset this host. Another node has removed its key, and may start the groups that run here."""
         self.condemn()
         if not self._condemned:
             self._condemned = True
             self.tell(
                 "SCSI-BARRED",
                 "error",
-                f"the key of this node was taken off disk {disk}: it was fenced, and resets itself",
+                f"this node's key was removed from disk {disk}: the node was fenced, and resets itself",
             )

@@ -1,9 +1,12 @@
-"""Passive holders (partitions, witnesses, an ensemble), each in a thread of its own: a slow one delays nobody else.
+"""Talks to one quorum device (disk, witness or ZooKeeper ensemble) in its own thread, so that a slow one delays nothing
+else.
 
-While one exchange runs only the newest of those that wait is kept; the others are answered as failed. One that is not
-over in time is answered as failed, and what it gives later is dropped. The threads do not keep the daemon from ending,
-unless the kernel holds one in a read or write of a raw disk that hangs.
-What a holder has of ours from before is read before the first write, and never overwritten by less (paxos.merged).
+While an exchange runs, only the newest waiting write is kept, and the others are reported as failed. An exchange that
+exceeds its timeout is reported as failed, and its late result is dropped. The threads do not keep the daemon from
+exiting, unless the kernel holds one in a read or write of a hung raw disk.
+
+The worker reads this node's existing block from the device before its first write, and never replaces that block with
+an older one (paxos.merged).
 """
 
 import asyncio
@@ -23,9 +26,14 @@ Answer = Callable[[DiskAnswered], None]
 Tell = Callable[[str, str, str], None]  # code, severity, text
 Outcome = tuple[Optional[tuple[Block, ...]], Optional[SundogError]]
 
+_TITLES = {"disk": "quorum disk", "witness": "witness", "zookeeper": "ZooKeeper ensemble"}
+
 
 class HolderWorker:
-    """One passive holder of the node `me`. `kind`: "disk", "witness" or "zookeeper"; `within_s`: its deadline."""
+    """The worker of node `me` for one quorum device.
+
+    `kind` is "disk", "witness" or "zookeeper", and `within_s` is the timeout of one exchange.
+    """
 
     def __init__(
         self,
@@ -43,34 +51,37 @@ class HolderWorker:
         self.me = me
         self.holder = holder
         self.kind = kind
+        self._title = _TITLES[kind]
         self.passive = passive
         self.within_s = within_s
         self.aliases = aliases
         self.answer = answer
         self.tell = tell
-        self._kept: Optional[Block] = None  # what the holder has of us
+        self._kept: Optional[Block] = None  # this node's block, as the device has it
         self._known = False
         self._orders: "queue.SimpleQueue[Optional[WriteDisk]]" = queue.SimpleQueue()
-        self._running: Optional[WriteDisk] = None  # in the thread now
-        self._answered = False  # the one in the thread was answered as late
+        self._running: Optional[WriteDisk] = None  # the write that the thread is working on
+        self._answered = False  # the running write has already been reported as failed
         self._late: Optional[asyncio.TimerHandle] = None
         self._next: Optional[WriteDisk] = None
-        self._trouble = self._life = ""
+        self._trouble = ""
+        self._life = ""
         self._closed = False
         self._thread = threading.Thread(target=self._work, name=f"{kind}-{holder}", daemon=True)
         self._thread.start()
 
     @property
     def ended(self) -> bool:
-        """Closed, and what it was about has come to its end."""
+        """Whether the worker is closed and its last exchange has finished."""
         return self._closed and not self._thread.is_alive()
 
     def write(self, order: WriteDisk) -> None:
+        """Start a write, or queue it in place of any write that is waiting."""
         if self._running is not None:
-            late = self._next
+            superseded = self._next
             self._next = order
-            if late is not None:
-                self._failed(late, f"slow {self.kind}: overtaken by a newer write")
+            if superseded is not None:
+                self._failed(superseded, f"slow {self.kind}: overtaken by a newer write")
             return
         self._running = order
         self._answered = False
@@ -83,7 +94,7 @@ class HolderWorker:
             self._late.cancel()
         self._orders.put(None)
 
-    # ---- in the thread
+    # ---- in the worker thread
 
     def _work(self) -> None:
         order = self._orders.get()
@@ -106,7 +117,7 @@ class HolderWorker:
         blocks: tuple[Block, ...] = ()
         if block is None or not self._known:
             blocks = self._learned(self.passive.exchange(None))
-        self._known = False  # who may not write now has to read again before it does
+        self._known = False  # a worker that is refused now must read again before it writes
         with self.aliases.using(self.holder, self.passive.life):
             self._known = True
             return blocks if block is None else self._learned(self.passive.exchange(paxos.merged(self._kept, block)))
@@ -116,18 +127,18 @@ class HolderWorker:
         self._kept = next((block for block in blocks if block.writer == self.me), None)
         return blocks
 
-    def _hand_over(self, call: Callable[..., None], *given: object) -> bool:
+    def _hand_over(self, call: Callable[..., None], *args: object) -> bool:
         try:
-            self.loop.call_soon_threadsafe(call, *given)
+            self.loop.call_soon_threadsafe(call, *args)
         except RuntimeError:
-            # The daemon has ended meanwhile.
+            # The daemon has exited in the meantime.
             return False
         return True
 
-    # ---- in the loop
+    # ---- in the event loop
 
     def _broken(self, defect: Exception) -> None:
-        """A defect of ours ends the daemon, as anywhere in the loop."""
+        """Re-raise an unexpected exception of the thread. It ends the daemon, as any exception in the loop does."""
         raise defect
 
     def _is_late(self, order: WriteDisk) -> None:
@@ -140,45 +151,46 @@ class HolderWorker:
         if waiting is not None:
             self._failed(waiting, str(error))
 
-    def _ended(self, order: WriteDisk, outcome: Outcome, life: str) -> None:
+    def _ended(self, order: WriteDisk, outcome: Outcome, store_id: str) -> None:
         if self._closed:
             return
         if self._late is not None:
             self._late.cancel()
         blocks, error = outcome
-        self._running, answered = None, self._answered
+        answered = self._answered
+        self._running = None
         self._say(error)
-        self._look_at(life)
+        self._look_at(store_id)
         waiting = self._next
         self._next = None
         if waiting is not None:
             self.write(waiting)
         if not answered:
-            self.answer(DiskAnswered(self.holder, order.request, blocks, str(error or ""), life))
+            self.answer(DiskAnswered(self.holder, order.request, blocks, str(error or ""), store_id))
 
-    def _failed(self, order: WriteDisk, why: str) -> None:
-        self.answer(DiskAnswered(self.holder, order.request, None, why))
+    def _failed(self, order: WriteDisk, reason: str) -> None:
+        self.answer(DiskAnswered(self.holder, order.request, None, reason))
 
     def _say(self, error: Optional[SundogError]) -> None:
-        trouble = str(error or "")
+        message = str(error or "")
         code = "DISK" if self.kind == "disk" else "HOLDER"
-        if trouble and trouble != self._trouble:
+        if message and message != self._trouble:
             refused = isinstance(error, HolderRefused)
             self.tell(
                 "HOLDER-REFUSED" if refused else f"{code}-FAILED",
                 "error",
-                f"{self.kind} holder {self.holder}: {trouble}",
+                f"{self._title} {self.holder}: {message}",
             )
-        elif self._trouble and not trouble:
-            self.tell(f"{code}-BACK", "notice", f"{self.kind} holder {self.holder} works again")
-        self._trouble = trouble
+        elif self._trouble and not message:
+            self.tell(f"{code}-BACK", "notice", f"{self._title} {self.holder} works again")
+        self._trouble = message
 
-    def _look_at(self, life: str) -> None:
-        if self._life and life and life != self._life:
+    def _look_at(self, store_id: str) -> None:
+        if self._life and store_id and store_id != self._life:
             self.tell(
                 "HOLDER-FORGOT",
                 "warning",
-                f"{self.kind} holder {self.holder} has another life ({life}) than "
-                f"before ({self._life}): its files were lost or replaced, and what it had acknowledged with them",
+                f"{self._title} {self.holder} has a new store ID ({store_id}, was {self._life}): its files were lost "
+                "or replaced, and with them the writes that it had acknowledged",
             )
-        self._life = life or self._life
+        self._life = store_id or self._life

@@ -1,4 +1,4 @@
-"""The passive holders that this node writes to, each with its worker."""
+"""Manages the workers of the quorum devices that this node writes to."""
 
 import asyncio
 from dataclasses import replace
@@ -18,14 +18,14 @@ Make = Callable[[PassiveHolder], HolderWorker]
 
 
 def within_s(cluster: Cluster) -> float:
-    """How long an exchange over the network may take: beyond it another try, or another server, is worth more."""
+    """Return the timeout of an exchange over the network. After it, a retry or another server is more promising."""
     return cluster.timing.timeout_s / 2
 
 
 def passive(holder: PassiveHolder, cluster: Cluster, name: str, key: bytes, anew: bool) -> Passive:
-    """This node's access to `holder`. `anew`: it may be set up empty.
+    """Create this node's client for a quorum device. `anew` allows it to initialise an empty store.
 
-    Raises ConfigProblem when something for it is not installed here.
+    Raises ConfigProblem if software that the device needs is not installed.
     """
     if isinstance(holder, WitnessHolder):
         return Witness(holder.address, holder.port, cluster.name, name, key, within_s(cluster), holder.name)
@@ -37,7 +37,9 @@ def passive(holder: PassiveHolder, cluster: Cluster, name: str, key: bytes, anew
 
 
 def _may_be_new(holder: str, ledger: Ledger) -> bool:
-    """Is nothing lost if the holder begins empty? There is no ledger yet, or quorum was forced without it."""
+    """Return whether the device can start empty without loss: there is no ledger yet, or quorum was forced
+    without it.
+    """
     return ledger.version == 0 or (ledger.forced is not None and holder not in {*ledger.voters, *ledger.next_voters})
 
 
@@ -52,63 +54,67 @@ def maker(
     tell: Tell,
     timing: Callable[[], Timing],
 ) -> Make:
-    """What makes a holder's worker; a disk that hangs is given all of the timeout. Raises ConfigProblem."""
+    """Return a function that creates the worker for a device. Raises ConfigProblem.
+
+    A hung disk gets the whole of `timing.timeout`.
+    """
 
     def make(holder: PassiveHolder) -> HolderWorker:
-        made = passive(holder, replace(cluster, timing=timing()), name, key, _may_be_new(holder.name, ledger()))
-        return HolderWorker(loop, name, holder.name, holder.kind, made, timing().timeout_s, aliases, answer, tell)
+        client = passive(holder, replace(cluster, timing=timing()), name, key, _may_be_new(holder.name, ledger()))
+        return HolderWorker(loop, name, holder.name, holder.kind, client, timing().timeout_s, aliases, answer, tell)
 
     for holder in cluster.holders.values():
         if isinstance(holder, ZooKeeperHolder):
-            passive(holder, cluster, name, key, False).close()  # what it needs is missed now, not at failover
+            # report missing prerequisites now, not during a failover
+            passive(holder, cluster, name, key, False).close()
     return make
 
 
 class Holders:
-    """The workers of all passive holders that this node writes to, each begun when it is needed first."""
+    """The workers of all quorum devices that this node writes to. Each is started on first use."""
 
     def __init__(self, racks: Racks, make: Make) -> None:
         self.racks = racks
         self._make = make
         self._workers: dict[str, tuple[PassiveHolder, HolderWorker]] = {}
-        self._ending: list[tuple[PassiveHolder, HolderWorker]] = []  # closed, and perhaps about something yet
+        self._ending: list[tuple[PassiveHolder, HolderWorker]] = []  # closed, but possibly still in an exchange
         self._needed: Collection[str] = ()
 
     def write(self, order: WriteDisk) -> None:
-        holder = self.racks.known[order.holder]
-        known = self._workers.get(order.holder)
-        if known is None or known[0] != holder:
+        device = self.racks.known[order.holder]
+        entry = self._workers.get(order.holder)
+        if entry is None or entry[0] != device:
             self._end(order.holder)
-            if self._in_use(order.holder, holder):
-                return  # another write may land yet, over a newer one
-            known = self._workers[order.holder] = (holder, self._make(holder))
-        known[1].write(order)
+            if self._in_use(order.holder, device):
+                return  # an earlier write may still complete, and would overwrite a newer one
+            entry = self._workers[order.holder] = (device, self._make(device))
+        entry[1].write(order)
 
     def configured(self, cluster: Cluster) -> None:
-        """Another configuration is in force: its holders are known from now on."""
+        """Register the devices of a newly activated configuration."""
         self.racks.follow(cluster, self._needed)
 
     def keep(self, needed: Collection[str]) -> None:
-        """End the workers of holders that neither the configuration nor the ledger names any more."""
+        """Close the workers of devices that neither the configuration nor the ledger names any longer."""
         if needed is not self._needed:
             self._needed = needed
             for name in set(self._workers) - set(needed):
                 self._end(name)
 
     def _in_use(self, name: str, holder: PassiveHolder) -> bool:
-        """Is a worker of that name, or of another name for the same place, still there?"""
+        """Return whether a worker still runs under this name, or under another name for the same device."""
         others = [*self._ending, *self._workers.values()]
         return any(
-            not worker.ended and (one.name == name or replace(one, name=name) == holder) for one, worker in others
+            not worker.ended and (other.name == name or replace(other, name=name) == holder) for other, worker in others
         )
 
     def _end(self, name: str) -> None:
-        known = self._workers.pop(name, None)
-        if known is not None:
-            known[1].close()
-            self._ending = [one for one in self._ending if not one[1].ended] + [known]
+        entry = self._workers.pop(name, None)
+        if entry is not None:
+            entry[1].close()
+            self._ending = [other for other in self._ending if not other[1].ended] + [entry]
 
     def close(self) -> None:
-        """End all workers; a later write makes a new one, with the timing that is in force then."""
+        """Close all workers. A later write creates a new one, with the timing that is active then."""
         for name in list(self._workers):
             self._end(name)

@@ -1,1 +1,1 @@
-"""The end of a coordinator."""
+"""Hands over a node's groups and vote when its coordinator shuts down. daemon/shutdown.py drives these steps."""

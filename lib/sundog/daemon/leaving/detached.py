@@ -1,4 +1,6 @@
-"""A coordinator ends while its suspended groups run on, and the next takes them back (core/lead/detaching.py)."""
+"""Lets a coordinator exit while its suspended groups keep running, and the next one take them back
+(core/lead/detaching.py).
+"""
 
 import asyncio
 from contextlib import suppress
@@ -13,7 +15,10 @@ _FAILFAST_WITHIN_S = 1.0
 
 
 def runs_on(daemon: Coordinator) -> bool:
-    """May this coordinator end without stopping its groups? One that never had a lease leaves failfast as it was."""
+    """Return whether this coordinator may exit without stopping its groups.
+
+    A coordinator that never had a lease leaves failfast as it was.
+    """
     node = daemon.node
     return (
         node.ledger.is_detached(daemon.name, daemon.boot.boot_id)
@@ -23,7 +28,7 @@ def runs_on(daemon: Coordinator) -> bool:
 
 
 async def detach(daemon: Coordinator) -> None:
-    """Ask for it where all groups here allow it, and wait for the ledger that says so."""
+    """Ask to detach this node if all its groups allow that, and wait until the ledger confirms it."""
     if (
         daemon.leaving
         or daemon.execution.goes_down.is_set()
@@ -37,12 +42,12 @@ async def detach(daemon: Coordinator) -> None:
 
 
 async def _ask(daemon: Coordinator, kind: type[Union[DetachNode, AttachNode]]) -> None:
-    with suppress(NotPermitted):  # the ledger tells what came of it, and it is asked again
+    with suppress(NotPermitted):  # the ledger shows the outcome, and the request is repeated
         await daemon.request(kind(daemon.name, daemon.boot.boot_id, daemon.boot.incarnation))
 
 
 class Attaching:
-    """Tells the leader when failfast holds a deadline again for groups that an earlier run has left running."""
+    """Informs the leader once failfast has a deadline again for the groups that an earlier coordinator left running."""
 
     def __init__(self, daemon: Coordinator) -> None:
         self._daemon = daemon

@@ -1,10 +1,11 @@
-"""When may a node end whose groups have stopped? Not while others that run groups need its vote.
+"""Keeps a coordinator running after its groups have stopped, for as long as nodes with groups need its vote.
 
-The leader knows who answers, and passes votes on where those that serve would lose their majority
+The leader knows which voters are reachable. It reassigns votes if the nodes that run groups would lose quorum
 (core/lead/parting.py).
 
-One of an earlier version knows nothing of that. Then passive holders are taken to be there, and several that end at
-once go in turns, by name, so many at a time as the votes allow; who comes later sees that the others are silent.
+A leader of an earlier version cannot do that. The node then decides by itself, and assumes that the quorum devices are
+reachable. Nodes that shut down together leave in rounds, ordered by name, with as many in a round as the votes allow. A
+node of a later round sees that the earlier ones are silent.
 """
 
 import asyncio
@@ -17,12 +18,15 @@ from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.leaving.handover import hand_over
 from sundog.errors import NotPermitted
 
-_SEEN_SILENT = 1.2  # of L: after that a node that has ended is known to be silent
-_ANSWERS_WITHIN = 2  # L: after that without a leader nobody has a lease that could be lost
+_SEEN_SILENT = 1.2  # times timing.timeout: after that, a node that has exited is known to be silent
+_ANSWERS_WITHIN = 2  # times timing.timeout: after that long without a leader, no node has a lease to lose
 
 
 class Around(NamedTuple):
-    """What a node knows when it has nothing left to stop. `owners` have groups; `sets`: who votes, with lives."""
+    """A node's view of the cluster once it has nothing left to stop.
+
+    `owners` are the nodes that have groups, and `sets` are the voter sets with their store IDs.
+    """
 
     name: str
     nodes: AbstractSet[str]
@@ -32,50 +36,53 @@ class Around(NamedTuple):
 
     @property
     def others(self) -> AbstractSet[str]:
-        """Those that run groups yet, and are heard."""
+        """The other nodes that still run groups and are not silent."""
         return self.owners - self.silent - {self.name}
 
 
-def is_needed(here: Around) -> bool:
-    """Would those with groups lose their majority without this node?"""
+def is_needed(view: Around) -> bool:
+    """Return whether the nodes with groups would lose quorum without this node."""
     return (
-        bool(here.others)
-        and any(here.name in one for one in here.sets)
-        and not voters.possible(here.sets, {here.name, *here.silent})
+        bool(view.others)
+        and any(view.name in voter_set for voter_set in view.sets)
+        and not voters.possible(view.sets, {view.name, *view.silent})
     )
 
 
-def turn(here: Around) -> int:
-    """How many rounds of others go first; 0 where nobody with groups is left."""
-    if not here.others:
+def turn(view: Around) -> int:
+    """Return how many rounds of other nodes leave before this one; 0 if no other node has groups."""
+    if not view.others:
         return 0
-    spare = min((len(set(one) - here.silent) - voters.majority(one) for one in here.sets), default=0)
-    voting = {node for one in here.sets for node in one}.intersection(here.nodes)
-    leaving = sorted((voting - here.silent - here.others) | {here.name})
-    return leaving.index(here.name) // max(1, spare)
+    spare = min((len(set(voter_set) - view.silent) - voters.majority(voter_set) for voter_set in view.sets), default=0)
+    voting = {node for voter_set in view.sets for node in voter_set}.intersection(view.nodes)
+    leaving = sorted((voting - view.silent - view.others) | {view.name})
+    return leaving.index(view.name) // max(1, spare)
 
 
 async def vote_on(daemon: Coordinator) -> None:
-    """Until nobody needs this node's vote; for half of protection.shutdown at most."""
+    """Return when no node needs this node's vote, or at the latest after half of `protection.shutdown`."""
     until = daemon.loop.time() + daemon.cluster.protection.shutdown_s / 2
-    told = False
+    logged = False
     while _around(daemon).owners and daemon.loop.time() < until:
-        await hand_over(daemon)  # what it was given just then
+        await hand_over(daemon)  # a group may just have been assigned to this node
         try:
-            why = await _wait_for(daemon)
+            reason = await _wait_for(daemon)
         except NotPermitted:
             await _vote_in_turn(daemon, until)
             return
-        if not why:
+        if not reason:
             return
-        if not told:
-            told = True
-            daemon.tell("VOTE-NEEDED", "warning", f"{daemon.name} goes on voting for now: {why}")
+        if not logged:
+            logged = True
+            daemon.tell("VOTE-NEEDED", "warning", f"{daemon.name} delays its shutdown to keep voting: {reason}")
         await asyncio.sleep(daemon.cluster.timing.beat_s)
 
 
 async def _wait_for(daemon: Coordinator) -> Optional[str]:
-    """Why the leader wants this node to wait. Raises NotPermitted where that is of an earlier version."""
+    """Return why the leader wants this node to wait, if it does.
+
+    Raises NotPermitted if the leader has an earlier version.
+    """
     while True:
         try:
             answer = await asyncio.wait_for(
@@ -88,14 +95,14 @@ async def _wait_for(daemon: Coordinator) -> Optional[str]:
 
 
 async def _vote_in_turn(daemon: Coordinator, until: float) -> None:
-    """By what this node knows itself."""
+    """Wait for this node's round, and then until its own view shows that its vote is not needed."""
     await _until(daemon, lambda: False, turn(_around(daemon)) * _SEEN_SILENT * daemon.cluster.timing.timeout_s)
     if is_needed(_around(daemon)):
         daemon.tell(
             "VOTE-NEEDED",
             "warning",
-            f"{daemon.name} goes on voting: the nodes that have groups yet would "
-            "lose their majority, and reset themselves",
+            f"{daemon.name} delays its shutdown to keep voting: the nodes that still have groups would lose quorum and "
+            "reset themselves",
         )
         await _until(daemon, lambda: not is_needed(_around(daemon)), until - daemon.loop.time())
 
@@ -111,8 +118,8 @@ def _around(daemon: Coordinator) -> Around:
     return Around(daemon.name, set(daemon.cluster.nodes), daemon.node.voting.electorate(), silent, owners)
 
 
-async def _until(daemon: Coordinator, claim: Callable[[], bool], within_s: float) -> None:
-    """What the cluster knows changes with frames of others, which tell nobody: look several times a beat."""
-    until = daemon.loop.time() + within_s
-    while not claim() and daemon.loop.time() < until:
+async def _until(daemon: Coordinator, condition: Callable[[], bool], timeout_s: float) -> None:
+    """Poll `condition` several times per heartbeat interval. Incoming frames change it without any notification."""
+    until = daemon.loop.time() + timeout_s
+    while not condition() and daemon.loop.time() < until:
         await asyncio.sleep(daemon.cluster.timing.beat_s / 4)

@@ -1,8 +1,8 @@
-"""The groups of a node whose coordinator ends go to other nodes, or stop, with the cluster's knowledge.
+"""Asks the leader to move or stop the groups of a node whose coordinator shuts down.
 
-Where the host goes down everything stops. Where the coordinator alone is disabled nothing is forced: a group that
-somebody uses stays online, and the coordinator with it, which says what it waits for and tries again. Suspended groups
-run on without it (detached.py).
+If the host shuts down, all groups stop. If only the coordinator is disabled, nothing is forced: a group with blocking
+processes stays online, and the coordinator keeps running, reports what it waits for, and retries. Suspended groups keep
+running without a coordinator (detached.py).
 """
 
 import asyncio
@@ -20,7 +20,7 @@ from sundog.daemon.leaving.detached import detach, runs_on
 from sundog.errors import NotPermitted
 
 _ANSWER_WITHIN_S = 5.0
-_KNOWN_AFTER_S = 3.0  # what the leader has accepted is in this node's ledger
+_KNOWN_AFTER_S = 3.0  # after this time, a request that the leader has accepted is in this node's ledger
 _FIRST_PAUSE_S = 5.0
 _LONGEST_PAUSE_S = 60.0
 _ASK_AGAIN_S = 1.0
@@ -30,26 +30,30 @@ _CURRENT_WITHIN_BEATS = 4
 async def unless_called_off(
     daemon: Coordinator, end: Coroutine[Any, Any, None], disabled: Callable[[], Awaitable[bool]]
 ) -> None:
-    """Carry out the end, or give it up: the coordinator is enabled again while it waits for who uses a group."""
-    ending = asyncio.ensure_future(end)
+    """Run the shutdown `end`. Cancel it if the coordinator is enabled again while it waits for blocking processes."""
+    task = asyncio.ensure_future(end)
     try:
-        while not (await asyncio.wait({ending}, timeout=_ASK_AGAIN_S))[0]:
+        while not (await asyncio.wait({task}, timeout=_ASK_AGAIN_S))[0]:
             if daemon.pending and not await disabled() and daemon.pending:
                 daemon.tell(
                     "END-CALLED-OFF",
                     "notice",
-                    "the coordinator is enabled again: what runs here goes on, and SMF starts a new coordinator for it",
+                    "the coordinator was enabled again: its groups keep running, and SMF starts a new coordinator "
+                    "for them",
                 )
                 return
-        ending.result()
+        task.result()
     finally:
-        ending.cancel()
+        task.cancel()
 
 
 async def hand_over(daemon: Coordinator) -> None:
-    """Until the ledger has nothing of this boot, or nobody takes requests: what is left is for the daemon to stop."""
+    """Hand over groups until the ledger assigns none to this boot, or no leader accepts requests.
+
+    The daemon itself stops any group that is left.
+    """
     pause_s = _FIRST_PAUSE_S
-    said = ""
+    last_logged = ""
     while not runs_on(daemon):
         groups = sorted(daemon.node.ledger.held(daemon.name, daemon.boot.boot_id))
         if not groups or not all(await asyncio.gather(*(_let_go(daemon, group) for group in groups))):
@@ -58,21 +62,21 @@ async def hand_over(daemon: Coordinator) -> None:
         if runs_on(daemon):
             break
         held = daemon.node.ledger.held(daemon.name, daemon.boot.boot_id)
-        used = [
+        blocked = [
             f"{name}: {_suspended(daemon, name) or entry.why}" for name, entry in sorted(held.items()) if name in groups
         ]
-        if used and daemon.leaving:
-            break  # nothing of it runs here, and failfast is not asked any more
-        if used:
-            daemon.pending = f"its coordinator is disabled, and ends when these can stop: {'; '.join(used)}"
-            if daemon.pending != said:
-                said = daemon.pending
+        if blocked and daemon.leaving:
+            break  # none of them runs here, and failfast is no longer contacted
+        if blocked:
+            daemon.pending = f"its coordinator is disabled, and exits when these groups can stop: {'; '.join(blocked)}"
+            if daemon.pending != last_logged:
+                last_logged = daemon.pending
                 daemon.tell(
                     "END-WAITS",
                     "warning",
-                    f"{said}; to stop a group all the same: sundog group offline {groups[0]} --force",
+                    f"{last_logged}; to force a group to stop, run 'sundog group offline {groups[0]} --force'",
                 )
-            # Nothing hangs: who uses a group has all the time.
+            # Waiting for blocking processes is not a hang, so extend the shutdown deadline.
             daemon.orders.stop_by(daemon.loop.time() + pause_s + time_limits.shutdown_s(daemon.cluster))
             await _pause(daemon, pause_s)
             pause_s = min(2 * pause_s, _LONGEST_PAUSE_S)
@@ -95,14 +99,17 @@ async def await_current_ledger(daemon: Coordinator) -> None:
 
 
 async def _pause(daemon: Coordinator, pause_s: float) -> None:
-    """Shorter where the host goes down meanwhile."""
-    with_host = asyncio.ensure_future(daemon.execution.goes_down.wait())
-    await asyncio.wait({with_host}, timeout=pause_s)
-    with_host.cancel()
+    """Wait for `pause_s`, or until the host begins to shut down."""
+    host_shutdown = asyncio.ensure_future(daemon.execution.goes_down.wait())
+    await asyncio.wait({host_shutdown}, timeout=pause_s)
+    host_shutdown.cancel()
 
 
 async def _let_go(daemon: Coordinator, group: str) -> bool:
-    """Ask for its move or stop, and wait until that is over, or was given up; False: nobody takes the request."""
+    """Request the group's move or stop, and wait until that has finished or was aborted.
+
+    Return False if no leader accepts the request.
+    """
     before = _entry(daemon, group)
     if _suspended(daemon, group):
         return True
@@ -111,45 +118,48 @@ async def _let_go(daemon: Coordinator, group: str) -> bool:
             await _ask(daemon, group)
         except (NotPermitted, asyncio.TimeoutError) as error:
             if _entry(daemon, group) != before:
-                return True  # something else has moved it meanwhile: look again
+                return True  # something else has changed the group in the meantime, so the caller checks again
             if not daemon.leaving:
                 daemon.tell(
-                    "NOT-HANDED-OVER", "notice", f"group {group} only stops: {error or 'no leader answers'}", group
+                    "NOT-HANDED-OVER",
+                    "notice",
+                    f"group {group} is stopped without a switchover: {error or 'the leader does not reply'}",
+                    group,
                 )
             return False
-    known_at = daemon.loop.time() + _KNOWN_AFTER_S
+    current_at = daemon.loop.time() + _KNOWN_AFTER_S
     while True:
         entry = _entry(daemon, group)
         if not entry.is_with(daemon.name, daemon.boot.boot_id):
             return True
         if entry.state == STOP_FAILED:
             return not daemon.execution.goes_down.is_set()
-        kept = entry != before and entry.cause.code == codes.STOP_ABORTED
-        if entry.state != STOPPING and (kept or daemon.loop.time() >= known_at):
+        is_aborted = entry != before and entry.cause.code == codes.STOP_ABORTED
+        if entry.state != STOPPING and (is_aborted or daemon.loop.time() >= current_at):
             return True
-        if daemon.node.leader is None and daemon.loop.time() >= known_at:
+        if daemon.node.leader is None and daemon.loop.time() >= current_at:
             return False
         await asyncio.sleep(daemon.cluster.timing.beat_s / 4)
 
 
 async def _ask(daemon: Coordinator, group: str) -> None:
-    """Raises NotPermitted or TimeoutError."""
+    """Request a graceful handover, or a forced one if the host shuts down. Raises NotPermitted or TimeoutError."""
     if not daemon.execution.goes_down.is_set():
         try:
             await asyncio.wait_for(daemon.request(HandOverGroup(group)), _ANSWER_WITHIN_S)
             return
         except NotPermitted as refused:
             if refused.code != codes.UNKNOWN_REQUEST:
-                raise  # else the leader is of an earlier version
+                raise  # otherwise the leader has an earlier version, which only knows the forced handover
     await asyncio.wait_for(daemon.request(HandOverGroup(group, force=True)), _ANSWER_WITHIN_S)
 
 
 def _suspended(daemon: Coordinator, group: str) -> str:
-    """Why a group runs on here, and its coordinator with it, unless the host goes down."""
-    one = suspended(daemon.node.ledger.upkeep, group)
-    if one is None or daemon.leaving or daemon.execution.goes_down.is_set():
+    """Return the suspension that keeps a group running here, or "". It does not count if the host shuts down."""
+    suspension = suspended(daemon.node.ledger.upkeep, group)
+    if suspension is None or daemon.leaving or daemon.execution.goes_down.is_set():
         return ""
-    return whys.objection(Cause(codes.SUSPENDED, detail=str(one)))
+    return whys.objection(Cause(codes.SUSPENDED, detail=str(suspension)))
 
 
 def _entry(daemon: Coordinator, group: str) -> GroupEntry:

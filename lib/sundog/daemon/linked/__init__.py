@@ -1,1 +1,1 @@
-"""Cluster links: named events between clusters, delivered at least once and carried out once."""
+"""Named events between clusters (`cluster_links`), which are delivered at least once and carried out once."""

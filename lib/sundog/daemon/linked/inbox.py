@@ -1,4 +1,4 @@
-"""Carries out the events of other clusters, once for each group, on the host that runs the group.
+"""Carries out the events of remote clusters, once for each group, on the node that runs the group.
 
 The owner asks all members whether the event was begun before, records it on all of them, and only then acts. An action
 that a crash interrupts is reported and not repeated.
@@ -35,7 +35,7 @@ class Inbox:
         self._locks: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     async def take(self, event: Event) -> Result:
-        """On any host: pass it to the owner of each group."""
+        """Forward an event to the owner of each of its groups, and return the combined result. Any node can do this."""
         reaction = self._reaction(event.sender, event.name)
         if reaction is None:
             return Result(FAILED, f"cluster {event.to} has no {event.name} under cluster_links.{event.sender}.receive")
@@ -45,11 +45,11 @@ class Inbox:
                 for group in reaction.groups
             )
         )
-        state = next(state for state in (WAITING, FAILED, DONE) if any(one.state == state for one in results))
+        state = next(state for state in (WAITING, FAILED, DONE) if any(result.state == state for result in results))
         return Result(
             state,
-            shorten_message("; ".join(one.text for one in results if one.state == state), 1000),
-            all(one.repeated for one in results),
+            shorten_message("; ".join(result.text for result in results if result.state == state), 1000),
+            all(result.repeated for result in results),
         )
 
     async def _pass_on(self, record: Record) -> Result:
@@ -64,13 +64,14 @@ class Inbox:
             return Result(WAITING, error.what)
 
     async def carry_out(self, record: Record) -> Result:
+        """Carry out an event for one group on this node, unless it was begun before."""
         async with self._locks[record.group]:
             try:
-                known = self.records.like(record) or await self._known_elsewhere(record)
-                if known is not None and known.state == BEGUN:
-                    return Result(FAILED, f"{known.text}, and interrupted; it is not repeated")
-                if known is not None:
-                    return Result(known.state, known.text, repeated=True)
+                existing = self.records.like(record) or await self._known_elsewhere(record)
+                if existing is not None and existing.state == BEGUN:
+                    return Result(FAILED, f"{existing.text}, but interrupted; it is not repeated")
+                if existing is not None:
+                    return Result(existing.state, existing.text, repeated=True)
                 reaction = self._ready(record)
                 begun = record._replace(state=BEGUN, text=f"begun for {record.group} on {self._daemon.name}")
                 await self.records.put(begun)
@@ -78,37 +79,37 @@ class Inbox:
                 return Result(WAITING, str(error))
             await self._share(begun)
             result = await self._act(record, reaction)
-            said = f"event {record.event} of cluster {record.link}: {result.text}"
+            message = f"event {record.event} of cluster {record.link}: {result.text}"
             if result.state == DONE:
-                self._daemon.tell("EVENT-DONE", "notice", said, record.group)
+                self._daemon.tell("EVENT-DONE", "notice", message, record.group)
             else:
-                self._daemon.tell("EVENT-FAILED", "error", said, record.group)
+                self._daemon.tell("EVENT-FAILED", "error", message, record.group)
             ended = record._replace(state=result.state, text=result.text)
             await self.records.remember(ended)
             await self._share(ended)
             return result
 
     def _reaction(self, link: str, event: str) -> Optional[Reaction]:
-        found = self._daemon.cluster.cluster_links.get(link)
-        return found.receive.get(event) if found else None
+        remote = self._daemon.cluster.cluster_links.get(link)
+        return remote.receive.get(event) if remote else None
 
     def _entry(self, group: str) -> GroupEntry:
         return self._daemon.node.ledger.groups.get(group, GroupEntry())
 
     def _responsible(self, group: str) -> Optional[str]:
-        """The leader answers for a group that is offline."""
+        """Return the group's owner, or the leader if the group is offline."""
         entry = self._entry(group)
         return self._daemon.node.leader if entry.state == OFFLINE else entry.owner
 
     def _ready(self, record: Record) -> Reaction:
-        """Raises SundogError if this host may not act now."""
+        """Return the configured reaction to the event. Raises SundogError if this node may not act now."""
         daemon = self._daemon
         group = record.group
         entry = self._entry(group)
         track = daemon.execution.tracks.get(group)
         reaction = self._reaction(record.link, record.event)
         if reaction is None or group not in reaction.groups:
-            raise SundogError(f"{daemon.name} has another configuration")
+            raise SundogError(f"{daemon.name} has a different configuration")
         if daemon.leaving or not daemon.node.leader or self._responsible(group) != daemon.name:
             raise SundogError(f"{daemon.name} cannot act for group {group} now")
         if entry.state != OFFLINE and suspended(daemon.node.ledger.upkeep, group):
@@ -122,13 +123,17 @@ class Inbox:
         return reaction
 
     async def _known_elsewhere(self, record: Record) -> Optional[Record]:
-        """Raises SundogError unless every member answers: the silent one may have carried it out."""
+        """Return another member's record of the event, or None if no member has one.
+
+        Raises SundogError if none was found and a member does not reply, because that member may have carried the event
+        out.
+        """
         answers = (await self._peers.ask_all(_request("find", record), self._peers.up())).values()
-        known = [Record(*answer["record"]) for answer in answers if answer.get("record")]
-        silent = [answer["error"] for answer in answers if not answer["ok"]]
-        if silent and not known:
-            raise SundogError(silent[0])
-        return min(known, key=lambda one: one.state == BEGUN, default=None)
+        records = [Record(*answer["record"]) for answer in answers if answer.get("record")]
+        errors = [answer["error"] for answer in answers if not answer["ok"]]
+        if errors and not records:
+            raise SundogError(errors[0])
+        return min(records, key=lambda candidate: candidate.state == BEGUN, default=None)
 
     async def _share(self, record: Record) -> None:
         await self._peers.ask_all(
@@ -136,40 +141,46 @@ class Inbox:
         )
 
     async def _act(self, record: Record, reaction: Reaction) -> Result:
-        what = (
+        action = (
             f"the restart of {record.group}.{reaction.restart}"
             if reaction.restart
             else f"the command for {record.group}"
         )
         try:
-            self._ready(record)  # Recording it has taken time.
+            self._ready(record)  # Check again, because recording the event took time.
             if self._entry(record.group).state == OFFLINE:
                 return Result(DONE, f"group {record.group} is offline: nothing to do")
-            wrong = await (
+            failure = await (
                 self._restart(record, reaction.restart) if reaction.restart else self._run(record, reaction.run)
             )
         except SundogError as error:
-            wrong = str(error)
+            failure = str(error)
         return (
-            Result(FAILED, f"{what} failed on {self._daemon.name}: {wrong}")
-            if wrong
-            else Result(DONE, f"{what} is done on {self._daemon.name}")
+            Result(FAILED, f"{action} failed on {self._daemon.name}: {failure}")
+            if failure
+            else Result(DONE, f"{action} is done on {self._daemon.name}")
         )
 
     async def _run(self, record: Record, command: str) -> str:
-        told = {"LINK": record.link, "EVENT": record.event, "EVENT_ID": record.id, "GROUP": record.group}
-        argv = ["/usr/bin/env", *(f"SUNDOG_{name}={value}" for name, value in told.items()), "/bin/sh", "-c", command]
-        done: Done = await in_thread(self._daemon.loop, partial(run, argv, timeout_s=ACTS_WITHIN_S, most=1 << 20))
-        if done.timed_out:
-            return f"it did not end within {ACTS_WITHIN_S:g} s"
-        return "" if done.ok else clean(f"status {done.rc} {done.last_line or ''}", 300)
+        variables = {"LINK": record.link, "EVENT": record.event, "EVENT_ID": record.id, "GROUP": record.group}
+        argv = [
+            "/usr/bin/env",
+            *(f"SUNDOG_{name}={value}" for name, value in variables.items()),
+            "/bin/sh",
+            "-c",
+            command,
+        ]
+        result: Done = await in_thread(self._daemon.loop, partial(run, argv, timeout_s=ACTS_WITHIN_S, most=1 << 20))
+        if result.timed_out:
+            return f"it did not finish within {ACTS_WITHIN_S:g} s"
+        return "" if result.ok else clean(f"status {result.rc} {result.last_line or ''}", 300)
 
     async def _restart(self, record: Record, resource: str) -> str:
         ended = self._daemon.asked_restarts.begin(
             record.group, self._entry(record.group).epoch, resource, f"event {record.event} of cluster {record.link}"
         )
         await asyncio.wait([ended], timeout=ACTS_WITHIN_S)
-        return ended.result() if ended.done() else f"it did not end within {ACTS_WITHIN_S:g} s"
+        return ended.result() if ended.done() else f"it did not finish within {ACTS_WITHIN_S:g} s"
 
 
 def _request(step: str, record: Record) -> Answer:

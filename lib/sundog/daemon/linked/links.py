@@ -1,4 +1,4 @@
-"""The parts of this host's cluster links, put together; follows the daemon's events and its ledger."""
+"""Connects the inbox, the outbox and the listener to the coordinator's events and to its ledger."""
 
 import os
 import time
@@ -22,7 +22,10 @@ class ClusterLinks:
         self._listener = Listener(daemon, self.inbox.take)
 
     def follow(self, event: events.Event) -> None:
-        """Called after each step of the core."""
+        """Start listening and sending when configured, and queue the events of a ledger change.
+
+        Call after each step of the core.
+        """
         daemon = self._daemon
         before = self._ledger
         self._ledger = daemon.node.ledger
@@ -31,7 +34,7 @@ class ClusterLinks:
             self.outbox.resume()
         if self._ledger is before or not daemon.cluster.cluster_links:
             return
-        # A host that was out learns of old changes, which the others have sent.
+        # A node that rejoins sees old changes, whose events the other nodes have already sent.
         if all(is_member(daemon.name, daemon.boot.boot_id, ledger) for ledger in (before, self._ledger)):
             for record in triggered(daemon.cluster.cluster_links, before, self._ledger, time.time()):
                 daemon.begin(self.outbox.add(record, at_once=daemon.node.leader == daemon.name))

@@ -1,4 +1,4 @@
-"""Takes the events of other clusters on every host, and checks their signatures."""
+"""Accepts the events of remote clusters on every node, and checks their signatures."""
 
 import asyncio
 import errno
@@ -14,7 +14,7 @@ BIND_AGAIN_S = 2.0
 MOST_AT_ONCE = 64
 _MOST_TOLD = 16
 
-#: An address and a port; None: all addresses of the host.
+#: An address and a port. The address None stands for all addresses of the host.
 Seat = tuple[Optional[str], int]
 
 
@@ -29,7 +29,7 @@ class Listener:
         self._runs = False
 
     def follow(self) -> None:
-        """Begin to listen, if the configuration wants it."""
+        """Start listening if the configuration has events to receive."""
         if not self._runs and self._seats():
             self._runs = True
             self._daemon.begin(self._listen())
@@ -46,26 +46,26 @@ class Listener:
 
     async def _listen(self) -> None:
         try:
-            while seats := self._seats():
-                for seat in self._servers.keys() - seats:
-                    self._servers.pop(seat).close()
-                for seat in seats - self._servers.keys():
-                    await self._bind(seat)
+            while endpoints := self._seats():
+                for endpoint in self._servers.keys() - endpoints:
+                    self._servers.pop(endpoint).close()
+                for endpoint in endpoints - self._servers.keys():
+                    await self._bind(endpoint)
                 await asyncio.sleep(BIND_AGAIN_S)
         finally:
             self._runs = False
             while self._servers:
                 self._servers.popitem()[1].close()
 
-    async def _bind(self, seat: Seat) -> None:
+    async def _bind(self, endpoint: Seat) -> None:
         try:
-            self._servers[seat] = await asyncio.start_server(
-                lambda *line: self._daemon.begin(self._client(*line)), *seat, limit=wire.LONGEST_LINE
+            self._servers[endpoint] = await asyncio.start_server(
+                lambda *line: self._daemon.begin(self._client(*line)), *endpoint, limit=wire.LONGEST_LINE
             )
         except OSError as error:
-            # An address that is not here is another host's, or comes later.
+            # An address that is missing here belongs to another node, or is configured later.
             if error.errno in (errno.EADDRINUSE, errno.EACCES):
-                self._once(f"no event can be taken on port {seat[1]}: {error.strerror}")
+                self._once(f"cannot listen for events on port {endpoint[1]}: {error.strerror}")
 
     async def _client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         address = caller(writer)
@@ -88,7 +88,7 @@ class Listener:
             writer.close()
 
     def _key(self, event: wire.Event, greeting: bytes, line: bytes) -> bytes:
-        """The key that signed it. Raises SundogError."""
+        """Check the event's signature, and return the key of its sender. Raises SundogError."""
         link = self._daemon.cluster.cluster_links.get(event.sender)
         if link is None or event.to != self._daemon.cluster.name:
             raise SundogError(f"there is no link from cluster {event.sender} to {event.to} here")

@@ -1,7 +1,7 @@
-"""Sends events to other clusters, in order for each link, until they are answered.
+"""Sends events to remote clusters, in order for each cluster, until each event has a final result.
 
-Every host keeps every event under the same id. One sends at once and the others later, so the loss of a host loses no
-event. The receiver recognises the repetitions.
+Every node stores every event under the same ID. One node sends it at once and the others later, so the loss of a node
+loses no event. The receiver recognises the duplicates.
 """
 
 import asyncio
@@ -24,7 +24,10 @@ MOST_WAITING = 500
 
 
 def triggered(links: Mapping[str, ClusterLink], before: Ledger, after: Ledger, now: float) -> Iterator[Record]:
-    """The events of a change of the ledger. The boot id keeps ids apart when a cluster is made anew. Pure."""
+    """Yield the events that a change of the ledger triggers. Pure.
+
+    The boot ID keeps event IDs unique when a cluster is created anew.
+    """
     for link in links.values():
         for name, trigger in link.send.items():
             old, new = (ledger.groups.get(trigger.group, GroupEntry()) for ledger in (before, after))
@@ -37,11 +40,12 @@ class Outbox:
     def __init__(self, daemon: Coordinator, records: Records) -> None:
         self._daemon = daemon
         self.records = records
-        self._wakes: dict[str, asyncio.Event] = {}  # by link, while its events are being sent
-        self._standby: dict[str, float] = {}  # by record: another host sends it until then
-        self._answered: dict[str, str] = {}  # by link: the address to try first
+        self._wakes: dict[str, asyncio.Event] = {}  # by remote cluster, while its events are being sent
+        self._standby: dict[str, float] = {}  # by record: until then, sending is left to another node
+        self._answered: dict[str, str] = {}  # by remote cluster: the address to try first
 
     async def add(self, record: Record, at_once: bool) -> None:
+        """Queue an event, unless it is known. Without `at_once`, it is sent after STANDBY_S."""
         if self.records.like(record) is None:
             if not at_once:
                 self._standby[record.key] = self._daemon.loop.time() + STANDBY_S
@@ -49,10 +53,12 @@ class Outbox:
             self.resume()
 
     def waiting(self, link: str) -> list[Record]:
-        return [one for one in self.records.all() if one.link == link and one.state == WAITING]
+        """Return the undelivered events for a remote cluster, oldest first."""
+        return [item for item in self.records.all() if item.link == link and item.state == WAITING]
 
     def resume(self) -> None:
-        for link in {one.link for one in self.records.all() if one.state == WAITING}:
+        """Start or wake a sender task for each remote cluster that has waiting events."""
+        for link in {item.link for item in self.records.all() if item.state == WAITING}:
             if link not in self._wakes:
                 self._wakes[link] = asyncio.Event()
                 self._daemon.begin(self._send_all(link))
@@ -63,8 +69,8 @@ class Outbox:
         wake = self._wakes[link]
         while waiting := self.waiting(link):
             wake.clear()
-            # An event that is due takes those before it along.
-            pause_s = min(self._standby.get(one.key, 0.0) for one in waiting) - self._daemon.loop.time()
+            # When any event is due, the events before it are sent too.
+            pause_s = min(self._standby.get(item.key, 0.0) for item in waiting) - self._daemon.loop.time()
             if pause_s <= 0:
                 failures = 0 if await self._send(waiting[0]) else failures + 1
                 pause_s = PAUSES_S[min(failures, len(PAUSES_S)) - 1] if failures else 0
@@ -75,20 +81,20 @@ class Outbox:
         del self._wakes[link]
 
     async def _send(self, record: Record) -> bool:
-        """Is it over?"""
+        """Try to deliver one event. Return whether its result is final."""
         result = await self._result(record, self._daemon.cluster.cluster_links.get(record.link))
         if result[:2] != (record.state, record.text):
             await self.records.remember(record._replace(state=result.state, text=result.text))
-        said = f"event {record.event} for cluster {record.link}: {result.text}"
+        message = f"event {record.event} for cluster {record.link}: {result.text}"
         if result.state == WAITING:
             if not record.text and record.key not in self._standby:
-                self._daemon.tell("EVENT-WAITS", "warning", said)
+                self._daemon.tell("EVENT-WAITS", "warning", message)
             return False
         self._standby.pop(record.key, None)
         if not result.repeated and result.state == DONE:
-            self._daemon.tell("EVENT-SENT", "notice", said)
+            self._daemon.tell("EVENT-SENT", "notice", message)
         elif not result.repeated:
-            self._daemon.tell("EVENT-FAILED", "error", said)
+            self._daemon.tell("EVENT-FAILED", "error", message)
         return True
 
     async def _result(self, record: Record, link: Optional[ClusterLink]) -> Result:
@@ -99,7 +105,7 @@ class Outbox:
         event = wire.Event(self._daemon.cluster.name, link.name, record.event, record.id)
         deferred = None
         error = ""
-        for address in sorted(link.addresses, key=lambda one: one != self._answered.get(record.link)):
+        for address in sorted(link.addresses, key=lambda item: item != self._answered.get(record.link)):
             try:
                 result = await wire.send(address, link.port, load_key(link.key_file), event)
             except SundogError as failure:
@@ -108,5 +114,5 @@ class Outbox:
             if result.state != WAITING:
                 self._answered[link.name] = address
                 return result
-            deferred = deferred or result  # That host may be cut off from its cluster.
+            deferred = deferred or result  # That node may be cut off from its cluster, so try the next.
         return deferred or Result(WAITING, error)

@@ -1,4 +1,7 @@
-"""Events that this host has to send, has sent, or knows to be carried out: a file each, which outlives a reset."""
+"""Stores the events that this node has to send, has sent, or knows to be carried out.
+
+Each has a file, and so survives a reset.
+"""
 
 import asyncio
 import contextlib
@@ -14,7 +17,7 @@ from sundog.daemon.linked.wire import WAITING
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 
-#: Longer than a sender tries, so that a repeated event is recognised.
+#: Longer than a sender keeps trying, so that a repeated event is recognised.
 KEPT_S = 3 * 86400.0
 MOST = 2000
 
@@ -23,7 +26,7 @@ class Record(NamedTuple):
     link: str
     event: str
     id: str
-    group: str  # for which it was carried out; "" at the sender
+    group: str  # the group for which the event was carried out; "" at the sender
     time: float  # seconds since 1970
     state: str = WAITING
     text: str = ""
@@ -48,24 +51,27 @@ class Records:
         return sorted(self._known.values(), key=lambda record: record.time)
 
     def like(self, record: Record) -> Optional[Record]:
+        """Return the stored record of the same event and group, if there is one."""
         return self._known.get(record.key)
 
     async def put(self, record: Record) -> None:
-        """Raises SundogError if it is not on disk; it is not known then."""
+        """Store a record, and delete old ones. If it cannot be written, raise SundogError and do not keep it."""
         async with self._writing:
-            every = self.all()
-            over = [one for one in every if one.state != WAITING][: max(len(every) - MOST, 0)]
-            old = {one.key for one in (*over, *(one for one in every if one.time < time.time() - KEPT_S))}
+            records = self.all()
+            excess = [other for other in records if other.state != WAITING][: max(len(records) - MOST, 0)]
+            expired = {
+                other.key for other in (*excess, *(other for other in records if other.time < time.time() - KEPT_S))
+            }
             try:
-                await in_thread(asyncio.get_running_loop(), partial(self._write, record, sorted(old)))
+                await in_thread(asyncio.get_running_loop(), partial(self._write, record, sorted(expired)))
             except OSError as error:
-                raise SundogError(f"{self._folder}: {error.strerror}", "df -h tells whether there is room") from None
-            for key in old:
+                raise SundogError(f"{self._folder}: {error.strerror}", "check the free space with 'df -h'") from None
+            for key in expired:
                 del self._known[key]
             self._known[record.key] = record
 
     async def remember(self, record: Record) -> None:
-        """As `put`, but memory has to do where the disk is full."""
+        """Store a record like `put`, but keep it in memory if it cannot be written."""
         try:
             await self.put(record)
         except SundogError:

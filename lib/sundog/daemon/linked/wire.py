@@ -1,7 +1,8 @@
-"""One event over TCP, signed with the link's key and not encrypted.
+"""The protocol that carries one event over TCP. Messages are signed with the link's key, and not encrypted.
 
-The receiver sends a fresh nonce. The sender answers with its event, the receiver with the result: each a line of an
-HMAC-SHA256 and JSON. A signature covers the line before it, so nothing can be replayed, and no clocks are compared.
+The receiver sends a fresh nonce. The sender replies with its event, and the receiver with the result. Each of the two
+is one line with an HMAC-SHA256 and JSON. A signature also covers the previous line, so nothing can be replayed, and no
+clocks need to be compared.
 """
 
 import asyncio
@@ -15,7 +16,7 @@ from sundog.errors import SundogError
 from sundog.link.key import accepted
 from sundog.text import clean
 
-#: What became of an event. After WAITING it is sent again.
+#: The results of an event. After WAITING it is sent again.
 DONE = "done"
 FAILED = "failed"
 WAITING = "waiting"
@@ -29,7 +30,7 @@ _CONNECTS_WITHIN_S = 3.0
 class Result(NamedTuple):
     state: str
     text: str
-    repeated: bool = False  # it had been carried out before
+    repeated: bool = False  # the event had been carried out before
 
 
 class Event(NamedTuple):
@@ -44,13 +45,14 @@ def greeting() -> bytes:
 
 
 def signed(key: bytes, before: bytes, body: Mapping[str, Any]) -> bytes:
+    """Return the line that carries `body`, with a signature that also covers the previous line, `before`."""
     text = json.dumps(body).encode() + b"\n"
     return _signature(key, before, text) + b" " + text
 
 
 def is_signed(key: bytes, before: bytes, line: bytes) -> bool:
     signature, _, text = line.partition(b" ")
-    return any(hmac.compare_digest(_signature(one, before, text), signature) for one in accepted(key))
+    return any(hmac.compare_digest(_signature(candidate, before, text), signature) for candidate in accepted(key))
 
 
 def _signature(key: bytes, before: bytes, text: bytes) -> bytes:
@@ -58,10 +60,10 @@ def _signature(key: bytes, before: bytes, text: bytes) -> bytes:
 
 
 def event_of(line: bytes) -> Event:
-    """What the line claims. Raises ValueError."""
+    """Parse the event in a line, without checking its signature. Raises ValueError."""
     body = _body(line)
     if not all(isinstance(body.get(key), str) and ID.fullmatch(body[key]) for key in Event._fields):
-        raise ValueError("it is no event")
+        raise ValueError("the message is not an event")
     return Event(*(body[key] for key in Event._fields))
 
 
@@ -69,25 +71,25 @@ def _body(line: bytes) -> dict[str, Any]:
     try:
         return dict(json.loads(line.partition(b" ")[2]))
     except (TypeError, RecursionError):
-        raise ValueError("it is no JSON object") from None
+        raise ValueError("the message is not a JSON object") from None
 
 
 async def send(address: str, port: int, key: bytes, event: Event) -> Result:
-    """Raises SundogError where no signed result came."""
+    """Send an event and return its result. Raises SundogError if no signed result arrives."""
     try:
         reader, writer = await asyncio.wait_for(
             asyncio.open_connection(address, port, limit=LONGEST_LINE), _CONNECTS_WITHIN_S
         )
         try:
-            line, answer = await _exchange(reader, writer, key, event)
+            line, reply = await _exchange(reader, writer, key, event)
         finally:
             writer.close()
-        if not is_signed(key, line, answer):
+        if not is_signed(key, line, reply):
             raise ValueError(f"no signed answer; is it cluster {event.to}, with a link {event.sender} of the same key?")
-        body = _body(answer)
+        body = _body(reply)
     except (OSError, ValueError, asyncio.TimeoutError) as error:
-        why = os.strerror(error.errno) if isinstance(error, OSError) and error.errno else str(error) or "no answer"
-        raise SundogError(f"{address} port {port}: {why}") from None
+        reason = os.strerror(error.errno) if isinstance(error, OSError) and error.errno else str(error) or "no answer"
+        raise SundogError(f"{address} port {port}: {reason}") from None
     text = clean(str(body.get("text")))
     return Result(body["state"] if body.get("state") in (DONE, FAILED) else WAITING, text, bool(body.get("repeated")))
 
@@ -97,7 +99,7 @@ async def _exchange(
 ) -> tuple[bytes, bytes]:
     greeted = await asyncio.wait_for(reader.readline(), _CONNECTS_WITHIN_S)
     if not greeted.startswith(_GREETING):
-        raise ValueError("what listens there is no cluster link")
+        raise ValueError("the service on that port is not a Sundog cluster link")
     line = signed(key, greeted, {**event._asdict(), "nonce": os.urandom(16).hex()})
     writer.write(line)
     return line, await asyncio.wait_for(reader.readline(), ACTS_WITHIN_S + 60)

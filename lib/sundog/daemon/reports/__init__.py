@@ -1,1 +1,1 @@
-"""Gathers the evidence for the health model (sundog/health) on this node, and exchanges it with the others."""
+"""Gathers this node's evidence for the health model (sundog/health), and exchanges it with the other nodes."""

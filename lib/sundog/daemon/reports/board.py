@@ -1,8 +1,8 @@
-"""The evidence that this node has of all nodes, and the verdict that follows from it. It never waits for a peer.
+"""Holds the health reports of all nodes, and assesses the cluster's health from them. It never waits for a peer.
 
-One node of a partition is the collector: the leader, or without one the first node that is heard. The others send it
-their reports, and get back all reports, its view of the cluster, and the time when each problem began. Each node then
-runs the same model on the same evidence. Instants are seconds of the loop's clock.
+One node of a partition is the collector: the leader, or without a leader the first reachable node by name. The other
+nodes send it their reports. They get back all reports, the collector's view of the cluster, and the time when each
+problem began. Each node then runs the same model on the same evidence. Times are seconds of the event loop's clock.
 """
 
 import time
@@ -25,15 +25,17 @@ from sundog.health.onsets import Onset, Onsets
 from sundog.health.problem import Problem, verdict, worst_first
 from sundog.json_types import Plain
 
-#: A report is repeated this often though it has not changed, and counts as missing after three were lost.
+#: An unchanged report is repeated at this interval, and counts as missing after three were lost.
 REFRESH_S = 10.0
 EXPIRES_S = 3.5 * REFRESH_S
-#: The leader's view takes the longest to make, so statuses in quick succession share it.
+#: The leader's view is the most expensive part, so status requests in quick succession share it.
 _VIEW_LASTS_S = 0.2
 
 
 class Received(NamedTuple):
-    """A node's report. `run` is the incarnation of its coordinator, `daemons` the ages of its daemons at `at`."""
+    """A node's report. `run` is the incarnation of its coordinator, and `daemons` has the ages of its
+    daemons at `at`.
+    """
 
     report: NodeReport
     run: int
@@ -56,7 +58,10 @@ class ReceivedView(NamedTuple):
 
 
 class Board:
-    """`older`: the nodes that have refused an exchange because of their version."""
+    """The evidence that this node has.
+
+    `older` names the nodes that have refused an exchange because of their version.
+    """
 
     def __init__(self, daemon: Coordinator, own: OwnReport, defects: Defects) -> None:
         self._daemon = daemon
@@ -68,7 +73,7 @@ class Board:
         self._reports: dict[str, Received] = {}
         self._view: Optional[ReceivedView] = None
         self._view_made_of: tuple[object, ...] = ()
-        self._newest: dict[str, tuple[int, float]] = {}  # node -> run and clock of its last message
+        self._newest: dict[str, tuple[int, float]] = {}  # node -> incarnation and clock of its last message
         self._onsets = Onsets()
         self._standbys = StandbySearch(self._clock)
         self._latest: Optional[Assessment] = None
@@ -78,17 +83,18 @@ class Board:
         return self._latest or self.assess()
 
     def collector(self) -> str:
+        """Return the node that collects the reports in this partition."""
         node = self._daemon.node
         return node.leader or min(observe.heard_nodes(node, self._clock()), default=self._name)
 
     def assess(self) -> Assessment:
-        """Judge the present state of this node together with what the others have reported."""
+        """Assess the cluster's health from this node's current state and the reports of the other nodes."""
         daemon = self._daemon
         node = self._daemon.node
         now = self._clock()
         self._reports[self._name] = self._own_report(now)
         has_quorum = observe.has_quorum(node, now)
-        reports = {name: one.report for name, one in self._reports.items() if self._is_current(name, one, now)}
+        reports = {name: item.report for name, item in self._reports.items() if self._is_current(name, item, now)}
         evidence = Evidence(
             daemon.settlement.cluster,
             node.ledger,
@@ -110,8 +116,8 @@ class Board:
         defects = self._defects.problems()
         if defects:
             problems = worst_first([*problems, *defects])
-        is_complete = node.leader is not None and not any(one.code == "health-failed" for one in problems)
-        self._onsets.follow((one.key for one in problems), Onset(now, int(time.time())), is_complete)
+        is_complete = node.leader is not None and not any(item.code == "health-failed" for item in problems)
+        self._onsets.follow((item.key for item in problems), Onset(now, int(time.time())), is_complete)
         self._latest = Assessment(evidence, problems)
         return self._latest
 
@@ -125,37 +131,43 @@ class Board:
         return Received(report, self._daemon.boot.incarnation, now, ages)
 
     def _is_current(self, name: str, received: Received, now: float) -> bool:
-        """A report expires, and ends with the run of the coordinator that sent it."""
+        """Return whether a report is still valid: it has not expired, and its coordinator has not restarted."""
         member = self._daemon.node.ledger.members.get(name)
         is_replaced = member is not None and received.run < member.incarnation
         return name == self._name or (now - received.at < EXPIRES_S and not is_replaced)
 
     def _current_view(self, now: float, has_quorum: bool) -> Optional[ClusterView]:
-        """The last leader's view serves through an election, so that problems do not seem to end with it."""
+        """Return the view of the cluster.
+
+        The last leader's view is used during an election, so that problems do not seem to end.
+        """
         node = self._daemon.node
         view = self._view
         if view is not None and (view.is_of_leader != has_quorum or now - view.at >= EXPIRES_S):
             view = None
         is_collector = node.leader == self._name or (not has_quorum and self.collector() == self._name)
         if is_collector:
-            made_of = (node.ledger.version, node.cluster.digest, node.leader)
-            if view is None or made_of != self._view_made_of or now - view.at > _VIEW_LASTS_S:
+            inputs = (node.ledger.version, node.cluster.digest, node.leader)
+            if view is None or inputs != self._view_made_of or now - view.at > _VIEW_LASTS_S:
                 self._view = None  # If no new view can be made, the old one must not be sent as current.
                 view = ReceivedView(observe.cluster_view(node, now, self._without_standby), has_quorum, now)
                 self._view = view
-                self._view_made_of = made_of
+                self._view_made_of = inputs
         elif view is None and not has_quorum:
             return observe.cluster_view(node, now)
         return None if view is None else view.view
 
     def _without_standby(self, cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Mapping[str, str]:
-        """Heartbeats do not tell that a node's failfast hangs, but that node starts no group."""
+        """Return the groups without a standby.
+
+        A node whose failfast hangs starts no group, though its heartbeats do not show that.
+        """
         now = self._clock()
         unable = {
             name: "its failfast does not answer"
-            for name, one in self._reports.items()
-            if self._is_current(name, one, now)
-            and any(problem.code == "failfast-down" for problem in one.report.problems)
+            for name, item in self._reports.items()
+            if self._is_current(name, item, now)
+            and any(problem.code == "failfast-down" for problem in item.report.problems)
         }
         return self._standbys.find(cluster, replace(nodes, down={**unable, **nodes.down}), ledger)
 
@@ -166,8 +178,8 @@ class Board:
         return {
             "health": verdict(assessment.problems),
             "problems": [
-                cast(HealthProblem, one.as_json(onsets[one.key].since, max(now - onsets[one.key].at, 0.0)))
-                for one in assessment.problems
+                cast(HealthProblem, item.as_json(onsets[item.key].since, max(now - onsets[item.key].at, 0.0)))
+                for item in assessment.problems
             ],
             "reports": {name: self._ages(name, now) for name in assessment.evidence.cluster.nodes},
         }
@@ -194,8 +206,8 @@ class Board:
         if self.collector() == self._name and self._view is not None:
             message["collected"] = {
                 "reports": {
-                    name: one.as_plain(now)
-                    for name, one in self._reports.items()
+                    name: item.as_plain(now)
+                    for name, item in self._reports.items()
                     if name != self._name and name in self._daemon.cluster.nodes
                 },
                 "view": self._view.view._asdict(),
@@ -206,7 +218,7 @@ class Board:
         return message
 
     def take(self, sender: str, message: Mapping[str, Any]) -> None:
-        """Take in another node's message, unless a later one has overtaken it. Raises one of wire.MALFORMED."""
+        """Store another node's message, unless a later one has overtaken it. Raises one of wire.MALFORMED."""
         now = self._clock()
         own = Received.read(message["own"], now)
         stamp = (own.run, float(message["clock"]))
@@ -221,7 +233,7 @@ class Board:
 
     def _take_collected(self, collected: Mapping[str, Any], now: float) -> None:
         reports = {
-            str(name): Received.read(one, now) for name, one in collected["reports"].items() if name != self._name
+            str(name): Received.read(item, now) for name, item in collected["reports"].items() if name != self._name
         }
         view = ReceivedView(wire.read_view(collected["view"]), bool(collected["is_of_leader"]), now)
         older = set(map(str, collected["older"]))

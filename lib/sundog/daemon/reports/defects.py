@@ -19,7 +19,7 @@ _LOG_EACH_S = 60.0
 
 
 class InternalError(SundogError):
-    """A defect of Sundog has ended a request. The coordinator goes on."""
+    """A defect in Sundog has aborted a request. The coordinator keeps running."""
 
     code = "internal-error"
 
@@ -39,7 +39,7 @@ class Defects:
 
     @contextlib.contextmanager
     def caught(self, part: str) -> Iterator[None]:
-        """Record any exception of the block, and go on after it."""
+        """Record any exception in the block, and continue after the block."""
         try:
             yield
         except Exception as error:  # noqa: BLE001 (logged, and reported as a problem)
@@ -66,22 +66,25 @@ class Defects:
             self._log(f"internal error ({part}); the coordinator goes on\n{traceback.format_exc()}")
 
     def problems(self) -> list[Problem]:
+        """Return a problem for each part that has recently raised an exception."""
         node = self._node
         now = self._clock()
-        recent = {part: one.exception for part, one in self._latest.items() if now - one.at < _LASTS_S[part]}
-        found = []
+        recent = {
+            part: recorded.exception for part, recorded in self._latest.items() if now - recorded.at < _LASTS_S[part]
+        }
+        problems = []
         if HEALTH in recent:
-            found.append(
+            problems.append(
                 Problem(
                     "health-failed",
                     "sundogd",
                     node,
-                    f"{node} cannot work out or exchange the cluster's health: internal error {recent[HEALTH]}",
+                    f"{node} cannot assess or exchange the cluster's health: internal error {recent[HEALTH]}",
                     self._remedy(),
                 )
             )
         if HISTORY in recent:
-            found.append(
+            problems.append(
                 Problem(
                     "history-failed",
                     "sundogd",
@@ -90,7 +93,7 @@ class Defects:
                     self._remedy(),
                 )
             )
-        return found
+        return problems
 
     def _remedy(self) -> str:
         return f"this is a defect of Sundog: please report it, with the coordinator's SMF log on {self._node}"

@@ -18,24 +18,25 @@ from sundog.health.problem import Problem
 from sundog.peers import Peers
 
 OPERATION = "health-exchange"
-#: The evidence is looked at this often, or less often if that would take more than `_CPU_SHARE` of the time.
+#: The health is assessed at this interval, or less often if that would take more than `_CPU_SHARE` of the time.
 _LOOK_EACH_S = 0.4
 _LOOK_AT_LEAST_EACH_S = 2.0
 _CPU_SHARE = 0.01
 _RETRY_S = 2.0
-#: Between two connections from or to the collector, so that its heartbeats never wait behind many TLS handshakes.
+#: The delay between two connections from or to the collector, so that its heartbeats never wait behind many TLS
+#: handshakes.
 _STAGGER_S = 0.025
 
 
 class Sent(NamedTuple):
-    """What a peer was last sent, and when it is due again though nothing has changed."""
+    """The content last sent to a peer, and when the next message is due even if nothing changes."""
 
     content: object
     due_at: float
 
 
 class Exchange:
-    """`changed` is called when the problems have changed."""
+    """Sends and receives health reports. `changed` is called when the list of problems changes."""
 
     def __init__(
         self, daemon: Coordinator, board: Board, peers: Peers, changed: Callable[[], None], defects: Defects
@@ -50,13 +51,13 @@ class Exchange:
         self._busy: set[str] = set()
 
     async def run(self) -> None:
-        known: list[Problem] = []
+        previous: list[Problem] = []
         while True:
             began = time.thread_time()
             problems = self._board.assess().problems
             took_s = time.thread_time() - began
-            if problems != known:
-                known = problems
+            if problems != previous:
+                previous = problems
                 self._changed()
             with self._defects.caught(HEALTH):
                 await self._begin_exchanges()
@@ -79,7 +80,9 @@ class Exchange:
         return partners
 
     def _content(self, peer: str) -> object:
-        """What the peer has to know. A new run of its coordinator has to be told again."""
+        """Return a value that changes whenever the peer needs a new message, including when its coordinator
+        restarts.
+        """
         evidence = self._board.latest.evidence
         name = self._daemon.name
         member = evidence.ledger.members.get(peer)
@@ -115,13 +118,16 @@ class Exchange:
         if answer.get("ok") and self._take(peer, answer.get("message")):
             self._sent[peer] = Sent(content, self._refresh_at())
         elif answer.get("older") or not (answer.get("ok") or answer.get("unreachable") or answer.get("code")):
-            self._board.older.add(peer)  # its refusals have no code yet
+            self._board.older.add(peer)  # an earlier version refuses without a code
             self._sent[peer] = Sent(None, self._clock() + REFRESH_S)
         else:
             self._sent[peer] = Sent(None, self._clock() + _RETRY_S)
 
     def _refresh_at(self) -> float:
-        """The others refresh their own reports. The collector asks only a node that has failed to."""
+        """Return when the next refresh is due.
+
+        The collector waits longer, and so contacts only nodes that missed their own.
+        """
         is_collector = self._board.collector() == self._daemon.name
         return self._clock() + (2 * REFRESH_S if is_collector else REFRESH_S)
 
@@ -133,12 +139,12 @@ class Exchange:
         return True
 
     def answer(self, peer: str, text: str) -> str:
-        """Take the message of a peer, and return this node's. Raises SundogError."""
+        """Store the message of a peer, and return this node's message. Raises SundogError."""
         if peer not in self._peers.others():
-            raise BadRequest("the sender is no other node of this cluster", "sundog status lists the nodes")
+            raise BadRequest("the sender is not another node of this cluster", "sundog status lists the nodes")
         with self._defects.refused(HEALTH):
             if not self._take(peer, text):
-                raise BadRequest("the message is no health report")
+                raise BadRequest("the message is not a health report")
             message = json.dumps(self._board.message())
             self._sent[peer] = Sent(self._content(peer), self._refresh_at())
         return message

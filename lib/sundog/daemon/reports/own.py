@@ -1,4 +1,4 @@
-"""This node's health report: what its core, its probes, its daemons and its health checks show now."""
+"""Builds this node's health report from its core, its host probes, its daemons and its health checks."""
 
 from typing import Iterator, Optional
 
@@ -47,7 +47,7 @@ class OwnReport:
         return report
 
     def ages(self) -> dict[str, Optional[float]]:
-        """Return the time since each daemon was last heard; None: it has not been heard yet."""
+        """Return the time since each daemon last responded, or None for one that has not responded yet."""
         daemon = self._daemon
         failfast_at = daemon.orders.heard_at
         return {
@@ -70,10 +70,12 @@ class OwnReport:
                     f"see 'sundog status --all' on {self._name}",
                 )
             ]
-        return tuple(one._replace(message=clean(one.message, _LONGEST_MESSAGE)) for one in kept)
+        return tuple(problem._replace(message=clean(problem.message, _LONGEST_MESSAGE)) for problem in kept)
 
     def _group_problems(self, resources: dict[str, dict[str, str]]) -> Iterator[Problem]:
-        """Also notes in `resources` what is not online of the groups that are online here."""
+        """Yield the problems of the groups that are online here, and add their resources that are not online to
+        `resources`.
+        """
         daemon = self._daemon
         ledger = self._daemon.node.ledger
         now = self._daemon.loop.time()
@@ -96,7 +98,10 @@ class OwnReport:
             yield from checks.of_group(group, self._name, ledger, states, rows, online_s)
 
     def _interruption(self, group: str, phase: str) -> Problem:
-        """The ledger keeps a group online while its owner restarts a resource, or pauses it for a change."""
+        """Return the problem of a group whose owner restarts a resource or pauses it for a change.
+
+        The ledger shows it as online.
+        """
         name = self._name
         remedy = f"if this lasts, see 'sundog explain {group}'"
         if phase == RESTARTING and not self._daemon.asked_restarts.is_restarting(group):
@@ -119,7 +124,10 @@ class OwnReport:
         )
 
     def _is_checking(self) -> bool:
-        """Without a working monitord all checks are unknown, and its own problem says so once."""
+        """Return whether monitord works.
+
+        If not, all checks are unknown, and only the problem of monitord is reported.
+        """
         liveness = self._daemon.watched.liveness
         return liveness.is_connected and not liveness.is_hung
 
@@ -128,38 +136,38 @@ class OwnReport:
         name = self._name
         if self._is_checking():
             yield from checks.of_host(daemon.settlement.cluster, name, daemon.node.ledger, daemon.watched.of_host())
-        troubles = [
-            *(one.text for one in daemon.health.troubles.values()),
+        reasons = [
+            *(problem.text for problem in daemon.health.troubles.values()),
             daemon.identity,
             daemon.pending,
             *daemon.reservations.obstacles(),
         ]
         if daemon.orders.state.get("watchdog") == "failing":
-            troubles.append("its controller's watchdog does not take its commands")
-        if any(troubles):
+            reasons.append("the watchdog of its management controller does not accept commands")
+        if any(reasons):
             yield Problem(
                 "host-unhealthy",
                 name,
                 name,
-                f"{name} is not well: {'; '.join(filter(None, troubles))}",
+                f"{name} is unhealthy: {'; '.join(filter(None, reasons))}",
                 f"see 'sundog log --local' on {name}",
             )
-        folder = self._space.folder
+        directory = self._space.folder
         if self._space.state == space.FULL:
             yield Problem(
                 "state-disk-full",
                 name,
                 name,
-                f"{folder} is full on {name}: the node cannot store its vote, its journal or alerts",
-                f"free space there before its coordinator restarts: 'df -h {folder}'",
+                f"{directory} is full on {name}: the node cannot store its vote, its journal or alerts",
+                f"free space there before its coordinator restarts: 'df -h {directory}'",
             )
         elif self._space.state == space.LOW:
             yield Problem(
                 "state-disk-low",
                 name,
                 name,
-                f"{folder} is nearly full on {name}",
-                f"free space there: 'df -h {folder}'",
+                f"{directory} is nearly full on {name}",
+                f"free space there: 'df -h {directory}'",
             )
 
     def _daemon_problems(self) -> Iterator[Problem]:
@@ -195,16 +203,18 @@ class OwnReport:
         name = self._name
         summary = self._daemon.alerting.summary()
         if summary["state"] in (alerting.SILENT, alerting.FAILING):
-            what = f"cannot work: {summary['error']}" if summary["state"] == alerting.FAILING else "is absent or hangs"
+            condition = (
+                f"cannot work: {summary['error']}" if summary["state"] == alerting.FAILING else "is absent or hangs"
+            )
             # alertd is a process of monitord's service, and a restart does nothing while that is disabled.
             remedy = (
                 f"see the log of system/sundog/monitor on {name}, and restart that service"
                 if self._daemon.watched.liveness.is_connected
                 else self._enable_monitor()
             )
-            yield Problem("alertd-down", "alertd", name, f"alertd on {name} {what}", remedy)
+            yield Problem("alertd-down", "alertd", name, f"alertd on {name} {condition}", remedy)
             return
-        for channel in (one for one in summary["channels"] if one["failing"]):
+        for channel in (item for item in summary["channels"] if item["failing"]):
             yield Problem(
                 "alert-channel-failed",
                 channel["alert"],

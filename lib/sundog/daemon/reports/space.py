@@ -1,4 +1,4 @@
-"""Watches the free space of the file system that has the vote file, the journal and the alert queue."""
+"""Monitors the free space of the file system that holds the vote file, the journal and the alert queue."""
 
 import asyncio
 import os
@@ -15,19 +15,19 @@ _LOW_BYTES = 1 << 30
 
 
 def space_state(folder: str) -> str:
-    """Return FULL, LOW or "". A file system that fails is a matter of the probe `protection.root_disk`."""
+    """Return FULL, LOW or "". A file system that fails is reported by the probe `protection.root_disk` instead."""
     try:
-        found = os.statvfs(folder)
+        stats = os.statvfs(folder)
     except OSError:
         return ""
-    free = found.f_bavail * found.f_frsize
-    if found.f_blocks and (free < _FULL_BYTES or (found.f_files and not found.f_favail)):
+    free = stats.f_bavail * stats.f_frsize
+    if stats.f_blocks and (free < _FULL_BYTES or (stats.f_files and not stats.f_favail)):
         return FULL
-    return LOW if free < min(_LOW_PART * found.f_blocks * found.f_frsize, _LOW_BYTES) else ""
+    return LOW if free < min(_LOW_PART * stats.f_blocks * stats.f_frsize, _LOW_BYTES) else ""
 
 
 class SpaceWatch:
-    """statvfs(2) runs in a thread, because it may hang with the disk."""
+    """Keeps `state` up to date. statvfs(2) runs in a thread, because it hangs if the disk does."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, folder: str) -> None:
         self.folder = folder

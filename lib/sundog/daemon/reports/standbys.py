@@ -1,7 +1,7 @@
-"""Keeps the list of groups without a standby, so that the leader's event loop does not compute it for every status.
+"""Caches the list of groups without a standby, so that the leader's event loop does not compute it for every status.
 
 In a large cluster whose nodes are full, the search takes a noticeable part of the lease. It is therefore repeated only
-when something that it depends on has changed, and a slow one only after a pause.
+when one of its inputs has changed, and a slow search only after a pause.
 """
 
 import time
@@ -19,7 +19,7 @@ _LONGEST_PAUSE_S = 10.0
 
 
 class StandbySearch:
-    """`clock` is the loop's; `cpu_clock` measures the search."""
+    """`clock` is the event loop's clock, and `cpu_clock` measures the duration of the search."""
 
     def __init__(self, clock: Callable[[], float], cpu_clock: Callable[[], float] = time.thread_time) -> None:
         self._clock = clock
@@ -29,7 +29,7 @@ class StandbySearch:
         self._paused_until = float("-inf")
 
     def find(self, cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Mapping[str, str]:
-        """As `groups_without_standby`."""
+        """Return the result of `groups_without_standby`, from the cache if possible."""
         unfit = {node: dict(groups) for node, groups in nodes.unfit.items()}
         inputs = cluster, ledger, nodes.down, unfit, nodes.awaited, nodes.held
         if self._clock() >= self._paused_until and inputs != self._inputs:

@@ -1,1 +1,4 @@
-"""The configuration in force, and the next one on its way."""
+"""This node's active configuration, and the rollout of the next one.
+
+Planning and carrying out an operator's change needs the whole daemon, so that is in daemon/changes/.
+"""

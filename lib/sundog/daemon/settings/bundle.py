@@ -1,8 +1,9 @@
-"""The configuration as it travels between nodes and is kept on this one.
+"""Stores configuration bundles on this node, and transfers them between nodes.
 
-A bundle is the text of cluster.yaml and of the files that it names. It is kept under its digest until the ledger names
-that digest; then it becomes /etc/sundog. A node that lacks it fetches it over TCP from the node that has it: both prove
-that they have the cluster's key, it travels in TLS (sealed.py), and what comes is checked against the digest.
+A bundle is the text of cluster.yaml and of the files that it names. A node stores a bundle under its digest, and
+installs it in /etc/sundog when the ledger names that digest. A node that lacks the bundle fetches it over TCP from
+another node. Both nodes prove that they have the cluster key, the transfer uses TLS (sealed.py), and the receiver
+checks the result against the digest.
 """
 
 import asyncio
@@ -27,7 +28,7 @@ from sundog.peers import REQUEST
 
 _LARGEST = MAX_MESSAGE_BYTES
 _PATIENCE_S = 5.0
-#: A bundle gets as much more time as a link of this speed needs, in bytes a second.
+#: The timeout of a transfer grows by the time that a link of this speed needs for the bundle.
 _SLOWEST = 256 << 10
 _LARGE = 256 << 10  # characters
 _BIND_AGAIN_S = 1.0
@@ -37,26 +38,28 @@ Write = Callable[[bytes], Awaitable[None]]
 
 
 class FetchFailed(SundogError):
-    """The configuration could not be had from the node that should have it."""
+    """The configuration could not be fetched from another node."""
 
 
 class NotKept(SundogError):
-    """This host cannot keep the configuration."""
+    """This node cannot store the configuration."""
 
 
-def not_kept(error: OSError, what: str) -> NotKept:
-    """`what` it was about, where the error does not say that itself."""
-    many = error.errno in (errno.EMFILE, errno.ENFILE)
+def not_kept(error: OSError, subject: str) -> NotKept:
+    """Convert an OSError into `NotKept`. The message names `subject` if the error has no file name."""
+    out_of_descriptors = error.errno in (errno.EMFILE, errno.ENFILE)
     return NotKept(
-        f"{error.filename or what}: {error.strerror or error}",
-        f"pfiles {os.getpid()} tells what is open"
-        if many
-        else "df -h and mount tell whether there is room and it can be written",
+        f"{error.filename or subject}: {error.strerror or error}",
+        f"run 'pfiles {os.getpid()}' to list the open files"
+        if out_of_descriptors
+        else "check with 'df -h' and 'mount' that the file system has space and is writable",
     )
 
 
 @dataclass(frozen=True)
 class Bundle:
+    """The text of cluster.yaml (`source`) and of the files that it names."""
+
     source: str
     files: Mapping[str, str] = field(default_factory=dict)
 
@@ -69,6 +72,7 @@ class Bundle:
         return len(self.source) + sum(map(len, self.files.values())) > _LARGE
 
     def packed(self) -> bytes:
+        """Return the compressed form that is stored and sent."""
         return self._packed
 
     @cached_property
@@ -77,27 +81,27 @@ class Bundle:
 
 
 def unpacked(packed: bytes, digest: str) -> Bundle:
-    """The bundle, checked against its digest. Raises FetchFailed."""
-    inflate = zlib.decompressobj()
+    """Decompress a bundle and check it against `digest`. Raises FetchFailed."""
+    decompressor = zlib.decompressobj()
     try:
-        plain = json.loads(inflate.decompress(packed, _LARGEST))
-        bundle = Bundle(str(plain["source"]), {str(name): str(text) for name, text in plain["files"].items()})
+        content = json.loads(decompressor.decompress(packed, _LARGEST))
+        bundle = Bundle(str(content["source"]), {str(name): str(text) for name, text in content["files"].items()})
     except (zlib.error, ValueError, KeyError, TypeError, AttributeError) as error:
-        raise FetchFailed(f"what came is no configuration: {error}") from None
+        raise FetchFailed(f"the data received is not a configuration: {error}") from None
     if bundle.digest != digest:
-        raise FetchFailed("what came is another configuration than was asked for")
+        raise FetchFailed("the configuration received is not the one that was requested")
     return bundle
 
 
 class Shelf:
-    """The bundles on this node, by digest, and /etc/sundog."""
+    """Stores bundles by digest in one directory, and installs the active one in /etc/sundog (`etc`)."""
 
     def __init__(self, kept: str, etc: str) -> None:
         self.kept = kept
         self.etc = etc
 
     def put(self, bundle: Bundle) -> None:
-        """Keep it until the ledger names it. Raises NotKept."""
+        """Store a bundle, so that it is available when the ledger names it. Raises NotKept."""
         try:
             os.makedirs(self.kept, 0o700, exist_ok=True)
             write_whole(os.path.join(self.kept, bundle.digest), bundle.packed(), 0o600)
@@ -105,6 +109,7 @@ class Shelf:
             raise not_kept(error, self.kept) from error
 
     def get(self, digest: str) -> Optional[Bundle]:
+        """Return the bundle with this digest, or None if it is missing or damaged."""
         try:
             with open(os.path.join(self.kept, digest), "rb") as file:
                 return unpacked(file.read(), digest)
@@ -112,20 +117,20 @@ class Shelf:
             return None
 
     def install(self, bundle: Bundle) -> None:
-        """Make it this node's configuration. The file that names the others is written last. Raises SundogError."""
+        """Install a bundle as this node's configuration, writing cluster.yaml last. Raises SundogError."""
         install(bundle.source, bundle.files, self.etc)
 
     def clear(self, keep: Collection[str]) -> None:
-        """Forget every other bundle. What cannot be removed now is in nobody's way, and is tried again next time.
+        """Delete all bundles except those in `keep`. A file that cannot be deleted is left for the next call.
 
-        For the thread that puts them: what was put a moment ago must not be taken for an old one.
+        Call this only from the thread that calls `put`, or a bundle that was just stored could be deleted.
         """
         with contextlib.suppress(OSError):
             for other in set(os.listdir(self.kept)) - set(keep):
                 os.unlink(os.path.join(self.kept, other))
 
     def lay_out(self, files: Mapping[str, str]) -> None:
-        """Put the files that resources read where they expect them: files/NAME. Raises ConfigProblem."""
+        """Write the files that resources read to files/NAME. Raises ConfigProblem."""
         for name, text in files.items():
             path = place(os.path.join(self.etc, "files"), name)
             os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
@@ -133,7 +138,7 @@ class Shelf:
 
 
 class BundleServer:
-    """Answers the other nodes on the given addresses."""
+    """Serves bundles to other nodes over TCP, and passes their control requests to `requests`."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, shelf: Shelf, key: bytes, current: Bundle, tell: Tell) -> None:
         self.loop = loop
@@ -141,28 +146,28 @@ class BundleServer:
         self.key = key
         self.current = current
         self.tell = tell
-        self._certificate: "Optional[asyncio.Future[Optional[Certificate]]]" = None  # made for the first who asks
+        self._certificate: "Optional[asyncio.Future[Optional[Certificate]]]" = None  # created for the first client
         self._servers: dict[tuple[str, int], asyncio.AbstractServer] = {}
         self._addresses: list[tuple[str, int]] = []
-        self._absent = Tasks(loop, "listening for who wants the configuration")
+        self._absent = Tasks(loop, "listening for configuration requests")
         self._door = Door()
         self.requests: Optional[Callable[[sealed.Ciphered], Awaitable[None]]] = None  # serves sundog/peers.py
 
     async def open(self, addresses: list[tuple[str, int]]) -> None:
-        """Listen on these addresses and no others; one that is not there yet is tried again each second."""
-        known = self._addresses
+        """Listen on exactly these addresses. An address that is not configured yet is retried every second."""
+        previous = self._addresses
         self._addresses = addresses
-        for gone in self._servers.keys() - addresses:
-            self._servers.pop(gone).close()
+        for obsolete in self._servers.keys() - addresses:
+            self._servers.pop(obsolete).close()
         for address, port in addresses:
-            if (address, port) not in known and not await self._listens(address, port):
+            if (address, port) not in previous and not await self._listens(address, port):
                 self._absent.begin(self._wait_for(address, port))
 
     async def _listens(self, address: str, port: int) -> bool:
         try:
             self._servers[address, port] = await asyncio.start_server(self._client, address, port)
         except OSError:
-            # The link itself says that its address is not there; another link serves as well.
+            # The heartbeat link reports the missing address, and peers can use another link.
             return False
         return True
 
@@ -182,15 +187,15 @@ class BundleServer:
             writer.transport.abort()
             return
         try:
-            digest, line = await self._door.proven(caller(writer), self._asked(reader, writer))
-            if digest == REQUEST and line is not None and self.requests is not None:
-                await self.requests(line)
+            digest, stream = await self._door.proven(caller(writer), self._asked(reader, writer))
+            if digest == REQUEST and stream is not None and self.requests is not None:
+                await self.requests(stream)
             else:
-                await self._give(digest, line.write if line else _writing(writer))
+                await self._give(digest, stream.write if stream else _writing(writer))
         except asyncio.CancelledError:
-            pass  # The daemon ends; some Pythons report a cancelled client as a defect.
+            pass  # The daemon is exiting. Some Python versions would report a cancelled client as an error.
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, SundogError):
-            # The asker went away, or has another key; it asks again, or somebody else.
+            # The client disconnected or has a different key. It will retry, here or on another node.
             pass
         finally:
             writer.close()
@@ -198,21 +203,24 @@ class BundleServer:
     async def _asked(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> tuple[bytes, Optional[sealed.Ciphered]]:
-        """The digest that somebody asks for who has the key, and the line if it is sealed. Raises FetchFailed."""
+        """Authenticate a client. Return the requested digest and the TLS stream, which is None without TLS.
+
+        Raises FetchFailed.
+        """
         certificate = await asyncio.shield(self._certified())
         challenge = os.urandom(sealed.SIZE) if certificate is None else sealed.challenge(self.key)
         writer.write(challenge)
         digest = await self._proven(reader, challenge)
         if certificate is None or digest != sealed.WISH:
             return digest, None  # a node of an earlier version
-        line = await sealed.served(reader, writer, certificate, self.key, challenge)
-        return await self._proven(line, b"client", challenge, certificate.der), line
+        stream = await sealed.served(reader, writer, certificate, self.key, challenge)
+        return await self._proven(stream, b"client", challenge, certificate.der), stream
 
-    async def _proven(self, reader: Union[asyncio.StreamReader, sealed.Ciphered], *about: bytes) -> bytes:
+    async def _proven(self, reader: Union[asyncio.StreamReader, sealed.Ciphered], *context: bytes) -> bytes:
         digest = await reader.readexactly(sealed.SIZE)
         proof = await reader.readexactly(sealed.SIZE)
-        if not sealed.holds(proof, self.key, *about, digest):
-            raise FetchFailed("who asks has another key")
+        if not sealed.holds(proof, self.key, *context, digest):
+            raise FetchFailed("the client has a different cluster key")
         return digest
 
     def _certified(self) -> "asyncio.Future[Optional[Certificate]]":
@@ -222,22 +230,24 @@ class BundleServer:
 
     async def _certify(self) -> Optional[Certificate]:
         try:
-            made: Certificate = await in_thread(self.loop, certificate)
-            return made
+            created: Certificate = await in_thread(self.loop, certificate)
+            return created
         except (SundogError, OSError) as error:
             self.tell(
                 "CONFIG-IN-CLEAR",
                 "warning",
-                "the configuration that this node gives to others can be read on "
-                f"the network, until its coordinator starts again: {error}",
+                f"this node sends the configuration to other nodes unencrypted until its coordinator restarts: {error}",
             )
             return None
 
     async def _give(self, digest: bytes, write: Write) -> None:
         bundle = self.current if self.current.digest == digest.hex() else self.shelf.get(digest.hex())
-        packed = (
-            b"" if bundle is None else await in_thread(self.loop, bundle.packed) if bundle.is_large else bundle.packed()
-        )
+        if bundle is None:
+            packed = b""
+        elif bundle.is_large:
+            packed = await in_thread(self.loop, bundle.packed)
+        else:
+            packed = bundle.packed()
         await asyncio.wait_for(write(len(packed).to_bytes(4, "big") + packed), _transfer_s(len(packed)))
 
 
@@ -254,24 +264,24 @@ def _writing(writer: asyncio.StreamWriter) -> Write:
 
 
 async def fetch(addresses: list[tuple[str, int]], key: bytes, digest: str) -> Bundle:
-    """The bundle with this digest, from the first address that gives it. Raises FetchFailed."""
-    said = "it has no address on our links"
+    """Fetch the bundle with this digest from the first address that has it. Raises FetchFailed."""
+    reason = "the node has no address on a shared heartbeat link"
     for address, port in addresses:
         try:
             packed = await _fetch(address, port, key, bytes.fromhex(digest))
             return unpacked(packed, digest)
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError) as error:
-            said = f"{address}: {error or 'no answer'}"
+            reason = f"{address}: {error or 'no answer'}"
         except FetchFailed as error:
-            said = f"{address}: {error}"
-    raise FetchFailed(f"configuration {digest[:12]} could not be fetched", said=said)
+            reason = f"{address}: {error}"
+    raise FetchFailed(f"configuration {digest[:12]} could not be fetched", said=reason)
 
 
 async def _fetch(address: str, port: int, key: bytes, digest: bytes) -> bytes:
     reader, writer = await asyncio.wait_for(asyncio.open_connection(address, port), _PATIENCE_S)
     try:
-        line, size = await asyncio.wait_for(_request(reader, writer, key, digest), _PATIENCE_S)
-        return await asyncio.wait_for(line.readexactly(size), _transfer_s(size))
+        stream, size = await asyncio.wait_for(_request(reader, writer, key, digest), _PATIENCE_S)
+        return await asyncio.wait_for(stream.readexactly(size), _transfer_s(size))
     finally:
         writer.close()
 
@@ -279,16 +289,16 @@ async def _fetch(address: str, port: int, key: bytes, digest: bytes) -> bytes:
 async def _request(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, digest: bytes
 ) -> tuple[Union[asyncio.StreamReader, sealed.Ciphered], int]:
-    """Ask for the bundle. Return the line on which it comes, and its size."""
-    line: Union[asyncio.StreamReader, sealed.Ciphered, None] = reader
+    """Request a bundle. Return the stream to read it from, and its size in bytes."""
+    stream: Union[asyncio.StreamReader, sealed.Ciphered, None] = reader
     challenge = await reader.readexactly(sealed.SIZE)
     if sealed.offered(key, challenge):
-        line = await sealed.asked(reader, writer, key, challenge, digest)
+        stream = await sealed.asked(reader, writer, key, challenge, digest)
     else:  # a node of an earlier version
         writer.write(digest + sealed.proof(key, challenge, digest))
-    if line is None:
-        raise FetchFailed("who answers has another key")
-    size = int.from_bytes(await line.readexactly(4), "big")
+    if stream is None:
+        raise FetchFailed("the server has a different cluster key")
+    size = int.from_bytes(await stream.readexactly(4), "big")
     if not 0 < size <= _LARGEST:
-        raise FetchFailed("it has not got it")
-    return line, size
+        raise FetchFailed("the node does not have this configuration")
+    return stream, size

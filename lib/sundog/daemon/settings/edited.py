@@ -1,7 +1,8 @@
-"""A cluster.yaml that was changed by hand while groups run on this host, and is found when the coordinator restarts.
+"""Handles a cluster.yaml that was edited by hand while groups run on this node, when the coordinator restarts.
 
-What runs was started by the configuration before: by another one its stop methods would be told of other addresses and
-pools, and what they leave here would come up on two hosts. So the one before goes on until the new one is applied.
+The running groups were started with the previous configuration. With the edited one, their stop methods would get other
+addresses and pools, and the resources that they left active could then come up on two nodes. The previous configuration
+therefore stays active, and the edited file is moved aside until an operator applies it.
 """
 
 import contextlib
@@ -17,33 +18,38 @@ from sundog.daemon.settings.bundle import Bundle, Shelf
 
 
 def in_force(shelf: Shelf, laid_out: str, types: Mapping[str, type], runs: Callable[[], bool]) -> tuple[Cluster, str]:
-    """The configuration that this host goes on with, and where the edited one is now; "": it is the one in the file.
+    """Return the configuration to run with, and the path to which an edited file was moved, or "" if none was.
 
-    `laid_out` is the digest of what the SMF instances were made from in this boot, `runs` whether anything of it does.
-    Raises ConfigError where the file is wrong and there is none to go on with.
+    `laid_out` is the digest of the configuration from which the SMF instances were created in this boot. `runs` returns
+    whether any of those instances is active. Raises ConfigError if the file is invalid and there is no previous
+    configuration to continue with.
     """
     path = os.path.join(shelf.etc, FILE)
     try:
-        found = load(path, types)
+        loaded = load(path, types)
     except ConfigError:
-        before = _before(shelf, laid_out, types, runs)
-        if before is None:
+        previous = _before(shelf, laid_out, types, runs)
+        if previous is None:
             raise
         source = _text(path)
-        files = {name: _text(named(shelf.etc, name)) for name in before.files}
+        files = {name: _text(named(shelf.etc, name)) for name in previous.files}
     else:
-        before = None if found.digest == laid_out else _before(shelf, laid_out, types, runs)
-        if before is None or _works_alike(before, found):
-            return found, ""
-        source = found.source
-        files = dict(found.files)
+        previous = None if loaded.digest == laid_out else _before(shelf, laid_out, types, runs)
+        if previous is None or _works_alike(previous, loaded):
+            return loaded, ""
+        source = loaded.source
+        files = dict(loaded.files)
     aside = install(source, files, os.path.join(shelf.etc, ASIDE))
-    shelf.install(Bundle(before.source, before.files))
-    return before, aside
+    shelf.install(Bundle(previous.source, previous.files))
+    return previous, aside
 
 
 def has_digest(path: str, digest: str, types: Mapping[str, type]) -> bool:
-    """A file that was set aside may be no edit, but the cluster's configuration, which this host has not taken yet."""
+    """Return whether the file has this digest.
+
+    A file that was moved aside is not always a manual edit. It may be the cluster's configuration, which this node has
+    not activated yet.
+    """
     try:
         return load(path, types).digest == digest
     except ConfigError:
@@ -51,24 +57,24 @@ def has_digest(path: str, digest: str, types: Mapping[str, type]) -> bool:
 
 
 def _before(shelf: Shelf, laid_out: str, types: Mapping[str, type], runs: Callable[[], bool]) -> Optional[Cluster]:
-    """What the groups that run here were started with; None: none runs, or it is not to be had."""
-    kept = shelf.get(laid_out) if laid_out else None
-    if kept is None or not runs():
+    """Return the configuration that the running groups were started with; None if none runs or it is unavailable."""
+    bundle = shelf.get(laid_out) if laid_out else None
+    if bundle is None or not runs():
         return None
     try:
-        return parse(kept.source, name=FILE, types=types, files=kept.files)
+        return parse(bundle.source, name=FILE, types=types, files=bundle.files)
     except ConfigError:
-        return None  # another version of the software took it
+        return None  # a different version of Sundog accepted it
 
 
-def _works_alike(before: Cluster, found: Cluster) -> bool:
-    """Is what runs stopped in the same way by both?"""
-    change = diff(before, found)
+def _works_alike(previous: Cluster, loaded: Cluster) -> bool:
+    """Return whether both configurations stop the running resources in the same way."""
+    change = diff(previous, loaded)
     return not change.removed + change.changed
 
 
 def _text(path: str) -> str:
-    """What stands there, whatever it is."""
+    """Return the file's text in whatever encoding it has, or "" if it cannot be read."""
     with contextlib.suppress(OSError), open(path, "rb") as file:
         raw = file.read()
         try:

@@ -1,4 +1,7 @@
-"""When timing, links and addresses may change while the cluster runs. Hosts take a configuration one by one."""
+"""Checks that a change of timing, heartbeat links or addresses is safe while the cluster runs.
+
+Nodes activate a configuration one by one, so nodes with the old and the new one must be able to exchange heartbeats.
+"""
 
 from itertools import combinations
 from typing import Callable, Mapping
@@ -12,48 +15,50 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem
 
-LinkStates = Callable[[str], Mapping[str, str]]  # peer -> link -> how this host hears it there
+LinkStates = Callable[[str], Mapping[str, str]]  # peer -> link -> state of the link, as seen from this node
 
 
 def must_stay_in_touch(old: Cluster, new: Cluster, change: Diff, ledger: Ledger, states: LinkStates) -> None:
-    """Raises ConfigProblem where a host with the new configuration might not hear one with the old."""
+    """Raise ConfigProblem if a node with the new configuration might lose contact with a node that has the old."""
     sections = ", ".join(change.heartbeats)
     if sections and ledger.format < formats.SECOND:
         raise ConfigProblem(
-            f"{sections}: cannot change while the cluster runs until all hosts have this version", TOO_EARLY[1]
+            f"{sections}: cannot change while the cluster runs until all nodes have this version", TOO_EARLY[1]
         )
     if sections and ledger.alone:
         raise ConfigProblem(
-            f"{sections}: cannot change while {ledger.alone} carries on alone", "bring the other host back first"
+            f"{sections}: cannot change while {ledger.alone} runs without the other node",
+            "bring the other node back first",
         )
     if change.heartbeats in ((), ("timing",)):
         return
     staying = [node for node in old.nodes if node in new.nodes]
-    silent = {node: _silent(states(node)) for node in staying}
-    for one, other in combinations(staying, 2):
-        links = kept(old, new, one, other)
-        if not links and paths.shared(old, one, other):
+    failed = {node: _silent(states(node)) for node in staying}
+    for first, second in combinations(staying, 2):
+        links = kept(old, new, first, second)
+        if not links and paths.shared(old, first, second):
             raise ConfigProblem(
-                f"{sections}: no link between {one} and {other} stays as it is",
-                "apply it in two steps: add the new link, see it up in 'sundog link list', then take the old one out",
+                f"{sections}: no heartbeat link between {first} and {second} stays unchanged",
+                "apply it in two steps: add the new link, wait until 'sundog link list' shows it up, then remove "
+                "the old one",
             )
-        if links and set(links) <= {*silent[one], *silent[other]}:
+        if links and set(links) <= {*failed[first], *failed[second]}:
             raise ConfigProblem(
-                f"{sections}: only {', '.join(links)} would stay between {one} and {other}, and is silent",
-                "repair it first: sundog link list",
+                f"{sections}: only {', '.join(links)} would stay between {first} and {second}, and it is down",
+                "repair the link first; see 'sundog link list'",
             )
 
 
 def _silent(states: Mapping[str, str]) -> list[str]:
-    """The links that fail to a host that is heard on another."""
+    """Return the links to a peer that are not up, provided that at least one other link to it is up."""
     return [link for link, state in states.items() if state != UP] if UP in states.values() else []
 
 
 def kept(old: Cluster, new: Cluster, *pair: str) -> list[str]:
-    """The links that carry frames between two nodes, whichever of the configurations each has."""
+    """Return the links that carry frames between two nodes, whichever of the two configurations each node has."""
 
-    def same(link: str) -> bool:
-        seats = [[paths.seats(cluster, node).get(link) for node in pair] for cluster in (old, new)]
-        return seats[0] == seats[1] and (None not in seats[0] or old.links[link] == new.links.get(link))
+    def is_unchanged(link: str) -> bool:
+        endpoints = [[paths.seats(cluster, node).get(link) for node in pair] for cluster in (old, new)]
+        return endpoints[0] == endpoints[1] and (None not in endpoints[0] or old.links[link] == new.links.get(link))
 
-    return [link for link in paths.shared(old, *pair) if same(link)]
+    return [link for link in paths.shared(old, *pair) if is_unchanged(link)]

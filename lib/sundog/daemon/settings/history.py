@@ -1,4 +1,4 @@
-"""The last configurations that were in force on this host, by version, for `sundog rollback`. All calls block.
+"""Stores the most recent configurations of this node by version, for `sundog rollback`. All calls block.
 
 Each version has a record with its texts, and a small summary for the listing. The coordinator that applied the version
 writes the original summary, with author and comment, and sends it to the other nodes. A node can therefore have the
@@ -17,46 +17,53 @@ from sundog.config.model import Cluster
 
 KEPT = 20
 _SUMMARY = ".summary"
-_SUPERSEDED = "superseded"  # with a generation: the folder of the versions from before it
+# followed by a generation, it names the directory of the versions from before that generation
+_SUPERSEDED = "superseded"
 
 Record = dict[str, Any]
 
 
 class Summary(NamedTuple):
-    """One line of the listing. `original`: written by the coordinator that applied the version."""
+    """One line of the listing. `original` is true if the coordinator that applied the version wrote it."""
 
     version: int
     time: int
     change: str
     author: str = ""
     comment: str = ""
-    digest: str = ""  # empty if an earlier version of Sundog kept the record
+    digest: str = ""  # empty if an earlier version of Sundog wrote the record
     original: bool = False
     undoes: int = 0  # the failed version, if this one is its automatic rollback
 
     def supersedes(self, other: "Summary") -> bool:
-        """Without an original, all nodes choose the summary of the node that had the configuration first."""
+        """Return whether this summary replaces `other`.
+
+        An original wins. Without one, all nodes choose the summary of the node that had the configuration first.
+        """
         return (not self.original, self.time, self.change) < (not other.original, other.time, other.change)
 
     def is_about(self, digest: str) -> bool:
-        """A version number can be used twice, for example by an earlier cluster of this host."""
+        """Return whether this summary can describe the configuration with `digest`.
+
+        A version number can be used twice, for example by an earlier cluster on this host.
+        """
         return not self.digest or not digest or self.digest == digest
 
 
-def summary_of(plain: Any) -> Optional[Summary]:
+def summary_of(data: Any) -> Optional[Summary]:
     """Read a summary from a file or from another node. Return None if it is damaged."""
-    if not isinstance(plain, Mapping):
+    if not isinstance(data, Mapping):
         return None
-    fields = {**Summary._field_defaults, **plain}
+    fields = {**Summary._field_defaults, **data}
     if any(type(fields.get(name)) is not kind for name, kind in Summary.__annotations__.items()):
         return None
     return Summary(*(fields[name] for name in Summary._fields))
 
 
 class History:
-    """One JSON file for each version: version, time, change, source, files. Its summary is in a second file.
+    """Keeps one JSON file for each version (version, time, change, source, files), and a second with its summary.
 
-    `superseded_by` returns the ledger's generation if quorum was forced without this host, and else 0.
+    `superseded_by` returns the ledger's generation if quorum was forced without this node, and otherwise 0.
     """
 
     def __init__(self, folder: str, superseded_by: Callable[[], int] = lambda: 0) -> None:
@@ -65,36 +72,36 @@ class History:
         self._superseded_by = superseded_by
 
     def keep(self, version: int, cluster: Cluster, change: str = "") -> None:
-        """Raises OSError."""
+        """Store a version, and delete the versions that are too old. Raises OSError."""
         texts = {"source": cluster.source, "files": dict(cluster.files)}
         with self._lock:
             self._set_aside_superseded()
-            kept = self.get(version)
-            if kept is not None and all(kept[key] == text for key, text in texts.items()):
+            stored = self.get(version)
+            if stored is not None and all(stored[key] == text for key, text in texts.items()):
                 return
             os.makedirs(self._folder, 0o700, exist_ok=True)
             now = int(time.time())
             record = {"version": version, "time": now, "change": change, **texts}
             write_whole(self._path(version), json.dumps(record).encode(), PRIVATE)
-            known = self._summary(version)
-            if known is None or not known.is_about(cluster.digest):
+            summary = self._summary(version)
+            if summary is None or not summary.is_about(cluster.digest):
                 self._write_summary(Summary(version, now, change, digest=cluster.digest))
-            for other in self._numbers():
-                for suffix in ("", _SUMMARY) if other <= version - KEPT else ():
+            for number in self._numbers():
+                for suffix in ("", _SUMMARY) if number <= version - KEPT else ():
                     with contextlib.suppress(FileNotFoundError):
-                        os.unlink(self._path(other) + suffix)
+                        os.unlink(self._path(number) + suffix)
 
     def annotate(self, summary: Summary) -> None:
-        """Keep the summary, unless this host has a better one. Raises OSError."""
+        """Store a summary, unless this node has a better one. Raises OSError."""
         with self._lock:
             self._set_aside_superseded()
-            known = self._summary(summary.version)
-            if known is None or not known.is_about(summary.digest) or summary.supersedes(known):
+            stored = self._summary(summary.version)
+            if stored is None or not stored.is_about(summary.digest) or summary.supersedes(stored):
                 os.makedirs(self._folder, 0o700, exist_ok=True)
                 self._write_summary(summary)
 
     def get(self, version: int) -> Optional[Record]:
-        """None also for a damaged file: another host may have a good one."""
+        """Return the record of a version, or None if it is missing or damaged. Another node may have a good copy."""
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
             self._set_aside_superseded()
             with open(self._path(version), "rb") as file:
@@ -103,37 +110,41 @@ class History:
         return None
 
     def versions(self, newest: int) -> list[Record]:
-        """The summaries, oldest first. Versions above `newest` belong to an earlier cluster of this host."""
+        """Return the summaries, oldest first.
+
+        Versions above `newest` belong to an earlier cluster, and are left out.
+        """
         try:
             self._set_aside_superseded()
         except OSError:
             return []
-        found = (
+        summaries = (
             self._summary(number) or summary_of(self.get(number))
             for number in self._numbers()
             if newest - KEPT < number <= newest
         )
-        return [summary._asdict() for summary in found if summary is not None]
+        return [summary._asdict() for summary in summaries if summary is not None]
 
     def _set_aside_superseded(self) -> None:
-        """The survivors of a forced quorum may have given this host's version numbers to other configurations.
+        """Move this node's versions to a subdirectory after quorum was forced without it. Raises OSError.
 
-        The folder gets its name last, so a move that was cut short is continued. Raises OSError.
+        The survivors may have given the same version numbers to other configurations. The subdirectory gets its final
+        name last, so an interrupted move is resumed.
         """
         generation = self._superseded_by()
-        aside = os.path.join(self._folder, f"{_SUPERSEDED}.{generation}")
-        if not generation or os.path.isdir(aside):
+        archive = os.path.join(self._folder, f"{_SUPERSEDED}.{generation}")
+        if not generation or os.path.isdir(archive):
             return
         with self._lock:
-            if os.path.isdir(aside):
+            if os.path.isdir(archive):
                 return
             unfinished = os.path.join(self._folder, _SUPERSEDED)
-            for folder in (self._folder, unfinished):
-                os.makedirs(folder, 0o700, exist_ok=True)
+            for directory in (self._folder, unfinished):
+                os.makedirs(directory, 0o700, exist_ok=True)
             for name in (f"{number}{suffix}" for number in self._numbers() for suffix in ("", _SUMMARY)):
                 with contextlib.suppress(FileNotFoundError):
                     os.rename(os.path.join(self._folder, name), os.path.join(unfinished, name))
-            os.rename(unfinished, aside)
+            os.rename(unfinished, archive)
             sync_directory(self._folder)
 
     def _summary(self, version: int) -> Optional[Summary]:

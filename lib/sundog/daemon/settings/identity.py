@@ -1,8 +1,8 @@
-"""Which node this host is, by its name, and the cluster's key: as they were when this boot first had them.
+"""Determines this host's node name and the cluster key, and keeps both until the next boot.
 
-A host that is renamed, or whose key file is spoilt, while it serves would not get its coordinator back after a restart,
-and the end of its lease would reset it. So the name and the key of this boot stay in force, and an operator is told
-until it is mended. /var/run is emptied at boot.
+If a host is renamed or its key file is damaged while it runs groups, a restarted coordinator could not rejoin the
+cluster, and the host would reset itself when its lease expired. The coordinator therefore saves the name and the key in
+/var/run, which is emptied at boot. It keeps using them, and warns the operator until the problem is fixed.
 """
 
 import contextlib
@@ -20,7 +20,7 @@ RESTART = "svcadm restart sundog/coordinator"
 
 
 def own_name(cluster: Cluster) -> str:
-    """Which of the cluster's nodes this host is: by its name. Raises ConfigProblem."""
+    """Return the node whose name is this host's name. Raises ConfigProblem."""
     if cluster.single:
         return cluster.name
     host = os.uname().nodename
@@ -34,56 +34,60 @@ def own_name(cluster: Cluster) -> str:
 
 
 class Identity:
-    """`runs`: whether anything runs here, for which another name or key would be the end. `name`: not the host's own.
+    """The node name and the cluster key that this coordinator uses.
 
-    Raises ConfigProblem where the host is no node, or the key is not to be had, and this boot has not known better.
+    `runs` returns whether any group is active here; such a group would not survive a different name or key. `name`
+    overrides the host's name. Raises ConfigProblem if the host is not a node or the key cannot be read, and no value
+    was saved earlier in this boot.
     """
 
     def __init__(self, folder: str, cluster: Cluster, runs: Callable[[], bool], name: Optional[str] = None) -> None:
         self._given = name
-        kept_name = os.path.join(folder, "name")
-        kept_key = os.path.join(folder, "key")
-        self.name = _decided(lambda: self._name(cluster), _name_in(kept_name, cluster), runs)
+        name_path = os.path.join(folder, "name")
+        key_path = os.path.join(folder, "key")
+        self.name = _decided(lambda: self._name(cluster), _name_in(name_path, cluster), runs)
         if cluster.single and not os.path.lexists(cluster.key_file):
             write_whole(cluster.key_file, written(os.urandom(32)), 0o600)  # no other host has to share it
-        # One that accepts ours as well is the next step of a change that all nodes make.
+        # A new key that also accepts the saved one is the next step of a cluster-wide key change.
         self.key = _decided(
-            lambda: load_key(cluster.key_file), _key_in(kept_key), runs, lambda kept, found: kept in accepted(found)
+            lambda: load_key(cluster.key_file), _key_in(key_path), runs, lambda kept, found: kept in accepted(found)
         )
-        write_whole(kept_name, self.name.encode(), 0o600)
-        write_whole(kept_key, written(self.key), 0o600)
+        write_whole(name_path, self.name.encode(), 0o600)
+        write_whole(key_path, written(self.key), 0o600)
 
     def _name(self, cluster: Cluster) -> str:
         return self._given or own_name(cluster)
 
     def troubles(self, cluster: Cluster) -> list[str]:
-        """What would keep this host out of the cluster after its next boot, each with its remedy."""
+        """Return the problems that would keep this node out of the cluster after its next boot, each with
+        its remedy.
+        """
         return [text for text in (self._trouble_of_name(cluster), self._trouble_of_key(cluster.key_file)) if text]
 
     def _trouble_of_name(self, cluster: Cluster) -> str:
         try:
-            found = self._name(cluster)
+            name = self._name(cluster)
         except ConfigProblem as error:
-            return f"{error.what}; it goes on as {self.name} until it boots again: {error.remedy}"
+            return f"{error.what}; it continues as {self.name} until the next boot: {error.remedy}"
         return (
             ""
-            if found == self.name
-            else f"this host is called {found} now, and goes on as {self.name} until it boots again: correct its name"
+            if name == self.name
+            else f"this host is now called {name}, and continues as {self.name} until the next boot: correct its name"
         )
 
     def _trouble_of_key(self, path: str) -> str:
-        goes_on = "the key of this boot stays in force, and the coordinator does not start after the next"
+        consequence = "the current key stays in use, but the coordinator will not start after the next boot"
         try:
-            found = load_key(path)
-            if accepted(found) != accepted(self.key) and (self.key in accepted(found)):
-                return f"key file {path} has changed, and counts when the coordinator starts again: {RESTART}"
-            if found != self.key:
+            key = load_key(path)
+            if accepted(key) != accepted(self.key) and (self.key in accepted(key)):
+                return f"key file {path} has changed, and takes effect when the coordinator restarts: {RESTART}"
+            if key != self.key:
                 return (
-                    f"key file {path}: it holds another key; the key of this boot stays in force until the next: "
-                    "put the cluster's back"
+                    f"key file {path}: contains a different key; the current key stays in use until the next boot: "
+                    "restore the cluster's key"
                 )
         except ConfigProblem as error:
-            return f"{error.what}; {goes_on}: {error.remedy}"
+            return f"{error.what}; {consequence}: {error.remedy}"
         try:
             must_be_ours(path)
         except ConfigProblem as error:
@@ -93,19 +97,21 @@ class Identity:
 
 def _decided(
     find: Callable[[], Found],
-    kept: Optional[Found],
+    saved: Optional[Found],
     runs: Callable[[], bool],
-    follows: Callable[[Found, Found], bool] = lambda kept, found: kept == found,
+    is_successor: Callable[[Found, Found], bool] = lambda saved, current: saved == current,
 ) -> Found:
-    """What is found now; what was `kept` where that is nothing good, or where something runs here and what is found
-    does not follow on it."""
+    """Return the current value from `find`, or the value that was saved earlier in this boot.
+
+    The saved value wins if `find` fails, or if groups are active here and the current value is not a valid successor.
+    """
     try:
-        found = find()
+        current = find()
     except ConfigProblem:
-        if kept is None:
+        if saved is None:
             raise
-        return kept
-    return kept if kept is not None and not follows(kept, found) and runs() else found
+        return saved
+    return saved if saved is not None and not is_successor(saved, current) and runs() else current
 
 
 def _name_in(path: str, cluster: Cluster) -> Optional[str]:

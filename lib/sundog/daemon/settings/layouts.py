@@ -1,7 +1,7 @@
-"""Which hosts cannot set up the SMF instances of the configuration, for `apply` and for the status on every node.
+"""Tracks which nodes cannot set up the SMF instances of the configuration, for `apply` and for the status.
 
-The heartbeats tell only the leader that a host is unfit for a group. So a host that has such a failure reports it to
-all others, repeatedly. A report expires, and ends with the run of the coordinator that sent it.
+Heartbeats inform only the leader that a node is not ready for a group. A node with such a failure therefore reports it
+to all other nodes, repeatedly. A report expires, and becomes invalid when the coordinator that sent it restarts.
 """
 
 import asyncio
@@ -14,7 +14,7 @@ REPORT_EACH_S = 10.0
 _EXPIRES_S = 3.5 * REPORT_EACH_S
 _TRAVEL_S = 20.0
 
-#: node, cause, and group; that is null if the host has not taken the configuration at all.
+#: Has the keys `node`, `cause` and `group`. `group` is null if the node has not activated the configuration at all.
 Failure = dict[str, Any]
 
 
@@ -25,7 +25,10 @@ class Report(NamedTuple):
 
 
 class LayoutReports:
-    """`run`: this coordinator's incarnation; `begin` starts a task."""
+    """Exchanges the failures with the other nodes.
+
+    `run` is this coordinator's incarnation, and `begin` starts a task.
+    """
 
     def __init__(
         self, settlement: Settlement, peers: Peers, run: str, begin: Callable[[Coroutine[Any, Any, None]], None]
@@ -41,7 +44,7 @@ class LayoutReports:
         self._changed = asyncio.Event()
 
     def failures(self) -> list[Failure]:
-        """Of all hosts, as far as this one knows."""
+        """Return the failures of all nodes, as far as this node knows them."""
         causes: dict[str, Mapping[str, str]] = {self._name: self._settlement.failures}
         for node, report in self._reports.items():
             member = self._settlement.ledger().members.get(node)
@@ -55,17 +58,19 @@ class LayoutReports:
         return _rows(causes)
 
     def received(self, node: str, run: str, causes: Mapping[str, str]) -> None:
+        """Store the report of another node."""
         if node in self._peers.others():
             self._reports[node] = Report(causes, run, self._loop.time() + _EXPIRES_S)
 
     def own_changed(self) -> None:
+        """Start reporting this node's failures, which have changed."""
         self._changed.set()
         if not self._sending:
             self._sending = True
             self._begin(self._send())
 
     async def _send(self) -> None:
-        """Until the others have been told that nothing fails any more."""
+        """Send this node's failures periodically, until the other nodes have been informed that none is left."""
         while self._changed.is_set() or self._settlement.failures:
             self._changed.clear()
             members = self._peers.up()
@@ -79,9 +84,9 @@ class LayoutReports:
         self._sending = False
 
     async def after_apply(self, version: int, only: Optional[Collection[str]] = None) -> list[Failure]:
-        """Wait until each host that is up has set up this configuration or failed to.
+        """Wait until each node that is up has set up this configuration or failed to. Return the failures.
 
-        A host that does not answer, or runs an earlier release, is left out. `only`: the other hosts to be asked.
+        A node that does not answer, or runs an earlier release, is left out. `only` limits which other nodes are asked.
         """
         others = [node for node in self._peers.up() if only is None or node in only]
         own, answers = await asyncio.gather(
@@ -97,12 +102,14 @@ class LayoutReports:
 
 
 def by_group(failures: list[Failure]) -> dict[str, str]:
-    """One sentence for each group, as in `failed` of an apply."""
-    found: dict[str, list[str]] = {}
-    for one in failures:
-        if one["group"]:
-            found.setdefault(one["group"], []).append(f"{one['node']} cannot set up its SMF instances: {one['cause']}")
-    return {group: "; ".join(texts) for group, texts in found.items()}
+    """Return one message for each group that has failures, for the field `failed` in the reply to `apply`."""
+    messages: dict[str, list[str]] = {}
+    for failure in failures:
+        if failure["group"]:
+            messages.setdefault(failure["group"], []).append(
+                f"{failure['node']} cannot set up its SMF instances: {failure['cause']}"
+            )
+    return {group: "; ".join(texts) for group, texts in messages.items()}
 
 
 def _rows(causes: Mapping[str, Mapping[str, str]]) -> list[Failure]:

@@ -1,4 +1,4 @@
-"""Which separator this host uses in the names of its SMF instances (fmris.py)."""
+"""Chooses the separator that this node uses in the names of its SMF instances (fmris.py)."""
 
 import contextlib
 import os
@@ -7,12 +7,12 @@ from sundog import fmris
 from sundog.config.install import write_whole
 from sundog.daemon.groups.findings import DISABLED, States
 
-#: Below /var/sundog. It keeps the dotted form through a time in which the host has no instances.
+#: A file below /var/sundog. It preserves the dotted form while the node has no instances.
 DOTTED = "dotted-instances"
 
 
 def instance_separator(states: States, var: str) -> str:
-    """The separator of the instances that exist. If both forms exist, that of the instances in use."""
+    """Return the separator of the existing instances. If both forms exist, return that of the instances in use."""
     marker = os.path.join(var, DOTTED)
     resources = [fmri for fmri in states if fmri.startswith(fmris.RESOURCES)]
     if not resources:

@@ -1,4 +1,4 @@
-"""Keys of resources, monitors and alerts, and time limits, that only this version can read."""
+"""Finds the keys and timeouts in a configuration that earlier versions of Sundog cannot read."""
 
 from typing import Iterable, Iterator, Union
 
@@ -15,7 +15,7 @@ _EARLIER_SHUTDOWN_S = 29 * 60
 
 
 def must_be_readable_by_all(new: Cluster, ledger: Ledger) -> None:
-    """Raises ConfigProblem if a node of an earlier version may be a member, and would refuse the configuration."""
+    """Raise ConfigProblem if a member may run an earlier version, which would refuse the configuration."""
     key = next(_new_keys(new), "") if ledger.format < formats.THIRD else ""
     if key:
         raise ConfigProblem(f"{key}: not every node is known to run a version that has this", TOO_EARLY[1])
@@ -37,7 +37,7 @@ def _new_keys(cluster: Cluster) -> Iterator[str]:
     yield from alerts.newer_keys(cluster.alerts)
     for group in cluster.groups.values():
         yield from _new_type_keys(MONITORS, f"groups.{group.name}.monitors", group.monitors)
-        for one in group.resources:
-            for key in by_hook(one.type, "newer_keys", one.params) or ():
-                yield f"groups.{group.name}.resources.{one.name}.{key}"
+        for resource in group.resources:
+            for key in by_hook(resource.type, "newer_keys", resource.params) or ():
+                yield f"groups.{group.name}.resources.{resource.name}.{key}"
     yield from _new_type_keys(ALERTS, "alerts", cluster.alerts.values())

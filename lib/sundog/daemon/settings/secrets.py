@@ -1,7 +1,7 @@
-"""Keeps the secrets (sundog/secret) the same on all nodes, over the encrypted connection of sundog/peers.py.
+"""Replicates the secrets (sundog/secret) to all nodes, over the encrypted connection of sundog/peers.py.
 
-A node that has secrets offers their versions to each node that joins, and to all from time to time. The other node
-answers with the names that it wants, and is sent those. A cluster without secrets sends nothing.
+A node that has secrets offers their versions to each node that joins, and periodically to all nodes. The other node
+replies with the names that it needs, and receives those secrets. A cluster without secrets sends nothing.
 """
 
 import asyncio
@@ -17,7 +17,7 @@ from sundog.secret.store import SecretStore, Update
 
 _LOOK_S = 0.5
 _RETRY_S = 5.0
-#: Times the number of other nodes, so that a large cluster costs each node no more than a small one.
+#: Multiplied by the number of other nodes, so that a large cluster costs each node no more than a small one.
 _REPEAT_S = 30.0
 _WITHIN_S = 20.0
 _AT_ONCE = 8
@@ -26,14 +26,14 @@ Result = TypeVar("Result")
 
 
 class Offer(NamedTuple):
-    """The node as the ledger had it at the last offer, and when the next one is due."""
+    """A peer's ledger entry at the time of the last offer, and when the next offer is due."""
 
     member: Optional[Member]
     due_at: float
 
 
 class SecretReplicator:
-    """`members` gives those of the ledger."""
+    """Offers this node's secrets to its peers, and stores theirs. `members` returns the members in the ledger."""
 
     def __init__(
         self,
@@ -54,11 +54,12 @@ class SecretReplicator:
         self._trouble = ""
 
     async def call(self, method: Callable[..., Result], *arguments: Any) -> Result:
-        """Run a method of the store, which blocks."""
+        """Run a blocking method of the store in a thread."""
         result: Result = await in_thread(self._loop, partial(method, *arguments))
         return result
 
     async def run(self) -> None:
+        """Send offers as they become due, once this node has any secret."""
         try:
             if await self.call(self.store.versions):
                 self._has_secrets.set()
@@ -77,14 +78,14 @@ class SecretReplicator:
         return member is not None and member.joined and member != offer.member
 
     async def send_to_all(self) -> dict[str, str]:
-        """Node -> why it has not got this node's secrets, or "" if it has."""
+        """Update all other nodes. Return, for each node, why that failed, or "" on success."""
         nodes = self._peers.others()
         errors = await asyncio.gather(*map(self.send, nodes))
         self._has_secrets.set()
         return dict(zip(nodes, errors))
 
     async def send(self, node: str) -> str:
-        """Bring one node up to date. Returns why that failed, or ""."""
+        """Bring one node up to date. Return why that failed, or "" on success."""
         member = self._members().get(node)
         failure = ""
         try:
@@ -92,8 +93,8 @@ class SecretReplicator:
                 await self._exchange(node)
         except SundogError as error:
             failure = error.what
-        soon = failure and member is not None and member.joined
-        pause_s = _RETRY_S if soon else _REPEAT_S * len(self._peers.others())
+        retry_soon = failure and member is not None and member.joined
+        pause_s = _RETRY_S if retry_soon else _REPEAT_S * len(self._peers.others())
         self._offers[node] = Offer(member, self._loop.time() + pause_s)
         return failure
 
@@ -107,7 +108,7 @@ class SecretReplicator:
             await self._peers.ask(node, request, _WITHIN_S)
 
     async def receive(self, updates: Mapping[str, Update], sender: str) -> None:
-        """Store what another node has sent. Raises SundogError."""
+        """Store the secrets that another node has sent. Raises SundogError."""
         try:
             names = await self.call(self.store.apply, updates)
         except SundogError as error:

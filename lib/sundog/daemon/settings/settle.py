@@ -1,4 +1,14 @@
-"""A new configuration on its way to being this node's: checked, kept, agreed through the ledger, applied to SMF."""
+"""Rolls a new configuration out on this node: validates it, stores it, proposes it to the leader, and applies it to
+SMF.
+
+The node on which an operator applies a configuration stores the bundle and sends its digest to the leader. When the
+ledger names that digest, the core of every node emits `FetchConfig`. The node then gets the bundle, installs the files,
+sets up the SMF instances, and reports `Configured` to the core. It retries a failed attempt until one succeeds or the
+ledger names another configuration.
+
+If SMF refuses the instances of only some groups, the node still activates the configuration. Those groups do not start
+here, and their instances are retried with a growing delay.
+"""
 
 import asyncio
 import os
@@ -42,13 +52,13 @@ from sundog.text import shorten_message
 
 _AGAIN_S = 1.0
 _LARGE = 4096  # characters
-_HELD_FOR_S = 10.0  # then starts that wait for instances are left to other nodes
+_HELD_FOR_S = 10.0  # after this time, starts that wait for instances are left to other nodes
 _AGREED_WITHIN_S = 8.0
 _SLOWEST_RETRY_S = 30.0  # for instances that SMF has refused
-_LASTS_S = 3.0  # a trouble that passes sooner, as a fetch that is repeated, is no failure
+_LASTS_S = 3.0  # a shorter error, such as a fetch that succeeds on retry, is not reported as a failure
 _LOOK_S = 0.05
 MAX_REASON = 300  # characters of a cause that go into a heartbeat
-LAID_OUT_WITHIN_S = 330.0  # more than svccfg is given
+LAID_OUT_WITHIN_S = 330.0  # longer than the timeout of svccfg
 
 Result = TypeVar("Result")
 Taken = tuple[Bundle, Cluster, Diff, Mapping[str, str]]
@@ -56,11 +66,14 @@ Ask = Callable[[LeaderRequest], Coroutine[Any, Any, Answer]]
 
 
 class Outdated(SundogError):
-    """A change was made to a configuration that is no longer in force."""
+    """A change is based on a configuration that is no longer active."""
 
 
 class Settlement:
-    """Follows the configuration that the ledger names. `apply_to_smf` blocks; `ask` puts a request to the leader."""
+    """Keeps this node on the configuration that the ledger names.
+
+    `cluster` is the active configuration. `apply_to_smf` blocks, and `ask` sends a request to the leader.
+    """
 
     def __init__(
         self,
@@ -93,26 +106,27 @@ class Settlement:
         self.tell = tell
         self.server = BundleServer(loop, shelf, key, Bundle(cluster.source, cluster.files), tell)
         self.link_states: LinkStates = lambda peer: {}
-        # Links or timing edited by hand are a repair: the configuration that they replace must not come back.
+        # A manual edit of links or timing is a repair, so the configuration that it replaces must not come back.
         named = ledger().config_digest
         self._replaced = ledger().config_version if named not in ("", cluster.digest) and shelf.get(named) else 0
         self.history = History(os.path.join(os.path.dirname(shelf.kept), "configurations"), self._superseded_by)
-        self._read = cluster  # the last one that was parsed: checked, then applied
+        self._read = cluster  # cached, because a configuration is first checked and then applied
         self._compared: Optional[tuple[Cluster, Cluster, Diff]] = None
         self._tasks = Tasks(loop, "a new configuration")
-        self._asked: set[str] = set()  # what this run has put to the leader, who may still take it
+        # digests that this coordinator has proposed, and that the leader may still accept
+        self._asked: set[str] = set()
         self._order: Optional[FetchConfig] = None
         self._task: "Optional[asyncio.Task[None]]" = None
         self._settled = asyncio.Event()
-        self.outside = ""  # why this host belongs to the cluster no more, or not yet
-        self._late: "Optional[asyncio.Task[None]]" = None  # lays out what was in force before this run began
-        self._unmade: tuple[str, ...] = ()  # groups whose instances are not there yet, or are others
+        self.outside = ""  # why this node is no longer, or not yet, in the cluster
+        self._late: "Optional[asyncio.Task[None]]" = None  # sets up the missing instances of the active configuration
+        self._unmade: tuple[str, ...] = ()  # groups whose instances are missing or out of date
         self._files = threading.Lock()
         self._over = False
-        self._written: "Optional[asyncio.Future[None]]" = None  # the last that a thread has put, or puts, in force
-        #: Group -> why its instances could not be set up here. Such a group does not start on this host.
+        self._written: "Optional[asyncio.Future[None]]" = None  # the latest job of `_write`, which may still be running
+        #: Group -> why its instances could not be set up. Such a group does not start on this node.
         self.refused: Mapping[str, str] = {}
-        self._trouble = ""  # why this host does not take the configuration at all
+        self._trouble = ""  # why this node cannot activate the configuration at all
         self.failures_changed: Callable[[], None] = lambda: None
         self.groups_changed: Callable[[set[str]], None] = lambda groups: None
         self._attempts = 0
@@ -120,25 +134,26 @@ class Settlement:
         self._pauses = Pauses(execution)
 
     async def open(self) -> None:
+        """Serve bundles on this node's addresses."""
         await self.server.open(list(paths.seats(self.cluster, self.name).values()))
 
     async def close(self) -> None:
         self._tasks.cancel()
         await self.server.close()
-        with self._files:  # what is being put in place is one configuration
+        with self._files:  # let a running installation finish, so that all files belong to one configuration
             self._over = True
 
-    # ---- instances that are not set up yet, or cannot be
+    # ---- SMF instances that are not set up yet, or cannot be
 
     @property
     def failures(self) -> dict[str, str]:
-        """`refused`, and under "" why this host does not take the configuration at all."""
+        """The layout errors by group, and under the key "" why this node cannot activate the configuration at all."""
         return {**({"": self._trouble} if self._trouble else {}), **self.refused}
 
     def catch_up(self, lay_out: Callable[[], None], groups: Iterable[str], refused: Mapping[str, str] = {}) -> None:
-        """Have the configuration that this run began with laid out, beside all else; starts of `groups` wait for it.
+        """Set up the instances of the initial configuration in the background. Starts of `groups` wait for that.
 
-        `refused`: the outcome of an attempt that was made already.
+        `refused` has the layout errors of an attempt that was already made.
         """
         self._unmade = tuple(groups)
         self.execution.hold(self._unmade)
@@ -150,15 +165,15 @@ class Settlement:
         until = self.loop.time() + _HELD_FOR_S
         pause_s = _AGAIN_S
 
-        def held_up(trouble: str) -> None:
+        def on_error(error: str) -> None:
             if self.loop.time() >= until:
-                self.execution.refuse_held(f"its instances cannot be made here: {trouble}")
+                self.execution.refuse_held(f"its SMF instances cannot be created on this node: {error}")
 
         while True:
             if self.refused:
                 await self._pause(pause_s)
                 pause_s = min(2 * pause_s, _SLOWEST_RETRY_S)
-            refused = await self._insist("the configuration of this host", lambda: self._lay_out(lay_out), held_up)
+            refused = await self._insist("the configuration of this node", lambda: self._lay_out(lay_out), on_error)
             if self.refused and not refused:
                 self.tell("CONFIGURED", "notice", f"the SMF instances of {', '.join(self.refused)} are set up now")
             self._made(refused)
@@ -167,19 +182,19 @@ class Settlement:
                 return
 
     async def _pause(self, seconds: float) -> None:
-        """A start that the leader ordered before it heard of the failure is left to another node."""
+        """Wait before the next attempt. A start that the leader orders before it learns of the failure is refused."""
         until = self.loop.time() + seconds
         while self.loop.time() < until and not self._retry_now:
             self.execution.refuse_held(shorten_message(LayoutFailed(self.refused).what, MAX_REASON))
             await asyncio.sleep(min(_AGAIN_S, 4 * _LOOK_S))
         self._retry_now = False
 
-    async def _lay_out(self, call: Callable[..., None], *what: Any) -> Mapping[str, str]:
-        """As `refused`. Raises SundogError, OSError."""
+    async def _lay_out(self, call: Callable[..., None], *args: Any) -> Mapping[str, str]:
+        """Run a job that sets up SMF instances, and return the layout errors by group. Raises SundogError, OSError."""
         try:
-            await self._write(call, *what)
-        except LayoutFailed as failed:
-            return failed.causes
+            await self._write(call, *args)
+        except LayoutFailed as error:
+            return error.causes
         return {}
 
     def _made(self, refused: Mapping[str, str]) -> None:
@@ -192,13 +207,16 @@ class Settlement:
                 self.tell("CONFIG-NOT-TAKEN", "error", LayoutFailed(refused).what)
             self.failures_changed()
 
-    def _set_trouble(self, trouble: str) -> None:
-        if trouble != self._trouble:
-            self._trouble = trouble
+    def _set_trouble(self, error: str) -> None:
+        if error != self._trouble:
+            self._trouble = error
             self.failures_changed()
 
     async def outcome(self, version: int) -> dict[str, str]:
-        """`failures`, once this host has dealt with that configuration. What SMF has refused is tried again first."""
+        """Wait until this node has processed configuration `version`, and return `failures`.
+
+        Instances that SMF has refused are retried first.
+        """
         began_at = self.loop.time()
         attempts = self._attempts
         self._retry_now = self._retry_now or bool(self._trouble)
@@ -212,17 +230,20 @@ class Settlement:
                     return self.failures
                 self._retry_now = bool(self.refused)
             elif self._task is None and waited_s >= _AGREED_WITHIN_S:
-                return {}  # it has not heard of it, as a host that is down
+                return {}  # this node has not received the version, so it is treated like a node that is down
             await asyncio.sleep(_LOOK_S)
-        return {"": f"it has not set up its SMF instances within {LAID_OUT_WITHIN_S:g} s"}
+        return {"": f"its SMF instances were not set up within {LAID_OUT_WITHIN_S:g} s"}
 
-    # ---- an operator applies
+    # ---- proposing an operator's change
 
     async def read(self, source: str, files: Mapping[str, str]) -> Cluster:
-        """A large file is parsed in a thread, or it would hold up the heartbeats. Raises ConfigProblem."""
+        """Parse a configuration. Raises ConfigProblem.
+
+        A large file is parsed in a thread, so that it does not delay heartbeats.
+        """
         if (source, files) != (self._read.source, self._read.files):
-            reading = partial(parse, source, name="cluster.yaml", types=self.types, files=files)
-            parsed = reading() if len(source) < _LARGE else await in_thread(self.loop, reading)
+            parse_source = partial(parse, source, name="cluster.yaml", types=self.types, files=files)
+            parsed = parse_source() if len(source) < _LARGE else await in_thread(self.loop, parse_source)
             self._read = parsed.with_separator(self.cluster.separator)
         return self._read
 
@@ -239,7 +260,7 @@ class Settlement:
 
     @property
     def version(self) -> Optional[int]:
-        """That of `cluster`; None while the ledger names another configuration."""
+        """The version of `cluster`, or None while the ledger names another configuration."""
         ledger = self.ledger()
         return ledger.config_version if ledger.config_digest == self.cluster.digest else None
 
@@ -248,148 +269,157 @@ class Settlement:
         return forced.generation if forced is not None and self.name not in forced.survivors else 0
 
     async def remember(self) -> None:
-        """Keep the configuration in force: one that a host starts with is not in its history yet. Raises NotKept."""
+        """Add the active configuration to the history, which lacks the one that the node started with.
+
+        Raises NotKept.
+        """
         if self.version is not None:
             try:
                 await in_thread(self.loop, partial(self.history.keep, self.version, self.cluster))
             except OSError as error:
-                raise not_kept(error, "the configuration in force") from error
+                raise not_kept(error, "the active configuration") from error
 
     def extensible(self, change: Diff, new: Cluster) -> dict[str, tuple[str, ...]]:
-        """The groups that stay online while their resources change, as Ask.extends."""
+        """Return the groups that stay online while their resources change, for `ApplyConfiguration.live_groups`."""
         return holdings.live(change, new, self.ledger())
 
     def must_be_based_on(self, version: Optional[int], new: Cluster) -> None:
-        """The leader closes the remaining gap: it compares the digest of what this node has when it asks."""
+        """Raise Outdated unless `version` is the active version, or None.
+
+        Another change can still come first. The leader detects that by the digest that this node has when it sends the
+        request.
+        """
         ledger = self.ledger()
         if version not in (None, ledger.config_version) and new.digest != ledger.config_digest:
             raise Outdated(
-                f"the change is based on configuration {version}, but {ledger.config_version} is in force",
-                "'sundog rollback --list' shows what has changed; make your change again in a new "
-                f"'sundog export', or overwrite the others with --base {ledger.config_version}",
+                f"the change is based on configuration {version}, but {ledger.config_version} is active",
+                "'sundog rollback --list' shows what has changed; make your change again in a new 'sundog export', or "
+                f"overwrite the other changes with --base {ledger.config_version}",
             )
 
     async def prepare(self, new: Cluster) -> Bundle:
-        """Pack `new` for `propose`, and save the configuration in force. Raises NotKept."""
+        """Pack `new` for `propose`, and save the active configuration in the history. Raises NotKept."""
         bundle = Bundle(new.source, new.files)
         if bundle.is_large:
-            await in_thread(self.loop, bundle.packed)  # on the loop it would hold up the heartbeats
+            await in_thread(self.loop, bundle.packed)  # on the event loop it would delay heartbeats
         await self.remember()
         return bundle
 
     async def propose_removal_step(self, leaving: Sequence[str]) -> Answer:
-        """Propose the configuration in force, with these nodes stripped of their groups and votes."""
+        """Propose the active configuration, with the nodes in `leaving` stripped of their groups and votes."""
         text = self.cluster.source
         for name in leaving:
             text = without_work(text, name)
-        between = parse(text, name="cluster.yaml", types=self.types, files=self.cluster.files)
-        _must_keep_size_limits(between, self.cluster, self.ledger())
-        change = diff(self.cluster, between)
+        intermediate = parse(text, name="cluster.yaml", types=self.types, files=self.cluster.files)
+        _must_keep_size_limits(intermediate, self.cluster, self.ledger())
+        change = diff(self.cluster, intermediate)
         answer = await self.propose(
-            between, change, Bundle(between.source, between.files), self.extensible(change, between)
+            intermediate, change, Bundle(intermediate.source, intermediate.files), self.extensible(change, intermediate)
         )
-        with suppress(NotPermitted):  # a leader of the first release moves them without being asked
+        with suppress(NotPermitted):  # a leader of the first release moves the groups without a request
             await self.ask(VacateNodes(tuple(leaving)))
         return answer
 
     async def propose(
         self, new: Cluster, change: Diff, bundle: Bundle, extends: Mapping[str, tuple[str, ...]]
     ) -> Answer:
-        """Store a validated configuration and ask the leader to put it in force. `extends` is from `extensible`."""
+        """Store a validated configuration, and ask the leader to activate it. `extends` is from `extensible`."""
         ledger = self.ledger()
         if bundle.digest == ledger.config_digest:
-            return {"ok": True, "text": "this configuration is in force already", "version": ledger.config_version}
+            return {"ok": True, "text": "this configuration is already active", "version": ledger.config_version}
         self._asked.add(bundle.digest)
         self.shelf.put(bundle)
-        names = voters.wanted(new)
+        voter_names = voters.wanted(new)
         request = ApplyConfiguration(bundle.digest, change.removed + change.changed, live_groups=extends)
         if change.coming or change.going:
-            said = await self._ask_for_nodes(
-                replace(request, nodes=tuple(new.nodes), voters=names, changes_members=True)
+            reply = await self._ask_for_nodes(
+                replace(request, nodes=tuple(new.nodes), voters=voter_names, changes_members=True)
             )
         else:
-            said = await self.ask(replace(request, voters=names if names != voters.wanted(self.cluster) else ()))
-        agreed = await self.agreed(bundle.digest)
+            reply = await self.ask(
+                replace(request, voters=voter_names if voter_names != voters.wanted(self.cluster) else ())
+            )
+        version = await self.agreed(bundle.digest)
         if self.ledger().config_digest != bundle.digest:
-            agreed = ledger.config_version + 1  # a later change must not pass for this one
-        return {"ok": True, "text": f"{said['text']}; {change}", "version": agreed}
+            version = ledger.config_version + 1  # do not report the version of a later change
+        return {"ok": True, "text": f"{reply['text']}; {change}", "version": version}
 
     async def _ask_for_nodes(self, request: ApplyConfiguration) -> Answer:
         try:
             return await self.ask(request)
-        except NotPermitted as refused:
-            if self.ledger().format >= formats.SECOND or refused.code != codes.UNKNOWN_GROUP:
+        except NotPermitted as error:
+            if self.ledger().format >= formats.SECOND or error.code != codes.UNKNOWN_GROUP:
                 raise
             raise ConfigProblem(
-                "nodes cannot come or go while an earlier version of Sundog leads the cluster",
-                "upgrade the other hosts first",
-            ) from refused
+                "nodes cannot be added or removed while the leader runs an earlier version of Sundog",
+                "upgrade the other nodes first",
+            ) from error
 
     def must_be_possible(self, change: Diff, new: Cluster) -> None:
+        """Raise ConfigProblem if the running cluster cannot change to `new`."""
         if new.name != self.cluster.name:
             raise ConfigProblem(
                 f"the file is for cluster {new.name}, and this is cluster {self.cluster.name}",
-                f"apply it on a host of {new.name}; a name cannot change while the cluster runs",
+                f"apply it on a node of {new.name}; a cluster cannot be renamed while it runs",
             )
         if self.name not in new.nodes:
-            raise ConfigProblem(f"{self.name}, this host, is not among its nodes", "apply it on a node that stays")
+            raise ConfigProblem(
+                f"this node, {self.name}, is not in the new configuration", "apply it on a node that stays"
+            )
         unknown = [
             name
             for name, member in self.ledger().members.items()
             if member.joined and name not in self.cluster.nodes and name not in new.nodes
         ]
         if unknown:
-            # They would go without a word about their groups and votes: what this host has is no measure of who goes.
+            # This node's configuration does not list them, so they would be removed without a check of their groups and
+            # votes.
             raise ConfigProblem(
-                f"{unknown[0]} is in the cluster and not among its nodes: the configuration that this "
-                "host has is an older one, or was changed by hand",
-                f"apply it on a host that has the one in force; there 'sundog node remove {unknown[0]}' takes that out",
+                f"{unknown[0]} is a member of the cluster, but is in neither configuration: the one on this node is "
+                "out of date, or was edited by hand",
+                f"apply it on a node that has the active configuration; to remove {unknown[0]}, run 'sundog node "
+                f"remove {unknown[0]}' there",
             )
         if change.fixed:
             raise ConfigProblem(
                 f"{', '.join(change.fixed)}: cannot change while the cluster runs",
-                "disable the coordinator on every node, put the file in place, enable it again",
+                "disable the coordinator on every node, install the file, then enable the coordinator again",
             )
         _must_fit_into_smf(new, self.cluster)
         _must_keep_size_limits(new, self.cluster, self.ledger())
         must_be_readable_by_all(new, self.ledger())
         must_stay_in_touch(self.cluster, new, change, self.ledger(), self.link_states)
-        later = (
-            "there are alerts"
-            if new.alerts
-            else "groups have monitors"
-            if any(group.monitors for group in new.groups.values())
-            else ""
-        )
-        later = later or ("hosts have monitors" if new.monitors else "")
-        later = later or ("there are cluster links" if new.cluster_links else "")
-        later = later or ("there are placement rules" if has_rules(new) else "")
-        if later and self.ledger().format < formats.SECOND:
-            raise ConfigProblem(f"{later}, and not every node is known to run a version that has them", TOO_EARLY[1])
+        feature = _second_format_feature(new)
+        if feature and self.ledger().format < formats.SECOND:
+            raise ConfigProblem(f"{feature}, and not every node is known to run a version that has them", TOO_EARLY[1])
         if self.ledger().format < formats.THIRD and any(
-            not one.watch.standby for group in new.groups.values() for one in group.resources
+            not resource.watch.standby for group in new.groups.values() for resource in group.resources
         ):
             raise ConfigProblem(
                 "watch.standby is set, and not every node is known to run a version that has it", TOO_EARLY[1]
             )
         for old in {**self.cluster.retired, **self.cluster.holders}.values():
-            again = next(
+            new_name = next(
                 (
-                    one.name
-                    for one in new.holders.values()
-                    if one.name != old.name and replace(one, name=old.name) == old
+                    device.name
+                    for device in new.holders.values()
+                    if device.name != old.name and replace(device, name=old.name) == old
                 ),
                 None,
             )
-            if again is not None and old.name in self.ledger().voters:
+            if new_name is not None and old.name in self.ledger().voters:
                 raise ConfigProblem(
-                    f"holder {again}: {old.name}, which votes, is the same place, and has one writer",
-                    f"keep the name {old.name}; or apply it without, and with {again} when 'sundog "
-                    f"quorum status' does not show {old.name} any more",
+                    f"quorum device {new_name} is the same device as {old.name}, which still votes, and a device can "
+                    "have only one name",
+                    f"keep the name {old.name}; or first apply a configuration without it, and add {new_name} when "
+                    f"'sundog quorum status' no longer shows {old.name}",
                 )
 
     async def agreed(self, digest: str) -> int:
-        """The version under which it is in force here, or the ledger's when that takes longer."""
+        """Wait a limited time until the configuration with `digest` is active on this node.
+
+        Return the ledger's version.
+        """
         until = self.loop.time() + _AGREED_WITHIN_S
         while self.cluster.digest != digest and self.loop.time() < until:
             self._settled.clear()
@@ -399,10 +429,10 @@ class Settlement:
                 break
         return self.ledger().config_version
 
-    # ---- the ledger names one
+    # ---- activating the configuration that the ledger names
 
     def wanted(self, order: FetchConfig) -> None:
-        """Get this configuration, from wherever it is; the same order again changes nothing."""
+        """Start fetching and activating the configuration in `order`. A repeated order has no effect."""
         if self._order == order and self._task is not None:
             return
         self._order = order
@@ -413,22 +443,24 @@ class Settlement:
 
     async def _settle(self, order: FetchConfig) -> None:
         while True:
-            order, taken = await self._insist(
+            order, installed = await self._insist(
                 f"configuration {order.version} from {order.source}", partial(self._take_current, order)
             )
             if self._current(order) is order:
                 break
-            # It was rolled back while it was written. Its groups must not start on what SMF has now.
-            change = taken[2]
+            # The cluster rolled back during the installation. The changed groups must not start with the instances that
+            # SMF has now.
+            change = installed[2]
             self._unmade = tuple({*self._unmade, *change.removed, *change.changed})
-        self._follow(order, *taken)
+        self._follow(order, *installed)
         self._task = None
         self._settled.set()
 
     def _current(self, order: FetchConfig) -> FetchConfig:
-        """Return `order`, or an order for this host's own configuration if the cluster has rolled back to that.
+        """Return `order`, or an order for this node's active configuration if the cluster has rolled back to that.
 
-        The core orders nothing then, but an attempt at the abandoned configuration may have changed files and SMF.
+        The core sends no order in that case, but an attempt at the abandoned configuration may have changed files and
+        SMF.
         """
         ledger = self.ledger()
         if ledger.config_version != order.version and ledger.config_digest == self.cluster.digest:
@@ -441,74 +473,85 @@ class Settlement:
 
     async def _insist(
         self,
-        what: str,
+        subject: str,
         attempt: Callable[[], Coroutine[Any, Any, Result]],
-        failed: Callable[[str], None] = lambda trouble: None,
+        failed: Callable[[str], None] = lambda last_error: None,
     ) -> Result:
-        """Again and again, until it succeeds; the same trouble is told once, and `failed` each time."""
-        trouble = ""
+        """Repeat `attempt` until it succeeds, and return its result.
+
+        An error is logged only if it differs from the previous one, but `failed` is called for every error.
+        """
+        last_error = ""
         began_at = self.loop.time()
         pause_s = _AGAIN_S
         while True:
             version = self.ledger().config_version
-            refused = False
+            is_layout_error = False
             try:
                 result = await attempt()
                 self._set_trouble("")
                 return result
             except SundogError as error:
-                again = str(error)
-                refused = isinstance(error, LayoutFailed)
+                message = str(error)
+                is_layout_error = isinstance(error, LayoutFailed)
             except OSError as error:
-                again = str(not_kept(error, "a file of this host"))
-            if again != trouble:
-                trouble = again
-                self.tell("CONFIG-NOT-TAKEN", "error", f"{what}: {trouble}")
+                message = str(not_kept(error, "a file on this node"))
+            if message != last_error:
+                last_error = message
+                self.tell("CONFIG-NOT-TAKEN", "error", f"{subject}: {last_error}")
             if self.loop.time() >= began_at + _LASTS_S and not self.outside:
-                self._set_trouble(trouble)
-            failed(again)
-            if refused:
+                self._set_trouble(last_error)
+            failed(message)
+            if is_layout_error:
                 await self._back_off(pause_s, version)
                 pause_s = min(2 * pause_s, _SLOWEST_RETRY_S)
             else:
                 await asyncio.sleep(_AGAIN_S)
 
     async def _back_off(self, seconds: float, version: int) -> None:
-        """Wait before SMF is asked again, but no longer once an operator asks or another configuration is in force."""
+        """Wait before SMF is tried again. Return early if an operator asks, or if the ledger names another version."""
         until = self.loop.time() + seconds
         while self.loop.time() < until and not self._retry_now and self.ledger().config_version == version:
             await asyncio.sleep(4 * _LOOK_S)
         self._retry_now = False
 
-    async def _write(self, call: Callable[..., None], *what: Any) -> None:
-        """In a thread, which goes on though its order is cancelled: an older configuration must not come last."""
+    async def _write(self, call: Callable[..., None], *args: Any) -> None:
+        """Run a blocking job in a thread, after the previous job has ended.
+
+        A job continues even if its order is cancelled, and an older configuration must not be written last.
+        """
         if self._written is not None:
             await asyncio.wait([self._written])
-        written = self._written = self.loop.run_in_executor(self.pool, call, *what)
-        # After a cancellation nobody else fetches its error, which the event loop would report as a defect.
-        written.add_done_callback(lambda done: done.cancelled() or done.exception())
-        await asyncio.wait([written])
-        written.result()
+        job = self._written = self.loop.run_in_executor(self.pool, call, *args)
+        # After a cancellation nothing else retrieves the job's exception, and the event loop would report that as an
+        # error.
+        job.add_done_callback(lambda future: future.cancelled() or future.exception())
+        await asyncio.wait([job])
+        job.result()
 
     async def _taken(self, order: FetchConfig) -> Taken:
-        """The configuration that the order names, in force on this host, and `refused`. Raises SundogError, OSError."""
+        """Fetch the configuration in `order`, and install its files and SMF instances. Raises SundogError, OSError.
+
+        Return the bundle, the configuration, its difference from the active one, and the layout errors by group.
+        """
         bundle = await self._bundle(order)
         new = await self.read(bundle.source, bundle.files)
         if self.name not in new.nodes:
-            self.shelf.put(bundle)  # it is looked at again each second
-            outside = ConfigProblem(
-                f"{self.name} is not among its nodes: this host is in the cluster no more, or not yet",
-                f"'sundog node add {self.name}' on one of them takes it in; else, here: {END}",
+            self.shelf.put(bundle)  # the attempt is repeated every second, so avoid another fetch
+            error = ConfigProblem(
+                f"{self.name} is not among its nodes: this host was removed from the cluster, or has not been "
+                "added yet",
+                f"to add it, run 'sundog node add {self.name}' on a member; otherwise run here: {END}",
             )
-            self.outside = f"configuration {order.version}: {outside}"
-            raise outside
+            self.outside = f"configuration {order.version}: {error}"
+            raise error
         change = self.difference(self.cluster, new)
-        spreads = self.ledger().timeouts is not None and order.version != self._replaced
-        fixed = change.fixed if spreads else change.fixed + change.heartbeats
+        heartbeats_may_change = self.ledger().timeouts is not None and order.version != self._replaced
+        fixed = change.fixed if heartbeats_may_change else change.fixed + change.heartbeats
         if fixed:
             raise ConfigProblem(
                 f"{', '.join(fixed)}: differs from what this node was started with",
-                "copy the other nodes' /etc/sundog here and restart the coordinator",
+                "copy /etc/sundog from another node, and restart the coordinator",
             )
         active = set(self.execution.active())
         live = change.changed if self.ledger().format >= formats.THIRD else change.extended
@@ -516,15 +559,16 @@ class Settlement:
         replaced = [name for name in change.removed + change.changed if name not in extended]
         running = [name for name in replaced if name in active]
         if running:
-            # It was brought online here by the configuration before: put in force now, it would be lost sight of.
+            # The previous configuration started these groups. With the new one, this node would lose track of their
+            # resources.
             raise ConfigProblem(
                 f"group {', '.join(running)}: its resources change while it is active on this node",
-                f"sundog group offline {running[0]}, and online after",
+                f"run 'sundog group offline {running[0]}', and bring it online afterwards",
             )
         paused = {name: affected(self.cluster, new, name) for name in extended.difference(change.extended)}
         await self._pauses.stop(order.version, paused)
         if self._late is not None:
-            self._late.cancel()  # this one is laid out instead
+            self._late.cancel()  # the instances of the new configuration are set up instead
         self.execution.hold({*self._unmade, *replaced, *paused})
         try:
             refused = await self._lay_out(self._put_in_force, bundle, new, order.version, change)
@@ -548,7 +592,7 @@ class Settlement:
         self._asked.discard(bundle.digest)
         self.shelf.clear(keep={bundle.digest, *self._asked})
         self.execution.reconfigure(new)
-        self.tell("CONFIGURED", "notice", f"configuration {order.version} is in force here: {change}")
+        self.tell("CONFIGURED", "notice", f"configuration {order.version} is active on this node: {change}")
         self._made(refused)  # before the leader learns that this host has the configuration
         self._late = self._tasks.begin(self._catch_up(partial(self.apply_to_smf, new))) if refused else None
         self.happen(Configured(new, order.version))
@@ -558,40 +602,53 @@ class Settlement:
         with self._files:
             if self._over:
                 return
-            # The one before may have been changed by hand, and be nowhere else.
+            # Back up the previous configuration: it may have been edited by hand, and exist nowhere else.
             install(self.cluster.source, self.cluster.files, os.path.join(self.shelf.etc, BEFORE))
-            self.shelf.put(bundle)  # for edited.py, also where another node has applied it
+            self.shelf.put(bundle)  # edited.py needs it, even if another node applied it
             self.history.keep(version, new, str(change))
             self.shelf.install(bundle)
         self.apply_to_smf(new)
 
     async def _bundle(self, order: FetchConfig) -> Bundle:
-        for known in (self.cluster, self._read):
-            if known.digest == order.digest:
-                return Bundle(known.source, known.files)
-        kept = self.shelf.get(order.digest)
-        if kept is not None:
-            return kept
-        others = [order.source] + [name for name in self.cluster.nodes if name not in (order.source, self.name)]
-        trouble = FetchFailed(f"configuration {order.digest[:12]} is nowhere")
-        for other in others:
+        for config in (self.cluster, self._read):
+            if config.digest == order.digest:
+                return Bundle(config.source, config.files)
+        stored = self.shelf.get(order.digest)
+        if stored is not None:
+            return stored
+        sources = [order.source] + [name for name in self.cluster.nodes if name not in (order.source, self.name)]
+        last_error = FetchFailed(f"no node has configuration {order.digest[:12]}")
+        for node in sources:
             try:
-                return await fetch(self._addresses(other), self.key, order.digest)
+                return await fetch(self._addresses(node), self.key, order.digest)
             except FetchFailed as error:
-                trouble = error
-        raise trouble
+                last_error = error
+        raise last_error
 
-    def _addresses(self, other: str) -> list[tuple[str, int]]:
-        if other not in self.cluster.nodes or other == self.name:
+    def _addresses(self, peer: str) -> list[tuple[str, int]]:
+        if peer not in self.cluster.nodes or peer == self.name:
             return []
-        seats = paths.seats(self.cluster, other)
-        own = paths.seats(self.cluster, self.name)
-        return [seat for link, seat in seats.items() if link in own]
+        endpoints = paths.seats(self.cluster, peer)
+        own_endpoints = paths.seats(self.cluster, self.name)
+        return [endpoint for link, endpoint in endpoints.items() if link in own_endpoints]
+
+
+def _second_format_feature(cluster: Cluster) -> str:
+    """Describe the first feature of the configuration that needs ledger format 2, or return ""."""
+    if cluster.alerts:
+        return "there are alerts"
+    if any(group.monitors for group in cluster.groups.values()):
+        return "groups have monitors"
+    if cluster.monitors:
+        return "hosts have monitors"
+    if cluster.cluster_links:
+        return "there are cluster links"
+    return "there are placement rules" if has_rules(cluster) else ""
 
 
 def _must_keep_size_limits(new: Cluster, old: Cluster, ledger: Ledger) -> None:
-    """The limits that `parse` cannot apply, because they depend on the cluster."""
-    after, before = (limits.texts(one.source, one.files) for one in (new, old))
+    """Enforce the size limits that `parse` cannot apply, because they depend on the running cluster."""
+    after, before = (limits.texts(config.source, config.files) for config in (new, old))
     limits.must_fit(after, before)
     refusal = limits.earlier_refusal(after, before) if ledger.format < formats.THIRD else None
     if refusal is not None:
@@ -599,7 +656,10 @@ def _must_keep_size_limits(new: Cluster, old: Cluster, ledger: Ledger) -> None:
 
 
 def _must_fit_into_smf(new: Cluster, old: Cluster) -> None:
-    """`parse` only warns of a value that is too long, as the configuration in force may have one."""
+    """Refuse a new or changed resource with a value that is too long for SMF.
+
+    `parse` only warns of such a value, because the active configuration may have one.
+    """
     for group in new.groups.values():
         before = old.groups[group.name].resources if group.name in old.groups else ()
         for resource in group.resources:
