@@ -58,7 +58,7 @@ def in_force_at(site, node, version):
         (
             seconds(entry["time"])
             for entry in site.control(node).log(1000, False)
-            if f"configuration {version} is in force here" in entry["text"]
+            if f"configuration {version} is active on this node" in entry["text"]
         ),
         None,
     )

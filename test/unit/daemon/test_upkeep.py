@@ -66,7 +66,7 @@ def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_
         three = cluster["n3"]
         moved = cluster.text().replace("127.0.173.", "127.0.174.").replace("public", "other").replace("2s", "3s")
         refused = await one.ask(op="apply", source=moved.replace("127.0.172.", "127.0.175."))
-        assert "no link between n1 and n2 stays" in refused["error"]
+        assert "no heartbeat link between n1 and n2 stays" in refused["error"]
         assert (await one.ask(op="stretch", factor=20, for_s=600))["ok"]  # a busy machine resets nobody
         await three.kill()
         assert (await one.ask(op="apply", source=moved))["ok"]

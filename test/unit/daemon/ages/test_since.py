@@ -1,4 +1,4 @@
-"""Since when a group is as it is: over a daemon's restart too, and whatever stands in the file."""
+"""The state timestamps of groups survive a restart of the daemon, and tolerate a damaged file."""
 
 from pathlib import Path
 
@@ -15,13 +15,13 @@ ONLINE = GroupEntry("online", "n1", 4, why="chosen")
 def test_a_state_and_its_reason_age_apart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     clock = iter(["one", "two", "three"])
     monkeypatch.setattr(since.time, "strftime", lambda *_: next(clock))
-    told = Since(str(tmp_path / "since"))
-    assert told.told(0, "web")["since"] is None
-    told.follow(10, {"web": ONLINE})
-    told.follow(20, {"web": GroupEntry("online", "n1", 4, why="db does not answer")})
-    assert told.told(25, "web") == {"since_s": 15, "since": "one", "why_since": "two"}
-    told.follow(30, {"web": GroupEntry("stopping", "n1", 4, why="db does not answer")})
-    assert told.told(31, "web") == {"since_s": 1, "since": "three", "why_since": "three"}
+    timestamps = Since(str(tmp_path / "since"))
+    assert timestamps.told(0, "web")["since"] is None
+    timestamps.follow(10, {"web": ONLINE})
+    timestamps.follow(20, {"web": GroupEntry("online", "n1", 4, why="db does not answer")})
+    assert timestamps.told(25, "web") == {"since_s": 15, "since": "one", "why_since": "two"}
+    timestamps.follow(30, {"web": GroupEntry("stopping", "n1", 4, why="db does not answer")})
+    assert timestamps.told(31, "web") == {"since_s": 1, "since": "three", "why_since": "three"}
 
 
 def test_the_next_run_of_the_daemon_goes_on_with_it(tmp_path: Path) -> None:
@@ -34,27 +34,27 @@ def test_the_next_run_of_the_daemon_goes_on_with_it(tmp_path: Path) -> None:
 @pytest.mark.parametrize("text", ["", "[]", "{", '{"web": 5}', '{"web": ["a", "b", "c", "d", "e"]}', "\x00"])
 def test_a_file_that_is_none_of_ours_is_as_none(text: str, tmp_path: Path) -> None:
     (tmp_path / "since").write_text(text)
-    told = Since(str(tmp_path / "since"))
-    told.follow(10, {"web": ONLINE})
-    assert told.told(11, "web")["since_s"] == 1
+    timestamps = Since(str(tmp_path / "since"))
+    timestamps.follow(10, {"web": ONLINE})
+    assert timestamps.told(11, "web")["since_s"] == 1
 
 
 def test_a_file_that_cannot_be_written_costs_nothing_else(tmp_path: Path) -> None:
-    told = Since(str(tmp_path / "nowhere" / "since"))
-    told.follow(10, {"web": ONLINE})
-    assert told.told(11, "web")["since_s"] == 1
+    timestamps = Since(str(tmp_path / "nowhere" / "since"))
+    timestamps.follow(10, {"web": ONLINE})
+    assert timestamps.told(11, "web")["since_s"] == 1
 
 
 def test_what_was_so_before_this_host_joined_is_not_given_the_time_of_that(tmp_path: Path) -> None:
     Since(str(tmp_path / "since")).follow(10, {"web": ONLINE}, late=True)
-    told = Since(str(tmp_path / "since"))
+    timestamps = Since(str(tmp_path / "since"))
 
     def shown() -> str:
-        entry = {"state": "online", "owner": "n1", "why": "chosen", **told.told(94, "web")}
+        entry = {"state": "online", "owner": "n1", "why": "chosen", **timestamps.told(94, "web")}
         return " ".join(group_rows({"groups": {"web": entry}})[0])
 
     assert ">84 s" in shown() and shown().endswith("chosen")
-    told.follow(20, {"web": GroupEntry("online", "n1", 4, why="db does not answer")})
+    timestamps.follow(20, {"web": GroupEntry("online", "n1", 4, why="db does not answer")})
     assert ">84 s" in shown() and "chosen (" in shown()
-    told.follow(30, {"web": GroupEntry("online", "n2", 5)})
+    timestamps.follow(30, {"web": GroupEntry("online", "n2", 5)})
     assert " 64 s" in shown()

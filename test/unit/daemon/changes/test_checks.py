@@ -1,4 +1,4 @@
-"""What a change is warned of before it is applied."""
+"""The warnings and errors that nodes report before a change is applied."""
 
 import asyncio
 from dataclasses import replace

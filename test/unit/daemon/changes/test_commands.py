@@ -1,4 +1,4 @@
-"""diff, apply, rollback, export, preflight and the group commands, typed against three whole daemons."""
+"""diff, apply, rollback, export, preflight and the group commands, run against three complete daemons."""
 
 import asyncio
 import json
@@ -96,7 +96,7 @@ def test_a_group_restarts_only_with_consent_and_where_it_ran(play, monkeypatch):
         await ann.settled(3)
         assert (cluster.tmp_path / "n2/etc/cluster.yaml").read_text() == cluster.text()
         assert "3 (active)" in (await ann.types("rollback", "--list"))[1]
-        assert "no host has configuration 9" in (await ann.reads("rollback", 9))["error"]
+        assert "no node has configuration 9" in (await ann.reads("rollback", 9))["error"]
 
     play(170, scene)
 
@@ -196,7 +196,7 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
         raise SundogError("it does not start")
 
     async def scene(cluster, ann):
-        monkeypatch.setattr(restart, "_LASTS", 1000)  # a failure on every node is told without this wait
+        monkeypatch.setattr(restart, "_LASTS", 1000)  # a failure on every node is reported without this wait
         for machine in cluster.machines:
             machine.smf.enable = refuse
             machine.smf.stop_directly = lambda *_: None
@@ -241,7 +241,7 @@ def test_a_change_that_waits_for_a_slow_stop_admits_no_other_and_can_be_called_o
         await cluster.until(lambda: ledger().groups["web2"].wanted == "online", 30)
         del slow.disable
         await asyncio.to_thread(slow.disable, tuple(fmri for fmri in slow.now if "web2" in fmri), False)
-        with pytest.raises(SundogError, match="group web was asked for meanwhile"):
+        with pytest.raises(SundogError, match="group web was requested online in the meantime"):
             await first
         await ann.settled(1)
 
@@ -283,7 +283,7 @@ def test_preflight_on_request_and_at_night(play, monkeypatch):
         journal = cluster["n2"].run.journal
         assert "PREFLIGHT" not in str(journal.last(100))
         monkeypatch.setattr(preflight, "night_of", lambda *_: 2)
-        await cluster.until(lambda: "could not come to n2: app: no such user" in str(journal.last(100)), 30)
+        await cluster.until(lambda: "could not fail over to n2: app: no such user" in str(journal.last(100)), 30)
         await cluster["n3"].kill()
         assert (await ann.reads("preflight", "--node", "n3", on="n1"))["preflight"][0]["state"] == "unknown"
 

@@ -1,4 +1,4 @@
-"""Previews, refusals and the preflight, on a ledger at rest."""
+"""Previews, refusals and the preflight, on a stable ledger."""
 
 import asyncio
 from dataclasses import replace
@@ -108,5 +108,5 @@ def test_a_standby_is_unfit_when_no_fence_device_of_the_owner_answers(node, erro
         )
         return await preflight.on_this_host(daemon, ["db"])
 
-    verdict = ("ready",) if ready else ("unfit", ["no fence device of n1 answers this host: no answer"])
+    verdict = ("ready",) if ready else ("unfit", ["no fence device of n1 is reachable from this node: no answer"])
     assert asyncio.run(rows()) == [preflight.row("db", "n2", *verdict)]

@@ -1,4 +1,4 @@
-"""When a group counts as healthy after a change."""
+"""The rules by which a group counts as healthy after a change."""
 
 import pytest
 
@@ -38,10 +38,14 @@ def seen(state, said="", app="online", for_s=0.0, **more):
 )
 def test_a_verdict_waits_for_evidence(status, online_s, has_started, expected):
     found = judge(WEB, status, online_s, has_started, set())
-    assert ("failed" if found.failure else "pending" if found.pending else "healthy") == expected
+    if found.failure:
+        outcome = "failed"
+    else:
+        outcome = "pending" if found.pending else "healthy"
+    assert outcome == expected
 
 
 def test_what_was_wrong_before_is_not_blamed_on_the_change():
-    blind = seen("unknown", "it does not answer")
-    assert is_healthy(blind) and not any(judge(WEB, blind, 600, True, inconclusive(blind)))
+    unknown = seen("unknown", "it does not answer")
+    assert is_healthy(unknown) and not any(judge(WEB, unknown, 600, True, inconclusive(unknown)))
     assert not is_healthy(seen("bad")) and not is_healthy(seen("good", app="maintenance"))

@@ -1,4 +1,4 @@
-"""What a change is foretold to do, and what is remembered for that."""
+"""The forecast of a change's impact, and the history that it is based on."""
 
 from datetime import datetime
 

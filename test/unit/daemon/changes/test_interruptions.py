@@ -1,4 +1,4 @@
-"""Restarts and drains: groups come back whoever dies, and do what was foretold."""
+"""Restarts and drains: groups come back online whichever node dies, and move as the preview said."""
 
 from dataclasses import replace
 

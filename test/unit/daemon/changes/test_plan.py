@@ -1,4 +1,4 @@
-"""A change is planned once, and judged again only when the state of the cluster has changed."""
+"""A change is planned once, and validated again only if the state of the cluster has changed."""
 
 from dataclasses import replace
 from unittest.mock import Mock
@@ -17,7 +17,7 @@ from unit.daemon.settings.test_settle import NEW, OLD, Scene
 
 @pytest.fixture
 def diffs(monkeypatch):
-    """Count the differences that are computed, by whichever module."""
+    """Count the differences that any module computes."""
     counter = Mock(wraps=diff_module.Diff)
     monkeypatch.setattr(diff_module, "Diff", counter)
     return counter

@@ -1,4 +1,4 @@
-"""Changes of the nodes, and of size, against three whole daemons: done whole as one version, or refused."""
+"""Node removal and size limits, against three complete daemons. A change completes as one version, or is refused."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""The everyday tasks of docs/tasks.md, and the usual mistakes in them, typed against three whole daemons."""
+"""The everyday tasks of docs/tasks.md, and common mistakes in them, run against three complete daemons."""
 
 import pytest
 
@@ -14,7 +14,7 @@ def lines(heading):
 
 
 async def typed(operator, *words, status=0):
-    """The output; by then every host has the ledger that the command left."""
+    """Run a command, wait until every node has the resulting ledger, and return the output."""
     code, text = await operator.types(*words)
     assert code == status, (words, text)
     nodes = [one.run.node for one in operator.cluster.machines]
@@ -57,7 +57,7 @@ async def groups_are_paused(cluster, ann):
         await typed(ann, *suspend)
         for refused in ("group move web", "group restart web", "node drain n2 --reason early"):
             text = await typed(ann, *refused.split(), status=1)
-            assert f"'sundog {' '.join(resume)}'" in text and "--force" not in text
+            assert f"'sundog {' '.join(resume)}'" in text and "--force" not in text and "--force" not in text
         assert "still on n2, which is drained" in await typed(ann, "status")
         assert suspend[-1] in await typed(ann, "balance")
         await typed(ann, "node", "resume", "n2")

@@ -1,4 +1,4 @@
-"""The automatic rollback and partial restarts, typed against three whole daemons."""
+"""The automatic rollback and partial restarts, run against three complete daemons."""
 
 import asyncio
 
@@ -16,7 +16,7 @@ SIDE = "      side: {type: task, start: one}\n  web2:"
 
 
 def fail_to_start(cluster, attempts):
-    """Whatever is started by a configuration with "broken" fails."""
+    """Make every start fail while the configuration contains "broken"."""
 
     def install(machine):
         enable = machine.smf.enable

@@ -1,4 +1,4 @@
-"""Which passive holders a node writes to, over changes of the configuration and restarts."""
+"""The set of quorum devices that a node writes to, across configuration changes and restarts."""
 
 from dataclasses import replace
 
@@ -14,7 +14,7 @@ def cluster(**devices: str) -> Cluster:
 
 
 class Worker:
-    """Stands for a HolderWorker: what is asked of it is kept."""
+    """Stands in for `HolderWorker`, and records the calls."""
 
     def __init__(self, holder: DiskHolder) -> None:
         self.disk = holder

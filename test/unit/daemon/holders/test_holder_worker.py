@@ -1,4 +1,4 @@
-"""A holder's worker: what is slow or hangs is answered as failed, and delays neither the loop nor its end."""
+"""A slow or hung quorum device is reported as failed, and delays neither the event loop nor the daemon's exit."""
 
 import asyncio
 import subprocess
@@ -21,7 +21,7 @@ BLANK = bytes(1 << 17)
 
 
 class Scripted(Passive):
-    """A holder that does what the test says, exchange by exchange. `go` lets one exchange go on."""
+    """A quorum device with a scripted outcome for each exchange. `go` releases a hung exchange."""
 
     def __init__(self, *outcomes: Any) -> None:
         self.outcomes, self.go, self.seen = list(outcomes), threading.Semaphore(0), []  # type: ignore[var-annotated]
@@ -85,7 +85,7 @@ def test_one_that_hangs_is_answered_as_failed_and_goes_on_when_it_comes_back() -
         assert (await bench.answer()).request == 2, "overtaken"
         passive.go.release()
         again = await bench.answer()
-        assert (again.request, again.blocks, again.life) == (3, (), "a"), "what came late is dropped"
+        assert (again.request, again.blocks, again.life) == (3, (), "a"), "the late result is dropped"
         assert bench.codes() == ["HOLDER-FAILED", "HOLDER-BACK"]
         bench.worker.close()
         assert passive.closed.wait(20)
@@ -109,7 +109,9 @@ def test_failures_are_told_once_and_by_their_kind() -> None:
 
 
 def test_a_disk_that_a_human_must_see_to_is_told_as_refused_and_one_that_fails_as_failed(tmp_path: Path) -> None:
-    """Another cluster's, another key's, somebody else's: nobody should look for a broken cable."""
+    """A disk with another cluster's label, another key or foreign data must not send the operator looking for a broken
+    cable.
+    """
     device = tmp_path / "slice"
 
     def holds(raw: bytes, cluster: str = "", key: bytes = KEY) -> None:

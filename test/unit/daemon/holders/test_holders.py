@@ -1,4 +1,4 @@
-"""The workers of the passive holders: one after the other on one disk, and never two."""
+"""Only one worker at a time writes to a quorum disk."""
 
 import asyncio
 import os
@@ -28,7 +28,7 @@ def block(number: int) -> Block:
 
 
 def write_hurriedly(holders: Holders, name: str, number: int) -> None:
-    """Only a write that is meant to hang gets a short timeout: the disk of a loaded machine is slow too."""
+    """Shorten the timeout only for a write that is meant to hang, because the disk of a loaded machine is slow too."""
     _, worker = holders._workers[name]
     worker.within_s = 0.1
     holders.write(WriteDisk(name, number, block(number)))
@@ -41,7 +41,7 @@ class Racks:
 
 @pytest.mark.parametrize("name", ["d", "e"])
 def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(tmp_path: Path, name: str) -> None:
-    """The configuration names another path to the same partition, or another holder for it, while a write hangs."""
+    """While a write hangs, the configuration gives the same partition another path or another name."""
     (tmp_path / "old").write_bytes(bytes(1 << 19))
     os.link(tmp_path / "old", tmp_path / "new")
     path = str(tmp_path / ("new" if name == "d" else "old"))
@@ -81,9 +81,9 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
         holders.keep([name])
         holders.write(WriteDisk(name, 4, block(4)))
         await asyncio.sleep(0.1)
-        assert answers.empty(), "nothing is acknowledged while the write under way may land yet"
+        assert answers.empty(), "nothing is acknowledged while the hung write may still complete"
         goes_on.set()
-        while answers.empty():  # as a beat later, until the first has come to its end
+        while answers.empty():  # retry, as each heartbeat would, until the hung write has finished
             holders.write(WriteDisk(name, 5, block(5)))
             await asyncio.sleep(0.02)
         while (answer := await answers.get()).blocks is None:
@@ -96,7 +96,9 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
 
 
 def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged(tmp_path: Path) -> None:
-    """Two controllers lead to it, as without MPxIO; what was ordered for the second name first comes after it."""
+    """Two controllers lead to the partition, as without MPxIO. An earlier write under the second name
+    completes late.
+    """
     (tmp_path / "c2").write_bytes(bytes(1 << 19))
     os.link(tmp_path / "c2", tmp_path / "c3")
     hangs = threading.Event()
@@ -136,17 +138,17 @@ def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged
             holders.write(WriteDisk(name, number, block(number)))
             return await answers.get()
 
-        assert (await answer("c3", 1)).blocks is not None, "nobody has seen yet that it is c2, too"
+        assert (await answer("c3", 1)).blocks is not None, "it is not yet known to be the same as c2"
         hangs.set()
         write_hurriedly(holders, "c3", 2)
         assert "no answer" in (await answers.get()).error
         assert is_hanging.wait(WITHIN_S)
-        assert "not over yet" in (await answer("c2", 3)).error
+        assert "has not finished" in (await answer("c2", 3)).error
         goes_on.set()
         while (await answer("c2", 4)).blocks is None:
             await asyncio.sleep(0.01)
         refused = await answer("c3", 5)
-        assert refused.blocks is None and "same store as holder c2" in refused.error
+        assert refused.blocks is None and "same store as quorum device c2" in refused.error
         assert any(line.startswith("HOLDER-REFUSED") and "quorum remove c3" in line for line in told)
         assert SlotDisk(str(tmp_path / "c2"), "shop", NODES, "n2", KEY).exchange(None)[0].mbal == (4, "n1/a")
         holders.close()

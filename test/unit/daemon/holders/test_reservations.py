@@ -1,4 +1,4 @@
-"""When this node claims shared disks, when a start is refused for them, and when their loss ends the host."""
+"""A node claims shared disks, refuses starts without its key on them, and resets its host if the key is removed."""
 
 import asyncio
 import contextlib
@@ -31,7 +31,7 @@ class World:
         self.right = True
         self.members = ["n1", "n2"]
         self.running: set[str] = set()
-        # Its end; None: it is always ahead, as if granted for what has just been said.
+        # The end of the lease. With None it is always in the future, as if just renewed.
         self.last_lease: Optional[float] = None
         self.condemned = self.changes = self.rights = 0
         self.told: list[str] = []
@@ -94,7 +94,7 @@ async def until(claim: Callable[[], Any]) -> None:
 
 
 async def ready(one: Reservations, group: str) -> bool:
-    """As the daemon asks: its steps go on meanwhile."""
+    """Call `Reservations.ready` as the daemon does, while the core's steps continue."""
     asked = asyncio.ensure_future(one.ready(group))
     while not asked.done():
         one.follow()
@@ -103,7 +103,7 @@ async def ready(one: Reservations, group: str) -> bool:
 
 
 async def owning(world: World) -> Reservations:
-    """Both nodes have their keys there, and web runs on n1."""
+    """Register the keys of both nodes, and start web on n1."""
     world.other_joins()
     one = world.begin()
     world.running = {"web"}
@@ -113,7 +113,7 @@ async def owning(world: World) -> Reservations:
 
 @contextlib.asynccontextmanager
 async def kept(one: Reservations) -> AsyncIterator[None]:
-    """As the daemon does it: the disks are looked at all the time."""
+    """Check the disks periodically during the block, as the daemon does."""
     keeping = asyncio.ensure_future(one.keep())
     try:
         yield
@@ -157,13 +157,13 @@ def test_a_start_waits_for_the_key_and_puts_it_there() -> None:
 
 
 def test_a_start_that_put_its_key_there_needs_a_lease_from_after_that() -> None:
-    """Paused in between it may have been barred: only the cluster can tell."""
+    """A node that was paused in between may have been fenced, which only the cluster knows."""
 
     async def scenario() -> None:
         world = World()
         world.last_lease = asyncio.get_running_loop().time() + LEASE_S
         world.running = {"web"}
-        with pytest.raises(NotPermitted, match="no new lease since its key is on the disks"):
+        with pytest.raises(NotPermitted, match="lease has not been renewed since it registered its key"):
             await ready(world.begin(), "web")
 
     run(scenario)

@@ -1,4 +1,4 @@
-"""Cluster links between real daemons on loopback, with an SMF in memory."""
+"""Events between clusters, with real daemons on loopback and an SMF in memory."""
 
 import asyncio
 import base64
@@ -37,13 +37,13 @@ groups: {{web: {{resources: {{app: {{type: task, start: x}}}}}}}}
 
 
 def task(heading):
-    """The commands under a heading of docs/tasks.md."""
+    """Return the commands under a heading of docs/tasks.md."""
     block = (Path(__file__).parents[4] / "docs/tasks.md").read_text().split(f"## {heading}\n")[1].split("```")[1]
     return [line.partition("#")[0].strip() for line in block.strip().splitlines()]
 
 
 class Sides:
-    """The cluster data sends to the cluster shop."""
+    """Two clusters: `data` sends events to `shop`."""
 
     def __init__(self, folder, net):
         self.folder = folder
@@ -181,7 +181,7 @@ def test_events_outlive_their_host_while_the_receiver_is_away_and_come_in_order(
         await sides.start("shop", SINGLE, f"listen: [{sides.net}.9], receive: {{note: {sides.recorder()}}}")
         monkeypatch.setattr(outbox, "PAUSES_S", (0.1,))
         for box in rest:
-            box.resume()  # The pause is over.
+            box.resume()  # Skip the rest of the retry delay.
         await data.until(lambda: not any(box.waiting("shop") for box in rest), 40)
         assert sides.ran() == list("abc")
         lost.start()

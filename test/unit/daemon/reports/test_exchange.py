@@ -1,4 +1,4 @@
-"""Three whole daemons give one verdict, whichever node has the evidence."""
+"""Three complete daemons report the same health, whichever node has the evidence."""
 
 import asyncio
 import json
@@ -27,7 +27,7 @@ def roomy_hosts(monkeypatch):
 
 
 class Monitord:
-    """Speaks to a coordinator as monitord does."""
+    """Talks to a coordinator as monitord does."""
 
     def __init__(self, machine):
         self.machine = machine
@@ -66,7 +66,7 @@ def ageless(status):
 
 
 async def agreed(cluster, health, problems=(), nodes=("n1", "n2", "n3")):
-    """Wait until the nodes give this verdict with exactly these problems, and the same times. Return the statuses."""
+    """Wait until the nodes report this health with exactly these problems, and the same times. Return the statuses."""
     until = asyncio.get_running_loop().time() + 60
     while True:
         seen = await statuses(cluster, nodes)
@@ -80,7 +80,7 @@ async def agreed(cluster, health, problems=(), nodes=("n1", "n2", "n3")):
 
 
 async def healthy(cluster):
-    """Return the monitord of each node, when web runs on n1 and all nodes say ok."""
+    """Wait until web runs on n1 and all nodes report ok. Return the monitord of each node."""
     await cluster.until(lambda: cluster.owner() == "n1", 60)
     monitords = {machine.name: Monitord(machine) for machine in cluster.machines}
     await agreed(cluster, "ok")
@@ -152,7 +152,7 @@ def test_a_failed_resource_is_critical_on_every_node_and_planned_work_is_not(tmp
         for status in await agreed(cluster, "degraded", [suspended, ("check-failed", "web.app", "n1")]):
             assert all(one["planned"] for one in status["problems"])
 
-        # A restart that never ends keeps the group as it is, and the ledger says nothing of the failure.
+        # A restart that never ends keeps the group online, and the ledger does not show the failure.
         cluster["n1"].smf.disable = lambda fmris, lasting: None
         assert (await cluster["n2"].ask(op="maintain", request="resume", group="web"))["ok"]
         for status in await agreed(cluster, "critical", [("group-unhealthy", "web", "n1")]):

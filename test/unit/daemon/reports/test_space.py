@@ -1,4 +1,4 @@
-"""When the file system of /var/sundog counts as full, or nearly."""
+"""The thresholds at which the file system of /var/sundog counts as full or nearly full."""
 
 import os
 

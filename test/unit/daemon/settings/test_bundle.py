@@ -1,4 +1,6 @@
-"""The configuration on its way between nodes: only who has the key gets it, only what was asked for is taken."""
+"""Transfer and storage of bundles: only a node with the cluster key gets one, and only the requested one is
+accepted.
+"""
 
 import asyncio
 import hmac
@@ -66,7 +68,7 @@ def test_who_has_another_key_gets_nothing(tmp_path):
 
 
 async def read_along(seat: Any, heard: bytearray, ask: Callable[[Any], Awaitable[Any]]) -> Any:
-    """What `ask` gives when it is answered through somebody who keeps all that passes."""
+    """Run `ask` through a relay that appends all traffic to `heard`, and return its result."""
 
     async def carry(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         while True:
@@ -126,7 +128,7 @@ def test_who_stands_in_between_with_a_certificate_of_his_own_is_told_nothing(tmp
             there[1].close()
 
         relay = await asyncio.start_server(between, "127.0.3.1", 0)
-        with pytest.raises(FetchFailed, match="who answers has another key"):
+        with pytest.raises(FetchFailed, match="the server has a different cluster key"):
             await fetch([relay.sockets[0].getsockname()], KEY, OURS.digest)
         while not asked:
             await asyncio.sleep(0.01)
@@ -138,7 +140,7 @@ def test_who_stands_in_between_with_a_certificate_of_his_own_is_told_nothing(tmp
 
 
 def first_proof(challenge: bytes, digest: bytes) -> bytes:
-    """As the first release makes it."""
+    """Compute the proof of the key as the first release does."""
     return hmac.digest(KEY, b"bundle" + challenge + digest, "sha256")
 
 
@@ -176,12 +178,12 @@ def test_a_host_without_openssl_says_that_others_can_read_along(tmp_path, monkey
 
 
 def test_what_is_not_there_is_said_to_be_not_there(tmp_path):
-    with pytest.raises(FetchFailed, match="has not got it"):
+    with pytest.raises(FetchFailed, match="does not have this configuration"):
         fetched(tmp_path, "00" * 32)
 
 
 def test_another_bundle_than_asked_for_is_not_taken():
-    with pytest.raises(FetchFailed, match="another configuration"):
+    with pytest.raises(FetchFailed, match="not the one that was requested"):
         unpacked(Bundle("cluster: bank\n").packed(), OURS.digest)
 
 
@@ -195,14 +197,14 @@ def test_an_installed_bundle_is_where_everybody_looks_for_it(tmp_path):
     for path in ("etc/zones/web1.cfg", "etc/files/zones/web1.cfg"):
         assert (tmp_path / path).read_text() == "create -b\n"
     for path in ("etc/cluster.yaml", "etc/zones/web1.cfg", "etc/files/zones/web1.cfg"):
-        assert (tmp_path / path).stat().st_mode & 0o777 == 0o600, "commands in it are nobody else's business"
+        assert (tmp_path / path).stat().st_mode & 0o777 == 0o600, "its commands may contain secrets"
     shelf.clear(keep=[OURS.digest])
     assert shelf.get(OURS.digest) == OURS
     assert shelf.get(Bundle("older").digest) is None
 
 
 def test_what_travels_takes_the_place_of_no_secret(tmp_path):
-    """Any host may have a file of its own by that name."""
+    """Any host may have a local file of the same name."""
     shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
     secret = tmp_path / "etc/keys/shop"
     secret.parent.mkdir(parents=True)
@@ -218,7 +220,7 @@ def test_what_travels_takes_the_place_of_no_secret(tmp_path):
         )
     secret.unlink()
     shelf.install(Bundle(ZONE, {"keys/shop": "create\n"}))
-    assert secret.read_text() == "create\n", "nothing else is there by that name"
+    assert secret.read_text() == "create\n", "no local file has that name"
 
 
 def test_nor_is_a_folder_in_the_way_of_what_travels(tmp_path):
@@ -229,7 +231,7 @@ def test_nor_is_a_folder_in_the_way_of_what_travels(tmp_path):
 
 
 def test_a_file_that_was_edited_in_its_place_counts_and_is_replaced_when_the_next_travels(tmp_path):
-    """As with the files of earlier versions, which have no folder of their own but for the resources."""
+    """This also covers earlier versions, which keep a separate copy only of the files that resources read."""
     shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
     edited = tmp_path / "etc/keys/shop"
     shelf.install(Bundle(ZONE, {"keys/shop": "create -b\n"}))

@@ -1,4 +1,4 @@
-"""A cluster.yaml that is changed by hand under groups that run: they are stopped by what they were started with."""
+"""After a manual edit of cluster.yaml, running groups keep the configuration that they were started with."""
 
 import os
 import threading
@@ -69,7 +69,7 @@ def test_where_nothing_runs_the_file_counts(tmp_path):
 
 
 def shelved(tmp_path: Any, laid_out: str, now: str) -> tuple[Shelf, str]:
-    """A shelf with the first, and the second as cluster.yaml; the digest of the first."""
+    """Store `laid_out` as a bundle, and write `now` to cluster.yaml. Return the store and the bundle's digest."""
     shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
     bundle = Bundle(laid_out)
     shelf.put(bundle)
@@ -97,7 +97,7 @@ def test_a_file_that_is_no_text_is_set_aside_whole(tmp_path) -> None:
 
 @pytest.mark.parametrize(("net", "half_applied"), [(200, False), (210, True)])
 def test_a_restart_renews_the_lease_before_the_instances_are_made_anew(tmp_path, net: int, half_applied: bool) -> None:
-    """svccfg may take longer than the lease: a comment in the file, or a restart in the midst of an apply."""
+    """svccfg may take longer than the lease. It runs after a comment was added, or after a restart during an apply."""
 
     async def scene(cluster: Three) -> None:
         one = cluster["n1"]

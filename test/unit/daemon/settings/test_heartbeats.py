@@ -1,4 +1,4 @@
-"""A change of links or timing is refused where hosts might lose each other over it."""
+"""A change of heartbeat links or timing is refused if nodes might lose contact during it."""
 
 import pytest
 
@@ -30,9 +30,9 @@ def test_the_link_that_stays_must_work_unless_its_host_is_off():
 @pytest.mark.parametrize(
     "before, after, ledger, said",
     [
-        ("3121", "3122", NEW, "no link between n1 and n2 stays"),
-        ("2s", "3s", Ledger(), "until all hosts have this version"),
-        ("2s", "3s", Ledger(format=2, alone="n1"), "n1 carries on alone"),
+        ("3121", "3122", NEW, "no heartbeat link between n1 and n2 stays"),
+        ("2s", "3s", Ledger(), "until all nodes have this version"),
+        ("2s", "3s", Ledger(format=2, alone="n1"), "n1 runs without the other node"),
     ],
 )
 def test_a_refusal_says_why(before, after, ledger, said):

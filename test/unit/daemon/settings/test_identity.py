@@ -1,4 +1,4 @@
-"""A host that is renamed, or whose key file is spoilt, while it serves: its coordinator goes on as what it was."""
+"""A coordinator keeps its node name and key if the host is renamed or the key file is damaged while it runs."""
 
 import base64
 import os
@@ -14,7 +14,7 @@ from unit.daemon.test_three import SOURCE, Task, Three, play
 
 
 class Host:
-    """n1 of a cluster, and what becomes of its name and key."""
+    """The host of node n1, with a name and a key file that a test can change."""
 
     def __init__(self, folder: Any, patch: pytest.MonkeyPatch) -> None:
         self.folder = folder
@@ -55,7 +55,7 @@ def test_a_host_that_lost_its_name_or_its_key_goes_on_in_this_boot_and_says_so_u
     found = host.starts(runs)
     assert (found.name, found.key) == ("n1", b"\x01" * 32)
     name, key = found.troubles(host.cluster)
-    assert "called web7" in name and "goes on as n1" in name and "mode 0644" in key and "chmod 600" in key
+    assert "called web7" in name and "continues as n1" in name and "mode 0644" in key and "chmod 600" in key
     host.called("n1.example.org")
     host.holds(1)
     assert not found.troubles(host.cluster)

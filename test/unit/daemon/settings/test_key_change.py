@@ -1,4 +1,4 @@
-"""The cluster's key changes while its nodes run, and what each holder of votes makes of two keys."""
+"""The cluster key changes while the nodes run, and each kind of voter copes with two keys."""
 
 import asyncio
 import base64
@@ -82,7 +82,7 @@ def test_the_key_changes_on_one_node_after_the_other_and_moves_nothing(tmp_path:
             for machine in cluster.machines:
                 if step is not FIRST:
                     assert await in_the_way(machine.name) == []
-                key_file.write_bytes(written(step))  # each host has its own, which counts at its daemon's start
+                key_file.write_bytes(written(step))  # each node has its own file, which its daemon reads at start
                 await machine.kill()
                 machine.start()
                 held[machine.name] = step
@@ -101,7 +101,7 @@ def test_the_key_changes_on_one_node_after_the_other_and_moves_nothing(tmp_path:
 
 @pytest.fixture
 def sundog(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Any:
-    """Runs `sundog key` on n1, where no coordinator runs: (exit status, all that it says)."""
+    """Return a function that runs `sundog key` on n1, without a coordinator, and returns exit status and output."""
     monkeypatch.setattr("sundog.cli.key.DIRECTORY", str(tmp_path))
     monkeypatch.setattr("os.uname", lambda: SimpleNamespace(nodename="n1.shop.example"))
     (tmp_path / "cluster.yaml").write_text(TEXT.format(key=tmp_path / "key"))
@@ -164,7 +164,7 @@ def disk(path: Path, name: str, key: bytes) -> SlotDisk:
 
 
 def test_all_who_use_a_partition_have_the_key_of_its_label(tmp_path: Path) -> None:
-    """Who could not read another's slot would take it for torn, and that is a lost vote."""
+    """A node that could not read another node's slot would treat it as torn, and a vote would be lost."""
     path = tmp_path / "disk"
     path.write_bytes(bytes(UNIT + 4 * SLOT))
     disk(path, "n1", OLD).exchange(block("n1"))

@@ -1,4 +1,4 @@
-"""`sundog secret`, typed against three whole daemons."""
+"""`sundog secret`, run against three complete daemons."""
 
 import shutil
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""A configuration that the ledger names comes into force, however often that fails before."""
+"""A node activates the configuration that the ledger names, however many attempts fail first."""
 
 import asyncio
 import gc
@@ -46,7 +46,7 @@ class Task(NamedTuple):
 
 
 class Scene:
-    """Node n1, with the new configuration on its shelf. `does` is what SMF does with it."""
+    """Node n1, with the new configuration in its bundle store. `does` stands in for the update of SMF."""
 
     def __init__(self, tmp_path: Path, does: Callable[[], None] = lambda: None) -> None:
         self.loop = asyncio.get_running_loop()
@@ -78,14 +78,14 @@ class Scene:
         self.order = FetchConfig(3, self.new.digest, "n2")
 
     def reconfigure(self, cluster: Any) -> None:
-        """As the execution of orders."""
+        """Stand in for `Execution`."""
 
     def hold(self, groups: Any = ()) -> None:
-        """As the execution of orders."""
+        """Stand in for `Execution`."""
         self.held = list(groups)
 
     def refuse_held(self, reason: str) -> None:
-        """As the execution of orders."""
+        """Stand in for `Execution`."""
 
     def active(self) -> tuple[str, ...]:
         return self.running
@@ -125,7 +125,7 @@ def test_a_configuration_that_cannot_be_written_is_told_and_tried_again(tmp_path
         await one.until(lambda: len(tried) > 3)
         code, text = one.told[0]
         assert code == "CONFIG-NOT-TAKEN" and str(tmp_path / "etc/files") in text and "df -h" in text
-        assert len(one.told) == 1, "the same trouble is told once"
+        assert len(one.told) == 1, "the same error is logged once"
         (tmp_path / "etc/files").unlink()
         await one.until(lambda: one.happened)
         assert (tmp_path / "etc/cluster.yaml").read_text() == NEW and not one.failed
@@ -214,7 +214,7 @@ def test_what_is_asked_for_while_another_comes_into_force_stays(tmp_path: Path) 
 
 @pytest.mark.parametrize("trouble", ["", "no"])
 def test_the_starts_of_a_group_that_changes_wait_until_its_instances_are_made(tmp_path: Path, trouble: str) -> None:
-    """It is offline, so its configuration may come into force; an operator has it online in the middle of that."""
+    """The group is offline, so the change is allowed. An operator may bring it online during the rollout."""
 
     async def scene() -> None:
         held: list[list[str]] = []
@@ -265,7 +265,7 @@ def test_a_holder_that_votes_is_not_given_another_name(tmp_path: Path) -> None:
         one.settlement.cluster = parse(OLD + disk.format("disk1"), name="cluster.yaml", types={}, files={})
         assert (await one.apply(OLD + disk.format("disk2")))["ok"], "it has no vote yet"
         one.settlement.ledger = lambda: Ledger(voters={"disk1": "x"})
-        with pytest.raises(SundogError, match="holder disk2: disk1, which votes, is the same place"):
+        with pytest.raises(SundogError, match="quorum device disk2 is the same device as disk1, which still votes"):
             await one.apply(OLD + disk.format("disk2"))
 
     play(scene)
@@ -329,7 +329,7 @@ def test_files_that_are_being_put_in_place_are_waited_for_at_the_end_and_what_sm
 def test_groups_whose_instances_are_yet_to_be_made_wait_for_them_also_while_another_configuration_comes(
     tmp_path: Path,
 ) -> None:
-    """A coordinator that was restarted under running groups has not laid out its own configuration yet."""
+    """A coordinator that was restarted while groups ran has not yet set up the instances of its own configuration."""
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
@@ -481,7 +481,7 @@ def test_a_host_that_the_configuration_in_force_does_not_have_waits_and_says_wha
         one.settlement.wanted(FetchConfig(4, without.digest, "n2"))
         await one.until(lambda: one.told)
         assert "sundog node add n1" in one.told[0][1] and not one.happened
-        with pytest.raises(ConfigProblem, match="n1, this host, is not among its nodes"):
+        with pytest.raises(ConfigProblem, match="this node, n1, is not in the new configuration"):
             await one.apply(without.source)
 
     play(scene)
@@ -507,13 +507,13 @@ def test_a_node_that_is_taken_out_gives_up_its_vote_first(tmp_path: Path, monkey
 def test_a_host_that_has_missed_who_came_does_not_throw_that_out(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Nobody would have looked whether it has a group, or votes."""
+    """Nothing would have checked whether that member has a group or a vote."""
     monkeypatch.setattr(settle, "_AGREED_WITHIN_S", 0.0)
 
     async def scene() -> None:
         one = Scene(tmp_path)
         one.settlement.ledger = lambda: Ledger(5, 2, "newer", {"n3": Member("b", 1, "h")})
-        with pytest.raises(ConfigProblem, match="n3 is in the cluster and not among its nodes"):
+        with pytest.raises(ConfigProblem, match="n3 is a member of the cluster, but is in neither configuration"):
             await one.apply(OLD)
         one.settlement.ledger = lambda: Ledger(5, 2, "newer", {"n3": Member("b", 1, "h", False)})
         assert (await one.apply(OLD))["ok"] and one.asked
