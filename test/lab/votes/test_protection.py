@@ -128,7 +128,7 @@ def test_a_standby_whose_process_table_is_full_is_unfit_and_stays_up(quick: Sick
                 for one in quick.answer("n1", "explain", group="tcp").get("candidates", ())
             ),
         )
-        assert "n2 is not well: no process can be started" in quick.sh("n2", "sundog status")
+        assert "n2 is unhealthy: no process can be started" in quick.sh("n2", "sundog status")
         quick.sh("n1", "sundog group move tcp")
         quick.until("the group skips n2", lambda: quick.owner("n1") == "n3")
         limit.set("pids.max", "max")
