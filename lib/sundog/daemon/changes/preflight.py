@@ -109,7 +109,7 @@ def record(daemon: Daemon, rows: Sequence[Row]) -> None:
             daemon.tell(
                 "PREFLIGHT-FAILED",
                 "warning",
-                f"group {result['group']} could not fail over to {daemon.name}:" + "; ".join(result["problems"]),
+                f"group {result['group']} could not fail over to {daemon.name}: " + "; ".join(result["problems"]),
                 result["group"],
             )
     ready = sum(result["state"] == READY for result in rows)
