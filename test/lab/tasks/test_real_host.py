@@ -56,7 +56,7 @@ def sh(lab, line):
 
 @pytest.mark.spoils_lab
 def test_every_stage_runs_and_a_failed_case_is_in_the_report_and_the_status(lab):
-    cases = "test_a_wrong_assumption or test_without_pools_that_is_said"
+    cases = "test_a_wrong_assumption or (without_pools and not import)"
     done = sh(lab, f"cd /root; {OFFLINE} /usr/bin/ksh93 {SCRIPT} --yes --no-zone --report=report --cases '{cases}'")
     report = sh(lab, "cat /root/report").stdout
     assert re.findall(r"(?m)^(\w+) +\d+ s  (.*)", report) == [

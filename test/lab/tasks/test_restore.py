@@ -134,7 +134,7 @@ def test_a_cluster_is_restored_and_imports_its_pool_only_when_that_is_safe(tmp_p
         type_in(site, "n1", export)
         site.lab.disk("n1", "c0t2d0s0", "fail")
         site.run("n1", f"{clear}; sundog group online web --no-wait")
-        until_explained(site, "pool tank lacks a device")
+        until_explained(site, "pool tank is missing a device")
         type_in(site, "n2", commands("A pool that lacks a device, or was replaced"))
         owner = site.until("the group is online", lambda: site.owner("n1"))
         assert site.sh(owner, "cat /tank/file") == "kept\n"
