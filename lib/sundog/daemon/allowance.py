@@ -1,4 +1,4 @@
-"""Limits how often a user may write a note or ask for a change, since each of them fills the journal."""
+"""Rate limits on users' notes and change requests, each of which adds an entry to the journal."""
 
 import math
 from typing import Callable, NamedTuple
@@ -8,13 +8,13 @@ from sundog.errors import SundogError
 
 
 class RateLimited(SundogError):
-    """The user has to wait."""
+    """The user has exceeded a rate limit, and must wait."""
 
     code = "rate-limited"
 
 
 class Rate(NamedTuple):
-    """`burst` requests may come at once, and then one every `every_s` seconds."""
+    """A limit that allows a burst of requests, and then one request per interval."""
 
     what: str
     burst: int
@@ -23,7 +23,7 @@ class Rate(NamedTuple):
 
 NOTES = Rate("notes", 60, 10.0)
 CHANGES_OF_GROUPS = Rate("requests for changes", 200, 5.0)
-#: For a user who manages the whole cluster, and may go through 500 groups in a loop.
+#: A user who manages the whole cluster may loop over 500 groups.
 CHANGES = Rate("requests for changes", 2000, 1.0)
 
 
@@ -38,17 +38,17 @@ class Allowances:
         """Count one request that needs the right to manage. Root has no limit. Raises RateLimited."""
         if rights.root:
             return
-        changes = CHANGES if rights.manage else CHANGES_OF_GROUPS
-        rate = NOTES if operation == "note" else changes
+        change_limit = CHANGES if rights.manage else CHANGES_OF_GROUPS
+        limit = NOTES if operation == "note" else change_limit
         now = self._clock()
         self._full_at = {key: at for key, at in self._full_at.items() if at > now}
-        owed_s = self._full_at.get((user, rate), now) - now
-        wait_s = math.ceil(round(owed_s - (rate.burst - 1) * rate.every_s, 3))
+        refill_s = self._full_at.get((user, limit), now) - now
+        wait_s = math.ceil(round(refill_s - (limit.burst - 1) * limit.every_s, 3))
         if wait_s > 0:
             raise RateLimited(
-                f"{user} has sent too many {rate.what}: the limit is {rate.burst} at once, then one "
-                f"every {rate.every_s:g} s",
+                f"{user} has sent too many {limit.what}: the limit is {limit.burst} at once, then one "
+                f"every {limit.every_s:g} s",
                 f"try again in {wait_s} s",
                 fields={"wait_s": wait_s},
             )
-        self._full_at[user, rate] = now + owed_s + rate.every_s
+        self._full_at[user, limit] = now + refill_s + limit.every_s

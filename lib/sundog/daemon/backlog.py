@@ -1,4 +1,4 @@
-"""Entries of the journal on their way to somebody who follows it, and may not read: `sundog log -f | less`."""
+"""Buffers journal entries for a follower that may stop reading, as in `sundog log -f | less`."""
 
 import asyncio
 from collections import deque
@@ -10,7 +10,7 @@ MOST_WAITING = 1000
 
 
 class Backlog:
-    """What comes while so many wait is left out, and how much that was is told in its place."""
+    """A bounded queue. Entries that do not fit are dropped, and a LOG-LOST entry reports their number."""
 
     def __init__(self) -> None:
         self._waiting: deque[Entry] = deque()
@@ -33,7 +33,7 @@ class Backlog:
         return self._waiting.popleft() if self._waiting else self._gap()
 
     def _gap(self) -> Entry:
-        lost = self._lost
+        dropped = self._lost
         self._lost = 0
         now = datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
         return {
@@ -42,5 +42,5 @@ class Backlog:
             "severity": "warning",
             "group": "",
             "node": "",
-            "text": f"{lost} entries are left out here, as nobody read them in time: 'sundog log -n 1000' has them",
+            "text": f"{dropped} entries were skipped because they were not read in time; see 'sundog log -n 1000'",
         }

@@ -1,4 +1,8 @@
-"""Who this run of the daemon is: boot id (gone at boot), incarnation (grows at each start), host id."""
+"""Establishes the identity of one run of the coordinator: boot ID, incarnation and store ID.
+
+The boot ID changes when the host boots. The incarnation grows with each start of the coordinator. The store ID changes
+when the vote file is lost or set aside.
+"""
 
 import contextlib
 import os
@@ -16,79 +20,87 @@ from sundog.errors import ConfigProblem, SundogError
 
 
 def boot_id(path: str) -> str:
-    """The random id of this boot, made by whoever asks first: /var/run is emptied at boot.
+    """Return the random ID of this boot. The first caller creates it, because /var/run is emptied at boot.
 
-    It is there as a whole or not at all: a start that was cut short, or a full /var/run, keeps no later one out.
+    The file is created atomically, so an interrupted start or a full /var/run cannot block later starts.
     """
     if not os.path.exists(path):
-        made = beside(path)
-        write(made, hexlify(os.urandom(16)), 0o600)
+        temporary = beside(path)
+        write(temporary, hexlify(os.urandom(16)), 0o600)
         with contextlib.suppress(FileExistsError):
-            os.link(made, path)
-        os.unlink(made)
+            os.link(temporary, path)
+        os.unlink(temporary)
     with open(path, encoding="ascii") as file:
-        known = file.read().strip()
-    if len(known) == 32:
-        return known
-    raise ConfigProblem(f"{path}: not a boot id", f"remove {path} and reboot this host")
+        stored_id = file.read().strip()
+    if len(stored_id) == 32:
+        return stored_id
+    raise ConfigProblem(f"{path}: not a valid boot ID", f"remove {path} and reboot this host")
 
 
 def set_copy_aside(var: str, file_system: str) -> str:
-    """Give a vote file another name that was copied with its file system; returns that, or "" when it was not.
+    """Rename the vote file if it was copied with its file system. Return the new path, or "" if it is not a copy.
 
-    What a boot environment holds (beadm(8)) is a clone, as old as that was made. `file_system`: what tells the one that
-    holds `var` from its clones; empty: nothing does. Raises OSError, and SundogError when that has been different.
+    A boot environment (beadm(8)) holds a clone of the file, which is as old as the boot environment. `file_system`
+    distinguishes the file system that holds `var` from its clones, and is empty if that ID is not available. Raises
+    OSError, or SundogError if the ID was available earlier and is not now.
     """
     ledger = os.path.join(var, "ledger")
-    place = os.path.join(var, "place")
-    known = _text(place)
-    aside = ""
-    if known and not file_system:
+    id_path = os.path.join(var, "place")
+    recorded = _text(id_path)
+    renamed = ""
+    if recorded and not file_system:
         raise SundogError(
-            f"{var}: zfs(8) does not tell when its file system was made, so whether the votes there are "
-            "a copy is not known",
-            f"'zfs list -o name,creation {var}' shows why; if it is not of ZFS any more: rm {place} {ledger}",
+            f"{var}: zfs(8) does not report the creation time of this file system, so Sundog cannot determine whether "
+            "the vote file is a copy",
+            f"run 'zfs list -o name,creation {var}' to see why; if the directory is no longer on ZFS, run 'rm "
+            f"{id_path} {ledger}'",
         )
-    if file_system and known not in (None, file_system) and os.path.exists(ledger):
-        aside = ledger + ".copied"
-        os.replace(ledger, aside)
+    if file_system and recorded not in (None, file_system) and os.path.exists(ledger):
+        renamed = ledger + ".copied"
+        os.replace(ledger, renamed)
         sync_directory(var)
-    if file_system and known != file_system:
-        write_whole(place, file_system.encode())
-    return aside
+    if file_system and recorded != file_system:
+        write_whole(id_path, file_system.encode())
+    return renamed
 
 
-def recall(store: Store, lasting: str, this_boot: str) -> Stored:
-    """What this run of the daemon begins with: the vote file's record, with its life and this run's incarnation.
+def recall(store: Store, persistent_path: str, volatile_path: str) -> Stored:
+    """Load the vote file's record, give it a store ID if it has none, and advance its incarnation.
 
-    The incarnation is kept three times: in the vote file, beside it (`lasting`), and in /var/run (`this_boot`), which
-    is gone at boot. A vote file that counts lower than the others is an older copy that was put back; so is one that
-    lacks records; one that is absent while the others are there was lost. All three are durable when this returns.
+    The incarnation is stored three times: in the vote file, in a file beside it, and in /var/run, which is emptied at
+    boot. A vote file that has a lower incarnation than the other two, or that lacks records, is an older copy that was
+    restored. A vote file that is absent while the other two exist was lost. All three files are durable when this
+    function returns.
     """
     stored = store.load()
-    lacking = store.lacks(stored)
-    counted = max(_number(lasting), _number(this_boot))
+    missing_records = store.lacks(stored)
+    last_incarnation = max(_number(persistent_path), _number(volatile_path))
     if not stored.life:
-        stored = replace(stored, life=new_life() + (AFTER_LOSS if counted else ""))
-    elif stored.incarnation < counted and not stored.distrust:
+        stored = replace(stored, life=new_life() + (AFTER_LOSS if last_incarnation else ""))
+    elif stored.incarnation < last_incarnation and not stored.distrust:
         stored = replace(
             stored,
-            distrust=f"its vote file is of start {incarnation.starts(stored.incarnation)} of the "
-            f"coordinator, an older copy than that of start {incarnation.starts(counted)}",
+            distrust="its vote file is an older copy: it is from coordinator start "
+            f"{incarnation.starts(stored.incarnation)}, but the last start was {incarnation.starts(last_incarnation)}",
         )
-    elif lacking and not stored.distrust:
-        stored = replace(stored, distrust=f"its vote file is an older copy: {lacking} records came after it")
-    booted = not os.path.exists(this_boot)
-    stored = replace(stored, incarnation=incarnation.following(max(stored.incarnation, counted), booted))
+    elif missing_records and not stored.distrust:
+        stored = replace(
+            stored, distrust=f"its vote file is an older copy: the last {missing_records} records are missing"
+        )
+    has_booted = not os.path.exists(volatile_path)
+    stored = replace(stored, incarnation=incarnation.following(max(stored.incarnation, last_incarnation), has_booted))
     store.save(stored)
     text = b"%d\n" % stored.incarnation
-    store.reserve.write(lambda: _write_count(lasting, text))
-    _write_count(this_boot, text)
+    store.reserve.write(lambda: _write_count(persistent_path, text))
+    _write_count(volatile_path, text)
     return stored
 
 
 def _write_count(path: str, text: bytes) -> None:
-    """Replace the file, or overwrite it on a full disk: the number never gets shorter, and is within one sector."""
+    """Replace the file, or overwrite it in place if the disk is full.
+
+    Overwriting is safe, because the number never gets shorter and fits in one sector.
+    """
     try:
         write_whole(path, text)
     except OSError as error:
@@ -102,7 +114,7 @@ def _write_count(path: str, text: bytes) -> None:
 
 
 def new_life() -> str:
-    """A random id for what keeps votes."""
+    """Return a random store ID for a voter."""
     return hexlify(os.urandom(8)).decode()
 
 

@@ -1,4 +1,7 @@
-"""Who calls on the control socket, and with which rights. Name services may hang, so they are asked in threads."""
+"""Identifies the clients of the control socket and looks up their rights.
+
+A name service can hang, so lookups run in threads.
+"""
 
 import asyncio
 import os
@@ -21,7 +24,10 @@ Account = tuple[str, list[str]]  # name, authorisations
 
 
 class Caller(NamedTuple):
-    """`by` is what the journal calls them; empty for root, whose own word counts."""
+    """The user behind a request.
+
+    `by` is the user's name in the journal. It is empty for root, for whom the `by` field of the request is trusted.
+    """
 
     user: str
     rights: Rights
@@ -32,19 +38,19 @@ def is_root(uid: Optional[int]) -> bool:
     return uid in (0, os.geteuid())
 
 
-def account(who: Union[int, str]) -> Account:
-    """By uid or name. Raises SundogError."""
+def account(user_id: Union[int, str]) -> Account:
+    """Return the name and the authorisations of a user, who is given by uid or name. Raises SundogError."""
     try:
-        entry = pwd.getpwuid(who) if isinstance(who, int) else pwd.getpwnam(who)
+        entry = pwd.getpwuid(user_id) if isinstance(user_id, int) else pwd.getpwnam(user_id)
     except KeyError:
-        return str(who), []
+        return str(user_id), []
     if entry.pw_name == CONSOLE_USER:
         return entry.pw_name, []
     return entry.pw_name, ["solaris.*"] if entry.pw_uid == 0 else rbac.authorisations(run, entry.pw_name)
 
 
 class Callers:
-    """`zones` gives every group with the names of its zones."""
+    """Looks up callers and caches the results. `zones` returns the zone names of every group."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, zones: Callable[[], Mapping[str, Sequence[str]]]) -> None:
         self._loop = loop
@@ -53,50 +59,58 @@ class Callers:
         self._known: dict[Union[int, str], tuple[float, "asyncio.Future[Union[Caller, SundogError]]"]] = {}
 
     async def identify(self, uid: int, request: Mapping[str, Any]) -> Caller:
-        """Root and the console may ask for a user: `as_user`, `origin`. Raises SundogError."""
-        own = Caller("root", EVERYTHING) if is_root(uid) else await self._look_up(uid)
-        trusted = is_root(uid) or own.user == CONSOLE_USER
+        """Return the caller of a request. Raises SundogError.
+
+        Root and the console may act for another user, with the fields `as_user` and `origin`.
+        """
+        client = Caller("root", EVERYTHING) if is_root(uid) else await self._look_up(uid)
+        is_trusted = is_root(uid) or client.user == CONSOLE_USER
         if "as_user" not in request:
-            return own._replace(rights=Rights(read=True)) if own.user == CONSOLE_USER else own
-        if not trusted:
-            raise Denied(f"{own.user} may not ask in another user's name")
+            return client._replace(rights=Rights(read=True)) if client.user == CONSOLE_USER else client
+        if not is_trusted:
+            raise Denied(f"{client.user} may not act on behalf of another user")
         user = value_of("as_user", ABSENT, request)
         origin = value_of("origin", ABSENT, request)
         if not rbac.is_user_name(user):
-            raise BadRequest("as_user is no user's name")
+            raise BadRequest("as_user is not a valid user name")
         return (await self._look_up(user))._replace(by=f"{user} from {clean(origin, 200)}" if origin else user)
 
     def forget(self) -> None:
-        """Rights have changed."""
+        """Drop the cached lookups after rights have changed."""
         self._known.clear()
 
-    async def _look_up(self, who: Union[int, str]) -> Caller:
+    async def _look_up(self, user_id: Union[int, str]) -> Caller:
         now = self._loop.time()
         self._known = {
-            key: (at, found) for key, (at, found) in self._known.items() if now < at + KEPT_S or not found.done()
+            key: (at, lookup) for key, (at, lookup) in self._known.items() if now < at + KEPT_S or not lookup.done()
         }
-        if who not in self._known:
-            if sum(not found.done() for _, found in self._known.values()) >= MOST_LOOKUPS:
-                raise SundogError(f"the rights of {MOST_LOOKUPS} users are being looked up already", "try again")
+        if user_id not in self._known:
+            if sum(not lookup.done() for _, lookup in self._known.values()) >= MOST_LOOKUPS:
+                raise SundogError(
+                    f"too many lookups of user rights are in progress (limit {MOST_LOOKUPS})", "try again"
+                )
             zones = self._zones()
-            self._known[who] = now, in_thread(self._loop, lambda: _caller(who, zones))
-        found = self._known[who][1]
-        if not found.done():
-            await asyncio.wait({found}, timeout=_WITHIN_S)
-        if not found.done():
+            self._known[user_id] = now, in_thread(self._loop, lambda: _caller(user_id, zones))
+        lookup = self._known[user_id][1]
+        if not lookup.done():
+            await asyncio.wait({lookup}, timeout=_WITHIN_S)
+        if not lookup.done():
             raise SundogError(
-                f"the name service has not told the rights of user {who} within {_WITHIN_S:g} s", "run it as root"
+                f"the name service did not return the rights of user {user_id} within {_WITHIN_S:g} s",
+                "run the command as root",
             )
-        caller = found.result()
+        caller = lookup.result()
         if isinstance(caller, SundogError):
             raise caller
         return caller
 
 
-def _caller(who: Union[int, str], zones: Mapping[str, Sequence[str]]) -> Union[Caller, SundogError]:
-    """An error is returned: one that nobody fetches from its future would end the daemon."""
+def _caller(user_id: Union[int, str], zones: Mapping[str, Sequence[str]]) -> Union[Caller, SundogError]:
+    """Look up one caller. Return an error instead of raising it, because an unretrieved error of a future ends the
+    daemon.
+    """
     try:
-        user, held = account(who)
+        user, authorisations = account(user_id)
     except (SundogError, OSError) as error:
-        return SundogError(f"the rights of user {who} cannot be looked up: {error}")
-    return Caller(user, rights_of(held, zones), user)
+        return SundogError(f"the rights of user {user_id} cannot be looked up: {error}")
+    return Caller(user, rights_of(authorisations, zones), user)

@@ -1,9 +1,11 @@
-"""The chronicle: what this node sees happen to the cluster's groups and nodes.
+"""Records the changes to groups and nodes that this node observes, for the cluster history.
 
-A leader's journal has what it decided, an owner's what it did. The ledger reaches all nodes, so each one writes the
-changes that it sees there into a file of its own, with a few entries of its journal that no other node can know. The
-nodes merge these entries into one history (history_sync.py); incident/records.py describes their fields.
-A health check that fails during a suspension is written when the suspension ends.
+The journal of a leader holds only its decisions, and that of an owner only its actions. The ledger reaches every node,
+so each node writes the ledger changes that it sees to its own history file, /var/sundog/chronicle. It adds the few
+entries of its journal that no other node can know. The nodes merge these records into one history
+(daemon/history_sync.py), and incident/records.py describes their fields.
+
+A health check that fails during a suspension is recorded when the suspension ends.
 """
 
 import os
@@ -22,101 +24,111 @@ from sundog.incident.times import instant
 from sundog.journal.writer import Entry, Journal, stamped
 
 LARGEST = 1 << 20
-#: A cluster that has had no leader for so long is worth a line.
+#: A cluster without a leader is reported after this time.
 LEADERLESS_S = 30.0
 _PASSED_OVER = ("VOTERS", "VOTERS-CHANGE", "CONFIG-VERSION", "FORMAT", "VOTE-DISTRUSTED")
 _OWN = (*facts.CHECKS, "ADOPTED", "HOST-MONITOR-BAD", "HOST-MONITOR-GOOD", "LAST-WORDS", *facts.WARNINGS)
-#: A node that hears no leader for this long, and then finds that it has missed versions, was cut off.
+#: A node was cut off if it hears no leader for this long, and then finds that it has missed ledger versions.
 _AWAY_S = 5.0
 
 
 class Chronicle:
-    """`follow` is told of each ledger, `look` of who leads now and then. Instants are seconds of one clock."""
+    """Writes this node's history file from ledger changes, journal entries and changes of leader.
+
+    All points in time are seconds on one clock.
+    """
 
     def __init__(
         self,
         node: str,
-        folder: str,
-        say: Callable[[str], None],
-        tell: Callable[..., None],
+        directory: str,
+        log_line: Callable[[str], None],
+        log: Callable[..., None],
         ledger: Callable[[], Ledger] = Ledger,
         clock: Optional[ClusterClock] = None,
         cluster: str = "",
     ) -> None:
-        self._file = Journal(os.path.join(folder, FILE), say, LARGEST, 0)
+        self._file = Journal(os.path.join(directory, FILE), log_line, LARGEST, 0)
         self._node = node
-        self._tell = tell
+        self._tell = log
         self._ledger = ledger
         self.clock = clock or ClusterClock()
         self._cluster = cluster
-        #: Is called with each entry that is written.
+        #: Called with each entry that is written.
         self.written: Callable[[Entry], None] = lambda entry: None
-        #: Gives the seconds since the failing check of a group's resource was last good.
+        #: Returns the seconds since the last good result of a resource whose health check fails.
         self.failing_for_s: Callable[[str, str], float] = lambda group, resource: 0.0
-        #: Gives the names of this host's own monitors that are bad.
+        #: Returns the names of the host monitors that fail.
         self.bad_monitors: Callable[[], Iterable[str]] = tuple
-        self._first = True  # no ledger has come since this daemon started
+        self._first = True  # no ledger has arrived since this daemon started
         self._led_at = float("inf")
-        self._was_away = False  # it has heard no leader for a while since the last ledger
+        self._was_away = False  # no leader was heard for a while since the last ledger
         self._leaderless = False
-        self._owes_leader_back = True  # the history is to learn when this node has a leader
+        self._owes_leader_back = True  # write LEADER-BACK when this node next has a leader
         self._reported_leaderless = False
         self._version = ledger().version
         self._generation = ledger().generation
-        self._orders: dict[str, float] = {}  # node -> `order` of its newest own entry
-        self._away_at: dict[str, tuple[float, int]] = {}  # group -> since when, and its epoch before
+        self._orders: dict[str, float] = {}  # node -> `order` of its newest local entry
+        self._away_at: dict[str, tuple[float, int]] = {}  # group -> start of its downtime, and its epoch before
         self._failed_checks: dict[str, dict[str, Mapping[str, Any]]] = {}  # group -> resource -> RESOURCE-ILL
-        self._resumed: dict[str, tuple[upkeep.Upkeep, float]] = {}  # maintenance that has ended, and when
-        self._withheld: dict[tuple[str, str], Entry] = {}  # by group and resource: ill, and suspended
+        self._resumed: dict[str, tuple[upkeep.Upkeep, float]] = {}  # maintenance that has ended, with its end time
+        self._withheld: dict[tuple[str, str], Entry] = {}  # (group, resource) -> failure during a suspension
 
-    # ---- what only this node knows
+    # ---- events that only this node knows
 
     def hear(self, entry: Entry) -> None:
-        """Follows this host's journal."""
+        """Copy an entry of this node's journal to the history, if other nodes cannot derive it from the ledger."""
         code = entry["code"]
         if code not in _OWN:
             return
-        about = entry["group"], facts.finding(entry).resource
+        key = entry["group"], facts.finding(entry).resource
         if code in ("RESOURCE-ILL", "RESOURCE-WELL"):
-            self._withheld.pop(about, None)
+            self._withheld.pop(key, None)
         if code in ("RESOURCE-ILL", "STARTED-AGAIN") and _is_suspended(entry, self._ledger().upkeep):
             if code == "RESOURCE-ILL":
-                self._withheld[about] = entry
+                self._withheld[key] = entry
         elif code == "RESOURCE-ILL":
-            self._write_own({**entry, "silent_s": round(self._downtime_s(*about), 3)})
+            self._write_own({**entry, "silent_s": round(self._downtime_s(*key), 3)})
         else:
             self._write_own(entry)
 
     def _downtime_s(self, group: str, resource: str) -> float:
-        """Count from the last good result, but not from before the end of a suspension."""
+        """Return the seconds since the last good result, but count from no earlier than the end of a suspension."""
         now = self.clock.reading().seconds
         resumed = [
             now - at
-            for name, (one, at) in self._resumed.items()
-            if upkeep.suspended({name: one}, group) or upkeep.parts({name: one}, group)
+            for name, (maintenance, at) in self._resumed.items()
+            if upkeep.suspended({name: maintenance}, group) or upkeep.parts({name: maintenance}, group)
         ]
         return max(min([self.failing_for_s(group, resource), *resumed]), 0.0)
 
     def leave(self) -> None:
-        """The coordinator ends in an orderly way, so the silence that follows is planned."""
+        """Record an orderly shutdown of the coordinator, so that the silence after it counts as planned."""
         self._write_own(stamped("NODE-LEAVES", "notice", f"{self._node} shuts down its coordinator", "", self._node))
 
     def stopped(self, groups: Collection[str]) -> None:
-        """The coordinator has stopped these groups as it ended, and found no leader to record that."""
+        """Record the groups that the coordinator stopped at its shutdown, when no leader was there to record it."""
         if groups:
             text = f"{self._node} has stopped its groups without a leader: {', '.join(sorted(groups))}"
             self._write_own(stamped("NODE-LEAVES", "notice", text, "", self._node, {"stopped": sorted(groups)}))
 
     def _release(self, ledger: Ledger) -> None:
-        """What is still ill when its suspension ends is trouble from now on; what has stopped here is none."""
-        for (group, resource), ill in list(self._withheld.items()):
+        """Record the failures that outlast their suspension. Drop those of groups that no longer run on this node."""
+        for (group, resource), failure in list(self._withheld.items()):
             entry = ledger.groups.get(group, NEW)
             if entry.owner != self._node or entry.state not in (ONLINE, STOPPING):
                 del self._withheld[group, resource]
-            elif entry.state == ONLINE and not _is_suspended(ill, ledger.upkeep):
+            elif entry.state == ONLINE and not _is_suspended(failure, ledger.upkeep):
                 del self._withheld[group, resource]
                 self._write_own(
-                    stamped(ill["code"], ill["severity"], ill["text"], group, ill["node"], ill.get("fields", {}))
+                    stamped(
+                        failure["code"],
+                        failure["severity"],
+                        failure["text"],
+                        group,
+                        failure["node"],
+                        failure.get("fields", {}),
+                    )
                 )
 
     def _write_own(self, entry: Entry) -> None:
@@ -141,11 +153,11 @@ class Chronicle:
         return entry
 
     def learn(self, record: Mapping[str, Any]) -> None:
-        """Take note of a record of the history, from this node or another."""
+        """Update the entry order and the failed checks from a history record of any node."""
         if not record.get("own"):
             return
-        by = record.get("by", "")
-        self._orders[by] = max(self._orders.get(by, 0.0), record.get("order", 0.0))
+        author = record.get("by", "")
+        self._orders[author] = max(self._orders.get(author, 0.0), record.get("order", 0.0))
         if record["code"] == "RESOURCE-ILL":
             failed = self._failed_checks.setdefault(record["group"], {})
             resource = facts.finding(record).resource
@@ -155,45 +167,49 @@ class Chronicle:
             self._failed_checks.get(record["group"], {}).pop(facts.finding(record).resource, None)
         elif record["code"] == "ADOPTED":
             self._failed_checks = {
-                group: {name: one for name, one in failed.items() if one["node"] != by}
+                group: {name: failure for name, failure in failed.items() if failure["node"] != author}
                 for group, failed in self._failed_checks.items()
             }
 
     # ---- the ledger
 
     def is_late(self, leads: bool) -> bool:
-        """Does the next ledger tell of what came about without this host?"""
+        """Return whether the next ledger holds changes that happened while this node was absent."""
         return self._first and not leads
 
     def follow(
         self, before: Ledger, after: Ledger, leads: bool, leaving: Collection[str], silent_s: Callable[[str], float]
     ) -> None:
-        """`leaving`: the nodes whose coordinators end. `silent_s`: how long a lost node had been silent by now."""
+        """Record the changes between two ledgers.
+
+        `leaving` holds the nodes whose coordinators are shutting down. `silent_s` returns how long a lost node has been
+        silent.
+        """
         skipped = after.version != before.version + 1
         late = self.is_late(leads) or (self._was_away and skipped)
         self._version = after.version
         self._generation = after.generation
         if leads:
             self.clock.lead()
-        marks = {name: 1 for name, holds in (("leads", leads), ("skipped", skipped), ("late", late)) if holds}
+        marks = {name: 1 for name, is_set in (("leads", leads), ("skipped", skipped), ("late", late)) if is_set}
         all_leave = all(name in leaving for name, member in after.members.items() if member.joined)
         for line in lines(before, after, leaving):
-            served = _serving(before.groups.get(line.group, NEW))
-            more: dict[str, Any] = {"was": served} if served else {}
+            previous_node = _serving(before.groups.get(line.group, NEW))
+            extra_keys: dict[str, Any] = {"was": previous_node} if previous_node else {}
             fields = line.fields
             if line.group in after.groups:
                 entry = after.groups[line.group]
-                more["epoch"] = entry.epoch
+                extra_keys["epoch"] = entry.epoch
                 if line.cause == entry.cause and len(entry.causes) > 1:
-                    fields = {**fields, "further_causes": [one.as_json() for one in entry.causes[1:]]}
+                    fields = {**fields, "further_causes": [cause.as_json() for cause in entry.causes[1:]]}
             if line.code == "OFFLINE" and all_leave:
-                more["planned"] = 1
+                extra_keys["planned"] = 1
             if line.code == "NODE-DOWN":
-                more["silent_s"] = silent_s(line.node)
-            if (served or line.node) in self._orders:
-                more["seen"] = self._orders[served or line.node]
+                extra_keys["silent_s"] = silent_s(line.node)
+            if (previous_node or line.node) in self._orders:
+                extra_keys["seen"] = self._orders[previous_node or line.node]
             self._write(
-                {**stamped(line.code, line.severity, line.text, line.group, line.node, fields), **more, **marks}
+                {**stamped(line.code, line.severity, line.text, line.group, line.node, fields), **extra_keys, **marks}
             )
             if line.group and not late:
                 self._time_away(line.group, before, after, leads, silent_s)
@@ -205,22 +221,29 @@ class Chronicle:
     def _time_away(
         self, group: str, before: Ledger, after: Ledger, leads: bool, silent_s: Callable[[str], float]
     ) -> None:
-        """Every host measures it, as any may lead when the group is back."""
-        was = before.groups.get(group, NEW)
+        """Measure the downtime of a group.
+
+        Every node does, because any node may be the leader when the group is back.
+        """
+        old_entry = before.groups.get(group, NEW)
         entry = after.groups.get(group, NEW)
-        served = _serving(was)
-        serves = _serving(entry)
+        previous_node = _serving(old_entry)
+        node = _serving(entry)
         now = self.clock.reading().seconds
-        if served and not serves:
-            lost = served in after.members and not after.members[served].joined
-            gone_at = now - (silent_s(served) if lost else 0.0)
-            self._away_at[group] = self._last_good_at(group, was.epoch, gone_at), was.epoch
-        elif serves and group in self._away_at:
-            gone_at, epoch = self._away_at.pop(group)
-            away_s = max(now - self._last_good_at(group, epoch, gone_at), 0.0)
+        if previous_node and not node:
+            lost = previous_node in after.members and not after.members[previous_node].joined
+            down_at = now - (silent_s(previous_node) if lost else 0.0)
+            self._away_at[group] = self._last_good_at(group, old_entry.epoch, down_at), old_entry.epoch
+        elif node and group in self._away_at:
+            down_at, epoch = self._away_at.pop(group)
+            downtime_s = max(now - self._last_good_at(group, epoch, down_at), 0.0)
             if leads:
                 self._tell(
-                    "GROUP-BACK", "notice", f"group {group} serves on {serves}, was away {away_s:.1f} s", group, serves
+                    "GROUP-BACK",
+                    "notice",
+                    f"group {group} is online again on {node}; downtime {downtime_s:.1f} s",
+                    group,
+                    node,
                 )
         if entry.cause.code == codes.REMOVED:
             self._away_at.pop(group, None)
@@ -232,9 +255,9 @@ class Chronicle:
                 [
                     at_latest,
                     *(
-                        one["clock"][1] - facts.silent_s(one)
-                        for one in self._failed_checks.get(group, {}).values()
-                        if one.get("epoch") == epoch and one.get("clock", [""])[0] == clock
+                        failure["clock"][1] - facts.silent_s(failure)
+                        for failure in self._failed_checks.get(group, {}).values()
+                        if failure.get("epoch") == epoch and failure.get("clock", [""])[0] == clock
                     ),
                 ]
             )
@@ -245,7 +268,11 @@ class Chronicle:
     def look(
         self, now: float, leader: str, version: int, waits: Callable[[], str], speaks: Callable[[], bool] = lambda: True
     ) -> None:
-        """`waits`: what a cluster without a leader waits for. `speaks`: for the nodes that hear each other."""
+        """Report the loss or the return of a leader. Called periodically.
+
+        `waits` explains what a cluster without a leader is waiting for. `speaks` returns whether this node reports for
+        all the nodes that hear each other.
+        """
         self._version = version
         if leader == self._node:
             self.clock.lead()
@@ -260,7 +287,7 @@ class Chronicle:
     def _miss_leader(self, silent_s: float, waits: Callable[[], str], speaks: Callable[[], bool]) -> None:
         if self._reported_leaderless or (self._leaderless and not speaks()):
             return
-        text = f"{self._node} has heard no leader for {LEADERLESS_S:g} s: {waits()}"
+        text = f"{self._node} has had no leader for {LEADERLESS_S:g} s: {waits()}"
         if not self._leaderless:
             self._leaderless = self._owes_leader_back = True
             self._tell("NO-LEADER", "error", text)
@@ -272,15 +299,18 @@ class Chronicle:
             )
 
     def _found_leader(self, leader: str) -> None:
-        """The first leader of each coordinator is written too: that closes what an earlier coordinator left open."""
+        """Record that there is a leader.
+
+        The first leader after each start is recorded too, which closes an incident that the previous run left open.
+        """
         if self._leaderless:
-            self._tell("LEADER-BACK", "notice", f"{leader} leads the cluster")
+            self._tell("LEADER-BACK", "notice", f"{leader} is the leader")
         if self._owes_leader_back:
             self._write_own(
                 stamped(
                     "LEADER-BACK",
                     "notice",
-                    f"{leader} leads the cluster",
+                    f"{leader} is the leader",
                     "",
                     self._node,
                     {"bad_monitors": list(self.bad_monitors())},
@@ -293,32 +323,32 @@ class Chronicle:
 
 
 def lines(before: Ledger, after: Ledger, leaving: Collection[str] = ()) -> Iterator[Line]:
-    """What an operator would tell of the change from one ledger to the next. Pure."""
+    """Yield the changes between two ledgers that matter to an operator. This function is pure."""
     for name, member in before.members.items():
         if name not in after.members:
             yield Line("NODE-REMOVED", "notice", f"{name} is removed from the cluster", "", name)
         elif member.joined and not after.members[name].joined:
             yield _node_down(name, after, leaving)
-    said = [line for line in told.lines(before, after) if line.code not in _PASSED_OVER]
-    yield from said
-    told_offline = {line.group for line in said if line.code == "OFFLINE"}
-    stops = whole.is_stopped(after) and not whole.is_stopped(before)
+    entries = [line for line in told.lines(before, after) if line.code not in _PASSED_OVER]
+    yield from entries
+    reported_offline = {line.group for line in entries if line.code == "OFFLINE"}
+    cluster_stops = whole.is_stopped(after) and not whole.is_stopped(before)
     for name, entry in after.groups.items():
-        was = before.groups.get(name, NEW)
+        old_entry = before.groups.get(name, NEW)
         if (
             entry.state == OFFLINE
-            and name not in told_offline
+            and name not in reported_offline
             and entry.cause.code not in codes.WANTED_OFFLINE
-            and (stops or (was.state == OFFLINE and was.wanted == ONLINE != entry.wanted))
+            and (cluster_stops or (old_entry.state == OFFLINE and old_entry.wanted == ONLINE != entry.wanted))
         ):
-            yield _offline(name, entry, Cause(codes.CLUSTER_STOPPED if stops else codes.OFFLINE_REQUESTED))
+            yield _offline(name, entry, Cause(codes.CLUSTER_STOPPED if cluster_stops else codes.OFFLINE_REQUESTED))
         elif (
-            was is not entry
+            old_entry is not entry
             and _serving(entry)
             and (
-                was.epoch != entry.epoch
-                or was.state not in (ONLINE, STOPPING)
-                or was.cause.code == codes.WAITS_FOR_FENCE
+                old_entry.epoch != entry.epoch
+                or old_entry.state not in (ONLINE, STOPPING)
+                or old_entry.cause.code == codes.WAITS_FOR_FENCE
             )
         ):
             yield Line(
@@ -335,6 +365,7 @@ def lines(before: Ledger, after: Ledger, leaving: Collection[str] = ()) -> Itera
 
 def _node_down(name: str, ledger: Ledger, leaving: Collection[str]) -> Line:
     if name in leaving:
+        # Earlier versions recognise a planned shutdown by this wording (core/cause/legacy.py).
         text = f"{name} has left the cluster: its coordinator was ended"
         cause = codes.SHUTDOWN
     elif upkeep.drained(ledger.upkeep, name) is not None:
@@ -353,15 +384,15 @@ def _offline(name: str, entry: GroupEntry, cause: Cause) -> Line:
 
 
 def _is_suspended(entry: Entry, entries: upkeep.Entries) -> bool:
-    """The cluster, the group, the resource, or the monitor that has found it."""
+    """Return whether the cluster, or the group, resource or monitor of this entry, is suspended."""
     group = entry["group"]
-    found = facts.finding(entry)
+    finding = facts.finding(entry)
     return upkeep.suspended(entries, group) is not None or not upkeep.parts(entries, group).isdisjoint(
-        (found.resource, found.monitor)
+        (finding.resource, finding.monitor)
     )
 
 
 def _serving(entry: GroupEntry) -> str:
-    """The node where users find it; empty: nowhere."""
-    waits = entry.cause.code == codes.WAITS_FOR_FENCE or entry.is_unhealthy
-    return entry.owner or "" if entry.state == ONLINE and not waits else ""
+    """Return the node on which the group serves its users, or "" if there is none."""
+    is_unavailable = entry.cause.code == codes.WAITS_FOR_FENCE or entry.is_unhealthy
+    return entry.owner or "" if entry.state == ONLINE and not is_unavailable else ""

@@ -1,7 +1,8 @@
-"""The control socket: what methods, the command and the console ask of the daemon (docs/reference/control.md).
+"""The server of the control socket, which SMF methods, the command and the console use (docs/reference/control.md).
 
-One JSON object a line in, one or more JSON lines out; an answer with "ok" ends a request. Every user may connect: the
-kernel tells who it is, and control/rights.py what they may. Users other than root have tighter limits.
+A request is one JSON object on one line. The reply is one or more JSON lines, and a line with "ok" ends it. Every user
+may connect: the kernel identifies the user, and control/rights.py defines what the user may do. Users other than root
+have tighter limits.
 """
 
 import asyncio
@@ -29,7 +30,7 @@ from sundog.resource.parts.instances import zones_of
 from sundog.solaris.rbac import peer_uid
 
 LARGEST_LINE = MAX_MESSAGE_BYTES
-#: For users who may not configure; a part of a longer line, too.
+#: The longest line of a user who may not configure. Longer lines are read in parts of this size.
 SHORT_LINE = 64 << 10
 MOST_FOLLOWERS = 128
 MOST_OF_A_USER = 32
@@ -41,7 +42,7 @@ _PACE_S = 0.003
 
 
 class Control:
-    """Serves the socket at `path`."""
+    """Serves the control socket at `path`."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, path: str, daemon: Daemon, journal: Journal) -> None:
         self.loop = loop
@@ -49,21 +50,21 @@ class Control:
         self.daemon = daemon
         self.journal = journal
         self.callers = Callers(loop, self._zones)
-        self.applied_again = ""  # a configuration that is to be applied again: nodes leave yet
+        self.applied_again = ""  # text of a configuration whose apply still waits for nodes to be removed
         self._server: Optional[asyncio.AbstractServer] = None
         self._clients = Tasks(loop, "a client of the control socket")
         self._watchers: "list[asyncio.Event]" = []
         self._soon: Optional[asyncio.TimerHandle] = None
         self._looked_at = float("-inf")
         self._mark: object = None
-        self._look_s = 0.0  # processor time of the last look of a watcher
+        self._look_s = 0.0  # CPU time that the last status for a watcher took
         self._closing = False
         self._followers = self._connected = 0
         self._users: "Counter[int]" = Counter()  # connections by uid, without root's
-        self._denials: "tuple[int, Counter[str]]" = (0, Counter())  # in which minute, and by user
+        self._denials: "tuple[int, Counter[str]]" = (0, Counter())  # minute, and denials per user in it
         self._allowances = Allowances(loop.time)
         self._turn = asyncio.Lock()
-        self._full = False  # and that has been said
+        self._full = False  # CLIENTS-FULL has been logged
         self._handlers = handlers()
 
     def _zones(self) -> dict[str, list[str]]:
@@ -87,10 +88,10 @@ class Control:
     # ---- watchers
 
     def changed(self, mark: object = None) -> None:
-        """Something may be different: watchers are told soon, once for several changes.
+        """Wake the watchers soon, because the status may have changed. Several changes are batched into one wake-up.
 
-        The same `mark` as before says that it is routine, a heartbeat for instance: looks for that take about 1 % of
-        the time.
+        If `mark` is the same as in the last call, the change is routine, such as a heartbeat. Routine wake-ups are
+        spaced so that they use about 1 % of the CPU time.
         """
         routine = mark is not None and mark == self._mark
         self._mark = self._mark if mark is None else mark
@@ -112,7 +113,7 @@ class Control:
 
     @contextmanager
     def looking(self) -> Iterator[None]:
-        """A watcher makes the status."""
+        """Measure the CPU time that a watcher needs to build the status."""
         began = time.thread_time()
         yield
         self._look_s = time.thread_time() - began
@@ -120,7 +121,7 @@ class Control:
 
     @contextmanager
     def watching(self, call: Call) -> Iterator[asyncio.Event]:
-        """An event that is set when the status may have changed. Raises BadRequest."""
+        """Provide an event that is set when the status may have changed. Raises BadRequest."""
         changed = asyncio.Event()
         with self.following(call):
             self._watchers.append(changed)
@@ -131,11 +132,11 @@ class Control:
 
     @contextmanager
     def following(self, call: Call) -> Iterator[None]:
-        """Who stays connected to hear of every change. Raises BadRequest when too many do."""
+        """Count a client that stays connected to follow changes. Raises BadRequest if there are too many."""
         if self._followers >= (MOST_FOLLOWERS if is_root(call.uid) else MOST_FOLLOWERS // 2):
             raise BadRequest(
-                f"{self._followers} clients follow the status or the journal of this host already",
-                "end some of them: ps -ef | grep sundog",
+                f"{self._followers} clients already follow the status or the journal of this node",
+                "end some of them; to list them, run 'ps -ef | grep sundog'",
             )
         self._followers += 1
         try:
@@ -153,36 +154,37 @@ class Control:
             and (self._users[uid] >= MOST_OF_A_USER or sum(self._users.values()) >= most_connected() // 2)
         ):
             error = (
-                Denied("the coordinator answers only users of its own zone")
+                Denied("the coordinator accepts connections only from its own zone")
                 if uid is None
                 else SundogError(
-                    "too many commands of users are connected to the coordinator", "end some: ps -ef | grep sundog"
+                    "too many user commands are connected to the coordinator",
+                    "end some of them; to list them, run 'ps -ef | grep sundog'",
                 )
             )
             writer.write(json.dumps(refusal(error)).encode() + b"\n")
             writer.close()
             return
         if self._connected >= most_connected():
-            # Without a word: a method would take that for the cluster's refusal, and not try again.
+            # Send no reply: an SMF method would take it for a refusal by the cluster, and would not retry.
             writer.transport.abort()
             if not self._full:
                 self._full = True
                 self.journal.add(
                     "CLIENTS-FULL",
                     "error",
-                    f"the coordinator has {self._connected} clients, "
-                    "and no other is let in: ps -ef | grep sundog shows those of this host",
+                    f"the coordinator has {self._connected} clients and refuses further connections; to list the "
+                    "clients, run 'ps -ef | grep sundog'",
                 )
             return
         self._full = False
         self._connected += 1
         self._users[uid] += not is_root(uid)
-        # Not left to asyncio, which before Python 3.12 tells of a defect only when it collects garbage.
+        # Use our own task: before Python 3.12, asyncio reports the error of a client task only at garbage collection.
         self._clients.begin(self._client(Call(self, reader, writer, uid)))
 
     async def _client(self, call: Call) -> None:
         try:
-            # Asked for each line: before Python 3.12 wait_for may lose a cancellation that comes with its result.
+            # Check for each line: before Python 3.12, wait_for may lose a cancellation that arrives with its result.
             while not self._closing:
                 try:
                     line = await self._line(call)
@@ -193,11 +195,12 @@ class Control:
                     break
                 await self.pace(call)
                 await self._answer(line, call)
-            # The descriptor stays open until the client has read the last answer, and counts for as long.
+            # The descriptor stays open until the client has read the last reply, and counts against the limits until
+            # then.
             call.writer.close()
             await call.writer.wait_closed()
         except (ConnectionError, asyncio.CancelledError):
-            # The client went away, or the daemon goes: nobody is left to answer.
+            # The client has disconnected or the daemon is ending, so no reply can be sent.
             pass
         except Exception:
             if is_root(call.uid):
@@ -210,32 +213,32 @@ class Control:
             call.writer.close()
 
     async def pace(self, call: Call) -> None:
-        """Users take turns, with a pause between: heartbeats get through however much they ask."""
+        """Serve users other than root one at a time, with a pause, so that their requests cannot delay heartbeats."""
         if not is_root(call.uid):
             async with self._turn:
                 await asyncio.sleep(_PACE_S)
 
     async def _line(self, call: Call) -> bytes:
-        """Empty at the end. Raises SundogError."""
+        """Return the next line, or b"" at the end of the input. Raises SundogError."""
         line = bytearray()
-        whole = False
-        while not whole:
+        is_complete = False
+        while not is_complete:
             try:
                 line += await call.reader.readuntil()
-                whole = True
+                is_complete = True
             except asyncio.IncompleteReadError as end:
                 line += end.partial
-                whole = True
-            except asyncio.LimitOverrunError as more:
+                is_complete = True
+            except asyncio.LimitOverrunError as overrun:
                 caller = await self.callers.identify(call.uid, {})
                 if not caller.rights.configure and caller.user != CONSOLE_USER:
                     raise Denied(
                         f"{caller.user} may not send more than {SHORT_LINE} bytes",
-                        f"root allows it by: sundog allow {caller.user} --configure",
+                        f"to allow it, run 'sundog allow {caller.user} --configure' as root",
                     ) from None
-                line += await call.reader.readexactly(more.consumed)
+                line += await call.reader.readexactly(overrun.consumed)
             if len(line) > LARGEST_LINE:
-                raise BadRequest(f"a line longer than {LARGEST_LINE} bytes")
+                raise BadRequest(f"the line is longer than {LARGEST_LINE} bytes")
         return bytes(line)
 
     async def _answer(self, line: bytes, call: Call) -> None:
@@ -251,24 +254,25 @@ class Control:
                 call.words["by"] = call.caller.by
             elif call.caller.by and right == MANAGE:
                 call.asked(call.caller.by, call.name, call.words.get("group", ""))
-            answer = await self._handlers[call.name](call, **confined(call.caller.rights, call.name, call.words))
-            if answer is not None:
-                await call.say(answer)
+            reply = await self._handlers[call.name](call, **confined(call.caller.rights, call.name, call.words))
+            if reply is not None:
+                await call.say(reply)
         except SundogError as error:
             await call.say(refusal(error))
         except Exception as error:
             only_reads = call.name in OPERATIONS and required_right(call.name, call.words) == READ
             if isinstance(error, ConnectionError) or (call.caller.rights.root and not only_reads):
                 raise
-            # Neither a user nor a report may end the coordinator. A step of the core that fails ends it all the same.
-            said = one_line(f"'{call.name}' of {call.caller.by or call.caller.user} has failed: {error!r}")
+            # Neither a user's request nor a read-only one may end the coordinator. A failed step of the core still
+            # does. support/anonymous/sources.py finds the user's name by the wording of this message.
+            message = one_line(f"'{call.name}' of {call.caller.by or call.caller.user} has failed: {error!r}")
             if self._may_tell(call):
                 self.journal.say(traceback.format_exc())
-                self.daemon.tell("REQUEST-FAILED", "error", said)
-            await call.say(refusal(InternalError(said, "this is a defect of Sundog: please report it")))
+                self.daemon.tell("REQUEST-FAILED", "error", message)
+            await call.say(refusal(InternalError(message, "this is a bug in Sundog; please report it")))
 
     async def admit(self, call: Call) -> None:
-        """Find the caller's present rights. Raises Denied if they do not cover the request, or SundogError."""
+        """Look up the caller's current rights. Raises Denied if they do not cover the request, or SundogError."""
         call.caller = await self.callers.identify(call.uid, call.request)
         try:
             check(call.caller.user, call.caller.rights, call.name, call.words)
@@ -280,7 +284,7 @@ class Control:
             raise
 
     def _count(self, call: Call) -> None:
-        """Raises RateLimited."""
+        """Count the request against the caller's rate limit. Raises RateLimited."""
         try:
             self._allowances.take(call.caller.user, call.caller.rights, call.name)
         except RateLimited as error:
@@ -295,7 +299,10 @@ class Control:
             )
 
     def _may_tell(self, call: Call) -> bool:
-        """A user's mistakes must not push everything else out of the journal."""
+        """Count one log entry for the user, and return whether it may be written.
+
+        The quota keeps one user's mistakes from pushing everything else out of the journal.
+        """
         minute = int(self.loop.time() // 60)
         if self._denials[0] != minute:
             self._denials = minute, Counter()
@@ -304,18 +311,18 @@ class Control:
 
 
 def most_connected() -> int:
-    """Half of the descriptors that this process may have."""
+    """Return the limit on connections: half of the descriptors that this process may open."""
     return resource.getrlimit(resource.RLIMIT_NOFILE)[0] // 2
 
 
 def refusal(error: SundogError) -> Answer:
-    """An error as the control socket says it."""
-    said = f" (output: {error.said})" if error.said else ""
-    return {**error.answer(), "error": error.what + said, **({"denied": True} if isinstance(error, Denied) else {})}
+    """Return the reply that reports an error on the control socket."""
+    output = f" (output: {error.said})" if error.said else ""
+    return {**error.answer(), "error": error.what + output, **({"denied": True} if isinstance(error, Denied) else {})}
 
 
 def _parse(line: bytes) -> Any:
-    """Raises BadRequest."""
+    """Parse one request line. Raises BadRequest."""
     try:
         return json.loads(line)
     except (ValueError, RecursionError):

@@ -1,4 +1,4 @@
-"""The daemon as its answers, effects and its orderly end see it. loop.Daemon is the one implementation."""
+"""The interface of the coordinator that its components use. `Daemon` in daemon/loop.py is the only implementation."""
 
 import asyncio
 from typing import Any, Callable, Coroutine, Mapping, Optional, Protocol
@@ -28,7 +28,7 @@ from sundog.link.lan import Lan
 
 
 class Socket(Protocol):
-    """The control socket (daemon/control.py) as the daemon uses it."""
+    """The methods of the control socket's server (daemon/control.py) that the coordinator uses."""
 
     path: str
 
@@ -40,6 +40,8 @@ class Socket(Protocol):
 
 
 class Coordinator(Protocol):
+    """The state and the services of one node's coordinator."""
+
     loop: asyncio.AbstractEventLoop
     name: str
     boot: events.Boot
@@ -79,16 +81,16 @@ class Coordinator(Protocol):
         more: Mapping[str, Any] = {},
         fields: Mapping[str, Any] = {},
     ) -> None:
-        """Write a line into the journal. `fields`: what programs need to know of the text (journal.stamped)."""
+        """Write an entry to the journal. `fields` holds the facts of the text for programs (see `stamped`)."""
 
-    def happen(self, *what: events.Event) -> None:
-        """Give events to the core."""
+    def happen(self, *new_events: events.Event) -> None:
+        """Submit events to the core."""
 
     def members(self) -> list[str]:
-        """The nodes that are in the cluster."""
+        """Return the nodes that have joined the cluster."""
 
     def begin(self, work: Coroutine[Any, Any, None]) -> None:
-        """Run a coroutine beside the loop."""
+        """Run a coroutine as a background task."""
 
     async def request(self, request: LeaderRequest) -> dict[str, Any]:
-        """Ask the leader; raises NotPermitted with its refusal."""
+        """Send a request to the leader and return the reply. Raises NotPermitted if the leader refuses."""

@@ -1,4 +1,4 @@
-"""The core's effects, each carried out by the part of the daemon that it is for."""
+"""Carries out the core's effects, by passing each one to the responsible component of the coordinator."""
 
 from typing import Any, Callable
 
@@ -12,13 +12,15 @@ from sundog.link.parts import FrameTooLarge
 
 
 class GaveWay(SundogError):
-    """This run of the daemon has set its vote file aside: the next one begins without."""
+    """This node has lost a split brain and has set its vote file aside. The next run starts without the file."""
 
 
 class Effects:
+    """Maps each class of effect to the method that carries it out."""
+
     def __init__(self, daemon: Coordinator, permits: Permits, requests: Requests) -> None:
         self._daemon = daemon
-        self.disarmed = False  # the coordinator has stopped everything: later leases arm nothing
+        self.disarmed = False  # the coordinator has stopped all groups, so later leases must not arm failfast
         self._refused: set[str] = set()
         self.by_kind: dict[type, Callable[[Any], None]] = {
             effects.Send: self._send,
@@ -61,7 +63,7 @@ class Effects:
         self._daemon.disks.write(effect)
 
     def _activate(self, effect: effects.Activate) -> None:
-        # A host that was paused in the middle of a step goes on here: its lease may be over (rule 12).
+        # A host that was paused in the middle of a step resumes here, and its lease may have expired (rule 12).
         if not self._daemon.leaving and not self._daemon.deadline.passed(self._daemon.loop.time()):
             self._daemon.execution.activate(effect)
 
@@ -73,13 +75,15 @@ class Effects:
         if not self._daemon.leaving:
             self._daemon.execution.deactivate(effect)
         elif effect.group not in self._daemon.execution.active():
-            self._daemon.happen(events.Deactivated(effect.group, effect.epoch, True))  # not begun, or stopped
+            # never started, or already stopped
+            self._daemon.happen(events.Deactivated(effect.group, effect.epoch, True))
 
     def _fence(self, effect: effects.Fence) -> None:
         if self._daemon.loop.time() >= self._daemon.node.leads_until:
-            # Held up since the step was taken: another may lead by now, and have the node back.
-            why = f"{self._daemon.name} leads no longer"
-            self._daemon.happen(events.FenceDone(effect.node, effect.boot_id, False, why))
+            # The daemon was delayed since the step. Another node may be the leader now, and may have readmitted the
+            # node.
+            reason = f"{self._daemon.name} is no longer the leader"
+            self._daemon.happen(events.FenceDone(effect.node, effect.boot_id, False, reason))
             return
         self._daemon.fencer.fence(effect)
 
@@ -98,8 +102,8 @@ class Effects:
         self._daemon.end(NotPermitted(effect.reason, effect.remedy))
 
     def _forget(self, effect: effects.Forget) -> None:
-        aside = self._daemon.store.set_aside()
+        saved_path = self._daemon.store.set_aside()
         self._daemon.tell(
-            "GAVE-WAY", "error", f"{effect.why}; this node begins again without its ledger, kept as {aside}"
+            "GAVE-WAY", "error", f"{effect.why}; this node restarts without its ledger, which is saved as {saved_path}"
         )
         self._daemon.end(GaveWay(effect.why))

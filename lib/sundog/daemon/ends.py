@@ -1,6 +1,7 @@
-"""The end of maintenance and of stretches that were to last for a while, by the wall clock of the host that leads.
+"""Ends time-limited maintenance and timeout multipliers when they expire, by the leader's wall clock.
 
-Clocks of hosts differ, and may be set: then it ends earlier or later, and nothing else depends on it.
+The clocks of hosts can differ, and can be set. The period then ends earlier or later; nothing else depends on the
+clock.
 """
 
 import time
@@ -12,17 +13,17 @@ from sundog.core.ledger.requests import EndMaintenance, ResetTimeouts
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
-End = tuple[Union[EndMaintenance, ResetTimeouts], int]  # the request that ends it, and when
+End = tuple[Union[EndMaintenance, ResetTimeouts], int]  # the request that ends the period, and the time of expiry
 
 
 def ends(ledger: Ledger) -> Iterator[End]:
-    for name, one in ledger.upkeep.items():
-        kind, _, which = name.partition(" ")
-        if one.until:
-            group, node = ("", which) if kind == "node" else (which, "")
-            yield EndMaintenance(group, node, expired_at=one.until), one.until
-    for group, stretch in ledger.stretches.items():
-        yield ResetTimeouts(group, expired_at=stretch.until), stretch.until
+    for name, maintenance in ledger.upkeep.items():
+        kind, _, subject = name.partition(" ")
+        if maintenance.until:
+            group, node = ("", subject) if kind == "node" else (subject, "")
+            yield EndMaintenance(group, node, expired_at=maintenance.until), maintenance.until
+    for group, multiplier in ledger.stretches.items():
+        yield ResetTimeouts(group, expired_at=multiplier.until), multiplier.until
 
 
 class Ends:
@@ -33,15 +34,15 @@ class Ends:
 
     def look(self) -> None:
         daemon = self._daemon
-        for end in ends(daemon.node.ledger) if daemon.node.leader == daemon.name else ():
-            if time.time() >= end[-1] and end not in self._asked:
-                self._asked.add(end)
-                daemon.begin(self._end(end))
+        for expiry in ends(daemon.node.ledger) if daemon.node.leader == daemon.name else ():
+            if time.time() >= expiry[-1] and expiry not in self._asked:
+                self._asked.add(expiry)
+                daemon.begin(self._end(expiry))
 
-    async def _end(self, end: End) -> None:
-        request, _ = end
+    async def _end(self, expiry: End) -> None:
+        request, _ = expiry
         if isinstance(request, EndMaintenance):
             await self._check_strays(request.group.partition(".")[0])
-        with suppress(NotPermitted):  # nobody leads just now; who does next looks as well
+        with suppress(NotPermitted):  # there is no leader just now; the next leader checks again
             await self._daemon.request(request)
-        self._asked.discard(end)
+        self._asked.discard(expiry)

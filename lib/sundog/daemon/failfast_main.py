@@ -1,4 +1,4 @@
-"""The name by which sundog-failfast was started before it had a folder of its own."""
+"""The module path under which earlier versions start sundog-failfast."""
 
 from sundog.failfast.main import main
 

@@ -1,7 +1,8 @@
-"""Carries out Fence: a node's devices in their order, each in a thread of its own, each with a deadline.
+"""Carries out the `Fence` effect, and tests the fence devices.
 
-A device that hangs costs its own thread and nobody else's time. Every hour, and soon after the start, the power of the
-other nodes is read by their devices, so that a broken one is known before it is needed.
+A node's devices are tried in the order of their levels. Each call runs in its own thread with a timeout, so a device
+that hangs blocks only that thread. Soon after the start, and then every hour, the power state of the other nodes is
+read through their devices, so that a broken device is noticed before it is needed.
 """
 
 import asyncio
@@ -24,9 +25,9 @@ from sundog.json_types import Plain
 from sundog.kinds import FENCES
 
 TEST_EACH_S = 3600.0
-#: The first test is this long after the start, by chance: not all nodes ask all devices at once.
+#: The delay of the first test is chosen at random from this range, so that nodes do not query all devices at once.
 FIRST_TEST_S = (2.0, 20.0)
-#: After its own deadline a device's thread is waited for so long, then left alone.
+#: The wait for a device's thread beyond the device's own timeout. The thread is then abandoned.
 _GRACE_S = 2.0
 
 Tell = Callable[..., None]
@@ -34,7 +35,7 @@ Open = Callable[[FenceLevel, str], Device]
 
 
 class Seen(NamedTuple):
-    """What a test of a device found. `state` "" before the first."""
+    """The result of testing a fence device. `state` is "" before the first test."""
 
     state: str = ""
     error: str = ""
@@ -42,37 +43,40 @@ class Seen(NamedTuple):
 
 
 class UnknownNode(SundogError):
-    """The configuration has no such node, or no device for it."""
+    """The configuration has no such node, or no fence device for it."""
 
 
 class Fencer:
-    """`wanted` tells whether a fence that is under way is still needed, `heard` when each link last brought something
-    from a node; `happen` takes events for the core."""
+    """Fences nodes for the leader, and keeps the test results of the fence devices.
+
+    The constructor's callbacks say whether a fence in progress is still needed, return when a node was last heard on
+    each link, submit events to the core, write to the journal, and start tasks.
+    """
 
     def __init__(
         self,
         loop: asyncio.AbstractEventLoop,
         name: str,
         cluster: Callable[[], Cluster],
-        wanted: Callable[[str, str], bool],
-        heard: Callable[[str], Mapping[str, float]],
-        happen: Callable[[Event], None],
-        tell: Tell,
-        begin: Callable[[Coroutine[Any, Any, None]], None],
+        is_needed: Callable[[str, str], bool],
+        last_heard: Callable[[str], Mapping[str, float]],
+        submit: Callable[[Event], None],
+        log: Tell,
+        start_task: Callable[[Coroutine[Any, Any, None]], None],
         open_device: Optional[Open] = None,
     ) -> None:
         self.loop = loop
         self.name = name
         self.cluster = cluster
-        self.wanted = wanted
-        self.heard = heard
-        self.happen = happen
-        self.tell = tell
-        self.begin = begin
+        self.wanted = is_needed
+        self.heard = last_heard
+        self.happen = submit
+        self.tell = log
+        self.begin = start_task
         self.open_device = open_device or (lambda level, node: device_of(level, node, name))
         self._seen: dict[tuple[str, FenceLevel], Seen] = {}
-        self._doubted: set[tuple[str, FenceLevel]] = set()  # they said "off" of a node that was heard
-        self._said: dict[tuple[str, int], tuple[str, str]] = {}  # node, level -> boot and what was said of it last
+        self._doubted: set[tuple[str, FenceLevel]] = set()  # devices that reported "off" for a node that was heard
+        self._said: dict[tuple[str, int], tuple[str, str]] = {}  # (node, level) -> boot ID and last logged text
         self._timer = loop.call_later(random.uniform(*FIRST_TEST_S), self._test_others)
 
     def close(self) -> None:
@@ -81,27 +85,27 @@ class Fencer:
     # ---- fencing
 
     def fence(self, order: Fence) -> None:
-        self._say_once(order, 0, "FENCING", f"{order.node} is to be fenced: {order.why}")
+        self._say_once(order, 0, "FENCING", f"fencing {order.node}: {order.why}")
         self.begin(self._through_levels(order))
 
     def _say_once(self, order: Fence, level: int, code: str, text: str) -> None:
-        """Orders come again as long as devices fail: what they say again is not said again."""
-        boot_id, said = self._said.get((order.node, level), ("", ""))
-        if (boot_id, said) != (order.boot_id, text):
+        """Log a message unless it repeats the last one. The core repeats its order for as long as the devices fail."""
+        boot_id, last_text = self._said.get((order.node, level), ("", ""))
+        if (boot_id, last_text) != (order.boot_id, text):
             self._said[(order.node, level)] = (order.boot_id, text)
             self.tell(code, "warning", text, node=order.node)
 
     async def _through_levels(self, order: Fence) -> None:
-        """The first level that has the node off ends it; exactly one FenceDone comes of it."""
-        answers: list[str] = []
+        """Try the levels in order until one has fenced the node. Submit exactly one `FenceDone`."""
+        errors: list[str] = []
         for number, level in enumerate(self.cluster().fence.get(order.node, ())):
             if level.delay_s:
                 await asyncio.sleep(level.delay_s)
             if (number or level.delay_s) and not self.wanted(order.node, order.boot_id):
-                answers.append("it is not needed any more")
+                errors.append("fencing is no longer needed")
                 break
             try:
-                off = await self._bounded(
+                result = await self._bounded(
                     level,
                     order.node,
                     lambda device: switch_off(
@@ -111,30 +115,32 @@ class Fencer:
                     ),
                 )
             except FenceFailed as error:
-                answers.append(str(error))
+                errors.append(str(error))
                 self._say_once(order, number + 1, "FENCE-LEVEL", f"{order.node}, level {number + 1}: {error}")
                 continue
-            self.happen(FenceDone(order.node, order.boot_id, True, off.said, off.barred))
-            await self._afterwards(level, order.node, off)
+            self.happen(FenceDone(order.node, order.boot_id, True, result.said, result.barred))
+            await self._afterwards(level, order.node, result)
             return
-        self.happen(FenceDone(order.node, order.boot_id, False, "; ".join(answers) or "no fence device is configured"))
+        self.happen(FenceDone(order.node, order.boot_id, False, "; ".join(errors) or "no fence device is configured"))
 
-    async def _afterwards(self, level: FenceLevel, node: str, off: Off) -> None:
-        """Switch it on again, if it was us who switched it off: not a host that somebody works on."""
-        if level.after != "start" or not off.acted or off.barred:
+    async def _afterwards(self, level: FenceLevel, node: str, result: Off) -> None:
+        """Power the node on again, but only if this node powered it off: a host that was already off may be under
+        repair.
+        """
+        if level.after != "start" or not result.acted or result.barred:
             return
         try:
             await self._bounded(level, node, switch_on)
         except FenceFailed as error:
-            self.tell("FENCE-STAYS-OFF", "warning", f"{node} could not be switched on again: {error}", node=node)
+            self.tell("FENCE-STAYS-OFF", "warning", f"{node} could not be powered on again: {error}", node=node)
 
     async def _bounded(self, level: FenceLevel, node: str, call: Callable[[Device], Any]) -> Any:
-        """`call` on the level's device, in a thread. Raises FenceFailed, by the deadline at the latest.
+        """Run `call` on the level's device in a thread. Raises FenceFailed, at the latest when the timeout expires.
 
-        Nothing else: a failure that nobody foresaw would end this daemon, each next leader's too, and no level would
-        have its turn.
+        No other exception escapes. An unforeseen error would end this daemon and that of each following leader, and the
+        later levels would never be tried.
         """
-        by_hand = f"sundog fence test {node}"
+        remedy = f"sundog fence test {node}"
         try:
             device = self.open_device(level, node)
 
@@ -142,28 +148,28 @@ class Fencer:
                 with contextlib.closing(device):
                     return call(device)
 
-            within_s = level.timeout_s * (2 if device.resumes else 1) + _GRACE_S
-            return await asyncio.wait_for(in_thread(self.loop, use), within_s)
+            timeout_s = level.timeout_s * (2 if device.resumes else 1) + _GRACE_S
+            return await asyncio.wait_for(in_thread(self.loop, use), timeout_s)
         except FenceFailed:
             raise
         except asyncio.TimeoutError:
-            raise NoAnswer(f"{name_of(level)} hangs: no answer within {within_s:g} s", by_hand) from None
+            raise NoAnswer(f"{name_of(level)} did not respond within {timeout_s:g} s", remedy) from None
         except SundogError as error:
-            raise FenceFailed(f"{name_of(level)}: {error.what}", error.remedy or by_hand, error.said) from error
+            raise FenceFailed(f"{name_of(level)}: {error.what}", error.remedy or remedy, error.said) from error
         except (OSError, MemoryError) as error:
             raise FenceFailed(
-                f"{name_of(level)} cannot be used: {getattr(error, 'strerror', None) or repr(error)}", by_hand
+                f"{name_of(level)} cannot be used: {getattr(error, 'strerror', None) or repr(error)}", remedy
             ) from error
-        except Exception as error:  # noqa: BLE001 (a defect of one device's module, or an answer that it cannot take)
-            at = traceback.extract_tb(error.__traceback__)[-1]
+        except Exception as error:  # noqa: BLE001 (a bug in a device's module, or a response that it cannot parse)
+            frame = traceback.extract_tb(error.__traceback__)[-1]
             raise FenceFailed(
-                f"{name_of(level)} cannot be used: {error!r} in {at.filename}, line {at.lineno}", by_hand
+                f"{name_of(level)} cannot be used: {error!r} in {frame.filename}, line {frame.lineno}", remedy
             ) from error
 
     # ---- tests
 
     def test_soon(self) -> None:
-        """Something is different: do not wait for the hour."""
+        """Test the devices soon instead of at the next hourly test, because something has changed."""
         self._timer.cancel()
         self._timer = self.loop.call_later(random.uniform(*FIRST_TEST_S), self._test_others)
 
@@ -173,13 +179,15 @@ class Fencer:
         self.begin(self._test(others))
 
     async def test(self, node: str = "") -> Plain:
-        """Read the power of `node`, or of every other node, by each of its devices; what came of it."""
-        known = self.cluster().fence
-        if node and node not in known:
-            raise UnknownNode(f"there is no fence device for {node}", f"they are for {', '.join(known) or 'no node'}")
-        await self._test([node] if node else [other for other in known if other != self.name])
-        told = self.told()
-        return {node: told[node]} if node else told
+        """Read the power state of `node`, or of all other nodes, through each fence device. Return the results."""
+        configured = self.cluster().fence
+        if node and node not in configured:
+            raise UnknownNode(
+                f"there is no fence device for {node}", f"nodes with fence devices: {', '.join(configured) or 'none'}"
+            )
+        await self._test([node] if node else [other for other in configured if other != self.name])
+        states = self.told()
+        return {node: states[node]} if node else states
 
     async def _test(self, nodes: list[str]) -> None:
         await asyncio.gather(
@@ -196,10 +204,13 @@ class Fencer:
         at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         try:
             state = await self._bounded(level, node, reading)
-            # A node that has no keys yet may well be heard.
+            # A node that has no reservation keys yet can still be heard.
             if state == OFF and not FENCES.trait(level.type, "BARS") and await self._speaks_on(node):
                 self._doubted.add((node, level))
-                raise FenceFailed(f"{name_of(level)} says 'off' of {node}, which is heard", f"is it {node}'s device?")
+                raise FenceFailed(
+                    f"{name_of(level)} reports {node} as 'off', but {node} still sends heartbeats",
+                    f"check that this device controls {node}",
+                )
         except FenceFailed as error:
             self._seen[(node, level)] = Seen("unknown", str(error), at)
             self.tell("FENCE-UNREACHABLE", "warning", f"fence device of {node}: {error}", node=node)
@@ -208,10 +219,15 @@ class Fencer:
         if state != OFF:
             self._doubted.discard((node, level))
         if before.error:
-            self.tell("FENCE-REACHABLE", "notice", f"fence device {name_of(level)} of {node} answers again", node=node)
+            self.tell(
+                "FENCE-REACHABLE", "notice", f"fence device {name_of(level)} of {node} is reachable again", node=node
+            )
 
     async def _speaks_on(self, node: str) -> bool:
-        """Is the node heard later than what was on its way when its device was read?"""
+        """Return whether the node sends heartbeats after its device was read.
+
+        Frames that were in transit do not count.
+        """
         read_at = self.loop.time()
         timeout_s = self.cluster().timing.timeout_s
         if self._heard_at(node) < read_at - timeout_s:
@@ -223,10 +239,16 @@ class Fencer:
         return max(self.heard(node).values(), default=float("-inf"))
 
     def told(self) -> dict[str, list[FenceDeviceStatus]]:
-        """For `sundog status` and `sundog fence list`: node -> its levels, in order."""
+        """Return the state of each node's fence levels, in order, for `sundog status` and `sundog fence list`."""
         return {node: [self._level(node, level) for level in levels] for node, levels in self.cluster().fence.items()}
 
     def _level(self, node: str, level: FenceLevel) -> FenceDeviceStatus:
-        seen = self._seen.get((node, level), Seen())
-        state = "operator" if FENCES.trait(level.type, "BY_HAND") else seen.state or "untested"
-        return {"device": name_of(level), "type": level.type, "state": state, "error": seen.error, "tested": seen.at}
+        result = self._seen.get((node, level), Seen())
+        state = "operator" if FENCES.trait(level.type, "BY_HAND") else result.state or "untested"
+        return {
+            "device": name_of(level),
+            "type": level.type,
+            "state": state,
+            "error": result.error,
+            "tested": result.at,
+        }

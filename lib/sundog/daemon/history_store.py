@@ -1,7 +1,7 @@
-"""This node's copy of the cluster's history (incident/records.py), in memory and in a file.
+"""This node's copy of the cluster history (incident/records.py), in memory and in a file.
 
 The methods block, so the coordinator calls them in threads. Records are grouped in buckets, each with a digest. Two
-nodes find what differs between them by comparing the digests, whatever either of them has missed.
+nodes find their differences by comparing the digests, no matter which records either has missed.
 """
 
 import contextlib
@@ -16,7 +16,7 @@ from sundog.errors import SundogError
 from sundog.incident import read, reader, records
 from sundog.incident.records import Entry, Order
 
-#: Bytes of records in one answer to another node.
+#: The size of the records in one reply to another node.
 PAGE = 256 << 10
 _VERSIONS_OF_A_BUCKET = 16
 
@@ -30,7 +30,10 @@ class Stored(NamedTuple):
 
 
 def bucket_of(record: Entry) -> str:
-    """A node may write any number of its own entries during one version, so those go by the hour."""
+    """Return the bucket of a record.
+
+    A node may write any number of local entries during one ledger version, so those are grouped by the hour.
+    """
     if record.get("own"):
         return f"{record.get('by')}/{record['time'][:13]}"
     generation, version = records.version(record)
@@ -38,39 +41,39 @@ def bucket_of(record: Entry) -> str:
 
 
 class HistoryStore:
-    def __init__(self, folder: str, cluster: str) -> None:
-        self._folder = folder
+    def __init__(self, directory: str, cluster: str) -> None:
+        self._folder = directory
         self._cluster = cluster
-        self._path = os.path.join(folder, read.HISTORY)
+        self._path = os.path.join(directory, read.HISTORY)
         self._lock = threading.Lock()
         self._records: dict[Order, Stored] = {}
         self._digests: dict[str, int] = {}
-        self._lines = 0  # in the file, also those that better records have replaced
-        self._is_whole = False  # the file has all records, and nothing damaged
+        self._lines = 0  # lines in the file, including those that better records have replaced
+        self._is_whole = False  # the file has all records, and no damaged line
 
     def load(self, new_ledger_at: Optional[tuple[int, int]] = None) -> list[Entry]:
-        """Read the history, and add what the chronicle has besides. Return the records.
+        """Read the history file, add any further records from this node's own file, and return all records.
 
-        `new_ledger_at`: the first version that a node without a ledger has learned. A history that goes beyond that
-        version, like one of another cluster, is about another ledger and is set aside.
+        `new_ledger_at` is the first ledger version that a node without a ledger has received. A history that goes
+        beyond this version, or that is from another cluster, belongs to another ledger and is set aside.
         """
         skipped: list[str] = []
         with self._lock:
-            kept = [one for one in read.of_file(self._path, skipped) if records.is_shared(one)]
+            kept = [record for record in read.of_file(self._path, skipped) if records.is_shared(record)]
             if any(
-                self._is_foreign(one) or (new_ledger_at is not None and records.version(one) > new_ledger_at)
-                for one in kept
+                self._is_foreign(record) or (new_ledger_at is not None and records.version(record) > new_ledger_at)
+                for record in kept
             ):
                 kept = []
                 with contextlib.suppress(OSError):
                     os.replace(self._path, f"{self._path}.old")
             self._lines = len(kept)
             self._is_whole = bool(kept) and not skipped
-            found = self._take(kept)
-            _, own = records.split(read.chronicle(self._folder, []))
-            added = self._take(records.from_chronicle(own))
+            loaded = self._take(kept)
+            _, local = records.split(read.chronicle(self._folder, []))
+            added = self._take(records.from_chronicle(local))
             self._write(added)
-        return sorted([*found, *added], key=records.position)
+        return sorted([*loaded, *added], key=records.position)
 
     def add(self, entries: Iterable[Entry]) -> None:
         """Add entries that this node has written."""
@@ -78,14 +81,16 @@ class HistoryStore:
             self._write(self._take(filter(records.is_shared, entries)))
 
     def merge(self, lines: Iterable[Any]) -> list[Entry]:
-        """Add what another node has sent. Return the records that are new."""
+        """Add the lines that another node has sent. Return the records that are new."""
         parsed = (reader.parse(line.encode(errors="replace")) for line in lines if isinstance(line, str))
-        usable = [one for one in parsed if one is not None and records.is_valid(one) and records.is_shared(one)]
+        usable = [
+            record for record in parsed if record is not None and records.is_valid(record) and records.is_shared(record)
+        ]
         with self._lock:
             added = self._take(usable)
             self._write(added)
         if added:
-            with contextlib.suppress(OSError):  # Alerts are sent when the chronicle has changed.
+            with contextlib.suppress(OSError):  # Alerts are sent when this file has changed.
                 os.utime(os.path.join(self._folder, read.FILE))
         return added
 
@@ -97,13 +102,13 @@ class HistoryStore:
         """Return the records of these buckets from number `start` on, and whether more follow."""
         wanted = set(buckets)
         with self._lock:
-            found = sorted(one for one in self._records.values() if one.bucket in wanted)[start:] if wanted else []
+            items = sorted(item for item in self._records.values() if item.bucket in wanted)[start:] if wanted else []
         size = 0
-        for count, one in enumerate(found):
+        for count, item in enumerate(items):
             if size > PAGE:
-                return [one.line for one in found[:count]], True
-            size += len(one.line)
-        return [one.line for one in found], False
+                return [item.line for item in items[:count]], True
+            size += len(item.line)
+        return [item.line for item in items], False
 
     def _is_foreign(self, record: Entry) -> bool:
         return str(record.get("cluster", self._cluster)) != self._cluster
@@ -122,7 +127,9 @@ class HistoryStore:
                 self._toggle(self._records[key])
                 added[key] = entry
         if len(self._records) > records.MOST:
-            for key in sorted(self._records, key=lambda one: self._records[one].position)[: -records.MOST]:
+            for key in sorted(self._records, key=lambda stored_key: self._records[stored_key].position)[
+                : -records.MOST
+            ]:
                 self._drop(key)
         return [entry for key, entry in added.items() if key in self._records]
 
@@ -131,13 +138,13 @@ class HistoryStore:
             self._toggle(self._records.pop(key))
 
     def _toggle(self, stored: Stored) -> None:
-        """A bucket's digest is the exclusive or of those of its records."""
+        """Add or remove a record in its bucket's digest, which is the exclusive or of the records' digests."""
         digest = self._digests.pop(stored.bucket, 0) ^ stored.digest
         if digest:
             self._digests[stored.bucket] = digest
 
     def _write(self, added: Sequence[Entry]) -> None:
-        """Append the new records, or write the file anew. A full disk only postpones that."""
+        """Append the new records, or rewrite the file. A full disk only postpones the write."""
         try:
             if not self._is_whole or self._lines > records.MOST * 5 // 4 or not os.path.isfile(self._path):
                 write_whole(self._path, _joined(sorted(self._records.values())))
@@ -146,15 +153,15 @@ class HistoryStore:
             elif added:
                 self._lines += len(added)
                 with open(self._path, "ab") as file:
-                    file.write(_joined(self._records[records.key(one)] for one in added))
+                    file.write(_joined(self._records[records.key(record)] for record in added))
         except (OSError, SundogError):
             self._is_whole = False
-            with contextlib.suppress(OSError):  # The ledger needs the room more.
+            with contextlib.suppress(OSError):  # The ledger needs the space more.
                 os.unlink(beside(self._path))
 
 
 def _joined(stored: Iterable[Stored]) -> bytes:
-    return "".join(f"{one.line}\n" for one in stored).encode()
+    return "".join(f"{item.line}\n" for item in stored).encode()
 
 
 def total(digests: Mapping[str, str]) -> str:

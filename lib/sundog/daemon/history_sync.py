@@ -1,8 +1,9 @@
-"""Keeps the history of all nodes the same, so that any node tells the same incidents with the same ids and times.
+"""Synchronises the cluster history, so that every node reports the same incidents with the same IDs and times.
 
-A node compares its history with the leader's when the ledger has changed, when it has written an entry of its own, and
-once a minute. It fetches the buckets that differ, and if it still has more, asks the leader to fetch those. The leader
-passes on what it gets. Without a leader, or with one of an earlier version, a node compares with all that it reaches.
+A node compares its history with the leader's when the ledger has changed, when it has written a local entry, and once a
+minute. It fetches the buckets that differ. If it then has records that the leader lacks, it asks the leader to fetch
+those, and the leader passes them on. If there is no leader, or the leader runs an earlier version, a node compares with
+every node that it can reach.
 """
 
 import asyncio
@@ -28,7 +29,7 @@ _GATHER_S = 0.3
 _FIRST_RETRY_S = 1.0
 _IDLE_S = 60.0
 _ANSWER_S = 10.0
-#: How long a command or the end of the coordinator waits for the other nodes.
+#: How long a command, and the coordinator's shutdown, wait for the other nodes.
 _COMMAND_S = 4.0
 _END_S = 2.0
 _MOST_PAGES = 200
@@ -37,13 +38,13 @@ _OF_EARLIER_VERSIONS = (Older.code, UNKNOWN_OP, Refused.code)
 
 
 class HistorySync:
-    """`ledger` and `leader` give what this node knows now."""
+    """Exchanges history records with the other nodes. `ledger` and `leader` return this node's current view."""
 
     def __init__(
         self,
         loop: asyncio.AbstractEventLoop,
         store: HistoryStore,
-        chronicle: Chronicle,
+        recorder: Chronicle,
         peers: Peers,
         ledger: Callable[[], Ledger],
         leader: Callable[[], Optional[str]],
@@ -51,7 +52,7 @@ class HistorySync:
     ) -> None:
         self._loop = loop
         self._store = store
-        self._chronicle = chronicle
+        self._chronicle = recorder
         self._peers = peers
         self._ledger = ledger
         self._leader = leader
@@ -65,9 +66,9 @@ class HistorySync:
         self._is_loaded = False
         self._changed = asyncio.Event()
         self._running: "Optional[asyncio.Future[bool]]" = None
-        self._news = self._passed_on = 0  # counts what other nodes cannot know by the ledger
-        self._recent_buckets: set[str] = set()  # most likely to differ, so they are asked for at once
-        chronicle.written = self._written
+        self._news = self._passed_on = 0  # counts the updates that other nodes cannot derive from the ledger
+        self._recent_buckets: set[str] = set()  # most likely to differ, so they are requested first
+        recorder.written = self._written
 
     def _written(self, entry: Entry) -> None:
         self._unstored.append(entry)
@@ -78,7 +79,7 @@ class HistorySync:
         self._changed.set()
 
     def follow(self) -> None:
-        """Is called after each step of the core."""
+        """Schedule a synchronisation if the ledger or the leader has changed. Called after each step of the core."""
         ledger = self._ledger()
         leader = self._leader()
         if ledger is self._followed_ledger and leader == self._followed_leader:
@@ -88,13 +89,13 @@ class HistorySync:
         if self._running is not None and (
             leader != self._followed_leader or ledger.members != self._followed_ledger.members
         ):
-            self._running.cancel()  # It may be waiting for a node that is gone.
+            self._running.cancel()  # The round may be waiting for a node that is gone.
         self._followed_ledger = ledger
         self._followed_leader = leader
         self._changed.set()
 
     async def run(self) -> None:
-        """Until the daemon ends."""
+        """Synchronise after each change, and retry with backoff, until the daemon ends."""
         failures = 0
         while True:
             pause_s = min(_FIRST_RETRY_S * 2 ** (failures - 1), _IDLE_S) if failures else _IDLE_S
@@ -113,11 +114,11 @@ class HistorySync:
             failures = 0 if is_done else min(failures + 1, 10)
 
     async def catch_up(self) -> None:
-        """Bring the files up to date for a command. They are read as they are if the others do not answer."""
+        """Bring the files up to date for a command. If the other nodes do not respond, the files stay as they are."""
         await self._round_within(_COMMAND_S)
 
     async def hand_over(self) -> None:
-        """Let the others have this node's last entries before its coordinator ends."""
+        """Send this node's last entries to the other nodes before its coordinator ends."""
         if self._leader() is not None:
             await self._round_within(_END_S)
 
@@ -126,34 +127,34 @@ class HistorySync:
             await asyncio.wait_for(self._round(), limit_s)
 
     async def _round(self) -> bool:
-        """Compare with the nodes that need it. Return False if that has to be tried again."""
+        """Compare with the nodes that need it. Return False if the comparison must be retried."""
         with self._defects.caught(HISTORY):
             return await self._store_and_compare()
         return False
 
     async def _store_and_compare(self) -> bool:
         leader = self._leader()
-        news = self._news
+        updates = self._news
         if not await self._store_own():
             return False
         if leader is None:
             return await self._compare_all(self._peers.others())
         if leader != self._peers.name:
             return await self._compare_all([leader], instead=self._peers.up())
-        if news != self._passed_on and not await self._compare_all(self._peers.up()):
+        if updates != self._passed_on and not await self._compare_all(self._peers.up()):
             return False
-        self._passed_on = news
+        self._passed_on = updates
         return True
 
     async def _compare_all(self, nodes: Sequence[str], instead: Sequence[str] = ()) -> bool:
-        """`instead`: the nodes to compare with if the one in `nodes` runs an earlier version."""
+        """Compare with `nodes`. If the only node in it runs an earlier version, compare with those in `instead`."""
         outcomes = await asyncio.gather(*map(self._compare, nodes))
         if instead and outcomes == [None]:
             return await self._compare_all([node for node in instead if node not in nodes])
         return False not in outcomes
 
     async def _compare(self, node: str) -> Optional[bool]:
-        """Return whether both histories were merged; None if the node runs an earlier version."""
+        """Return whether both histories were merged, or None if the node runs an earlier version."""
         try:
             if await self.fetch(node):
                 await self._peers.ask(node, {"op": "history-fetch", "node": self._peers.name}, 3 * _ANSWER_S)
@@ -170,41 +171,44 @@ class HistorySync:
         await self._require_store()
         recent = sorted(self._recent_buckets)
         self._recent_buckets = set()
-        answer = await self._ask(node, recent, 0, total(await self._in_thread(self._store.digests)))
-        theirs = answer.get("digests")
+        reply = await self._ask(node, recent, 0, total(await self._in_thread(self._store.digests)))
+        theirs = reply.get("digests")
         if not isinstance(theirs, dict):
             return False
         own = await self._in_thread(self._store.digests)
         differing = [bucket for bucket, digest in theirs.items() if own.get(bucket) != digest]
         start = 0
         for _ in range(_MOST_PAGES) if differing else ():
-            answer = await self._ask(node, differing, start, "")
-            start += len(answer["records"])
-            if not answer.get("more"):
+            reply = await self._ask(node, differing, start, "")
+            start += len(reply["records"])
+            if not reply.get("more"):
                 break
         own = await self._in_thread(self._store.digests)
         return any(theirs.get(bucket) != digest for bucket, digest in own.items())
 
     async def _ask(self, node: str, buckets: Sequence[str], start: int, digest: str) -> Answer:
         request = {"op": "history-records", "buckets": buckets, "start": start, "digest": digest}
-        answer = await self._peers.ask(node, request, _ANSWER_S)
+        reply = await self._peers.ask(node, request, _ANSWER_S)
         if node == self._leader():
-            self._chronicle.clock.follow(Reading(*answer["clock"]), answer["time_of_day"])
-        added = await self._in_thread(partial(self._store.merge, answer["records"])) if answer["records"] else []
+            self._chronicle.clock.follow(Reading(*reply["clock"]), reply["time_of_day"])
+        added = await self._in_thread(partial(self._store.merge, reply["records"])) if reply["records"] else []
         for record in added:
             self._chronicle.learn(record)
         if added and self._leader() == self._peers.name:
             self._news += 1
             self._changed.set()
-        return answer
+        return reply
 
     async def records(self, buckets: Sequence[str], start: int, digest: str) -> Answer:
-        """Answer another node. `digest` is that of its whole history, if it wants to compare. Raises SundogError."""
+        """Return one page of records for another node. Raises SundogError.
+
+        `digest` is the digest of that node's whole history if it wants to compare, and empty otherwise.
+        """
         with self._defects.refused(HISTORY):
             await self._require_store()
-            answer = await self._in_thread(partial(self._page, buckets, start, digest))
+            reply = await self._in_thread(partial(self._page, buckets, start, digest))
             clock = self._chronicle.clock
-            return {**answer, "clock": list(clock.reading()), "time_of_day": clock.time_of_day()}
+            return {**reply, "clock": list(clock.reading()), "time_of_day": clock.time_of_day()}
 
     def _page(self, buckets: Sequence[str], start: int, digest: str) -> Answer:
         digests = self._store.digests()
@@ -218,9 +222,9 @@ class HistorySync:
             raise SundogError("this node has no history yet", "wait until it has joined the cluster")
 
     async def _store_own(self) -> bool:
-        """Put what this node has written into the store. Return False if the store cannot be used yet."""
+        """Add the entries that this node has written to the store. Return False if the store cannot be used yet."""
         if not self._followed_ledger.version:
-            return False  # It is not known yet whether the stored history is about this ledger.
+            return False  # Whether the stored history belongs to this ledger is not known yet.
         try:
             async with self._storing:
                 if not self._is_loaded:
@@ -237,7 +241,7 @@ class HistorySync:
         return True
 
     async def _load(self) -> list[Entry]:
-        """The store returns its records only once, so the result has to outlast a round that is cancelled."""
+        """Load the store. It returns its records only once, so the result must survive a cancelled round."""
         if self._loading is None:
             self._loading = in_thread(self._loop, partial(self._store.load, self._new_ledger_at))
         try:

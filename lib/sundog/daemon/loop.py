@@ -1,7 +1,7 @@
-"""The shell around the core: turns what happens into events, and carries out the effects in the order given.
+"""The coordinator's event loop: it feeds events to the pure core, and carries out the effects in the order given.
 
-A Store is durable before anything after it in the same step is begun. Ticks come when the core wants them
-(Node.wake_at); nothing here sleeps or polls. Instants are seconds of the loop's clock, which is the monotonic one.
+A `Store` effect is durable before any later effect of the same step begins. Ticks come at the time that the core asks
+for (`Node.wake_at`); nothing here sleeps or polls. Points in time are seconds on the loop's clock, which is monotonic.
 """
 
 import asyncio
@@ -78,12 +78,14 @@ from sundog.peers import Peers
 
 _FAILFAST_WITHIN_S = 1.0
 _SHORTEST_TICK_S = 0.001
-_LATE = 0.25  # of L: a tick that much behind its time is told
+_LATE = 0.25  # a tick that is late by this fraction of `timing.timeout` is logged
 _LATE_AGAIN_S = 60.0
 
 
 class Daemon:
-    """One node's daemon. The parts are made by main.py and put in with `attach` before `start`."""
+    """The coordinator of one node. daemon/main.py creates its components, and passes them to `attach`
+    before `start`.
+    """
 
     board: Board
     exchange: Exchange
@@ -111,7 +113,7 @@ class Daemon:
         boot: events.Boot,
         store: Store,
         journal: AuditedJournal,
-        end: Callable[[Optional[SundogError]], None],
+        terminate: Callable[[Optional[SundogError]], None],
     ) -> None:
         self.loop = loop
         self.node = node
@@ -120,7 +122,7 @@ class Daemon:
         self.boot = boot
         self.store = store
         self.journal = journal
-        self.end = end
+        self.end = terminate
         self.defects = Defects(name, loop.time, journal.say)
         self.presence = Presence(cluster.timing.timeout_s, loop.time())
         self._pulses, self._attaching = Pulses(node, self.tell), Attaching(self)
@@ -130,9 +132,9 @@ class Daemon:
         self.forecasting = asyncio.Lock()  # one thread at a time, so that the loop keeps its share of the CPU
         self._durations = Durations(loop.time)
         self.leaving = False
-        self._unsure = False  # there may be more here than SMF shows and ledgers have told
-        self.identity = ""  # what is wrong with this host's name or key file, which it goes on without
-        self.pending = ""  # what the end of a coordinator that is disabled waits for
+        self._unsure = False  # more may be active here than SMF and the ledgers received so far show
+        self.identity = ""  # a problem with this host's name or key file; the coordinator continues despite it
+        self.pending = ""  # what the shutdown of a disabled coordinator is waiting for
         self._clocks = Clocks(cluster.timing.guard_s, cluster.timing.timeout_s)
         self._late_at = float("-inf")
         self._queue: deque[events.Event] = deque()
@@ -148,11 +150,11 @@ class Daemon:
         lan: Lan,
         deadline: DeadlineKeeper,
         execution: Execution,
-        settlement: Settlement,
+        rollout: Settlement,
         control: Socket,
-        disks: Holders,
-        orders: Orders,
-        health: Health,
+        quorum_devices: Holders,
+        failfast_settings: Orders,
+        host_health: Health,
         fencer: Fencer,
         pinger: Pinger,
         reservations: Reservations,
@@ -160,13 +162,13 @@ class Daemon:
         self.lan = lan
         self.deadline = deadline
         self.execution = execution
-        self.orders = orders
-        self.health = health
+        self.orders = failfast_settings
+        self.health = host_health
         self.fencer = fencer
         self.reservations = reservations
-        self.settlement = settlement
+        self.settlement = rollout
         self.control = control
-        self.disks = disks
+        self.disks = quorum_devices
         self.pinger = pinger
         self.since = Since(os.path.join(os.path.dirname(control.path), "since"))
         self.since.follow(self.loop.time(), self.node.ledger.groups, late=True)
@@ -189,9 +191,10 @@ class Daemon:
         self.chronicle.failing_for_s = self.watched.failing_for_s
         self.chronicle.bad_monitors = lambda: self.watched.bad_of_host
         self.journal.follow(self._record_in_history)
-        settlement.link_states = lambda peer: self.node.link_states(self.loop.time(), peer)
+        rollout.link_states = lambda peer: self.node.link_states(self.loop.time(), peer)
 
     def start(self, adopted: dict[str, str]) -> None:
+        """Open the heartbeat links, report the adopted groups to the core, and run the first tick."""
         self.pinger.start()
         self._follow_timing()
         self.lan.open()
@@ -211,6 +214,7 @@ class Daemon:
         more: Mapping[str, Any] = {},
         fields: Mapping[str, Any] = {},
     ) -> None:
+        """Write an entry to the journal, and copy warnings and errors to the SMF log."""
         more = more or self._durations.beside(code, group)
         entry = self.journal.add(code, severity, text, group, node or self.name, more, fields)
         if severity in ("warning", "error"):
@@ -223,21 +227,24 @@ class Daemon:
 
     # ---- events in, effects out
 
-    def happen(self, *what: events.Event) -> None:
-        """Take events, in order; those that carrying out effects brings forth wait for their turn."""
+    def happen(self, *new_events: events.Event) -> None:
+        """Submit events to the core, in order.
+
+        Events that arise while effects are carried out are queued behind them.
+        """
         if self._closed:
             return
-        self._queue.extend(what)
+        self._queue.extend(new_events)
         if self._draining:
             return
-        # Stays set when a step fails: half a step's effects are no state to go on from, the daemon ends.
+        # The flag stays set if a step fails: the daemon cannot continue from half a step's effects, and ends.
         self._draining = True
         try:
             while self._queue:
                 event = self._queue.popleft()
                 self._step(event)
         except BaseException as error:
-            self.loop.call_exception_handler({"message": f"taking {type(event).__name__}", "exception": error})
+            self.loop.call_exception_handler({"message": f"processing {type(event).__name__}", "exception": error})
             raise
         self._draining = False
         self._set_tick()
@@ -245,26 +252,26 @@ class Daemon:
 
     def _step(self, event: events.Event) -> None:
         now = self.loop.time()
-        # Before anything else: a host that was stopped and goes on after its deadline has no right to act.
+        # Check this first: a host that was paused and resumes after its deadline must not act.
         if self.deadline.passed(now):
             return
         self.reservations.follow(isinstance(event, events.Heard))
-        by_s = self._clocks.jumped(now, time.time())
-        if by_s:
+        jump_s = self._clocks.jumped(now, time.time())
+        if jump_s:
             self.permits.jumps += 1
             self._queue.appendleft(event)
-            event = events.ClockJumped(by_s)
+            event = events.ClockJumped(jump_s)
         if isinstance(event, events.Heard):
             self.presence.heard(event.sender, now)
         elif isinstance(event, events.Configured):
             self.lan.follow(event.cluster)
             self.disks.configured(event.cluster)
         before = self.node.ledger
-        wanted = self.node.step(now, event)
+        effects = self.node.step(now, event)
         if self.node.ledger is not before or self.node.cluster is not self.cluster:
             self._follow_timing()
         if self.node.ledger.generation != before.generation:
-            self.disks.close()  # an ensemble that has lost its data may be set up again now
+            self.disks.close()  # a ZooKeeper ensemble that has lost its data may be initialised again now
         if self._unsure and not self.leaving:
             if self.node.ledger is not before:
                 self.execution.learned(self.node.assigned)
@@ -283,7 +290,7 @@ class Daemon:
                     lambda node: self.presence.since_s(node, False, now) if leads else wait_s,
                 )
         self.history.follow()
-        for effect in wanted:
+        for effect in effects:
             self._effects.by_kind[type(effect)](effect)
         self.disks.keep(self.node.voting.disks.by_name)
         self.watched.follow(event)
@@ -291,7 +298,7 @@ class Daemon:
         self.cluster_links.follow(event)
 
     def _follow_timing(self) -> None:
-        """Have the parts go by the configuration and the time-outs that the core has in force."""
+        """Pass the core's active configuration and timeouts on to the other components."""
         old = self.cluster
         self.cluster = self.node.cluster
         self.lan.ids.by_ledger = self.node.ledger.timeouts is not None
@@ -311,7 +318,7 @@ class Daemon:
         now = self.loop.time()
         at = max(self.node.wake_at(now), now + _SHORTEST_TICK_S)
         if self._tick is not None:
-            # A tick that comes too early costs less than a new timer for every frame; it sets the next one.
+            # An early tick costs less than a new timer for every frame, and it schedules the next tick.
             if self._tick.when() <= at:
                 return
             self._tick.cancel()
@@ -328,8 +335,8 @@ class Daemon:
             self.tell(
                 "LOOP-LATE",
                 "warning",
-                f"the coordinator was held up for {late_s:.3f} s: this host, or its root "
-                f"disk, is too slow for a timeout of {self.cluster.timing.timeout_s:g} s",
+                f"the coordinator was delayed by {late_s:.3f} s: this host or its root disk is too slow for a timeout "
+                f"of {self.cluster.timing.timeout_s:g} s",
             )
         self.happen(events.Tick())
         self._pulses.look(now, self.cluster)
@@ -346,12 +353,13 @@ class Daemon:
         self._windows.look(now)
 
     def begin(self, work: Coroutine[Any, Any, None]) -> None:
-        """Run a coroutine beside the loop; its failure ends the daemon."""
+        """Run a coroutine as a background task. If it fails, the daemon ends."""
         self._tasks.begin(work)
 
-    # ---- what the control socket offers
+    # ---- operations of the control socket
 
     async def permit(self, group: str, resource: str) -> Answer:
+        """Return the permit to start a resource, or a refusal if its restart is withheld. Raises SundogError."""
         withheld = await self.permits.restart_gate.refusal(group, resource)
         if withheld:
             self.strays.probes.notice_suspended_ends()
@@ -376,11 +384,11 @@ class Daemon:
         }
 
     def lease(self) -> Optional[float]:
-        """When this node's lease ends, if this boot of it has its place in the ledger, as far as it knows."""
+        """Return when this node's lease ends, or None if this node's ledger does not list this boot as a member."""
         return self.node.lease_until if join.is_member(self.name, self.boot.boot_id, self.node.ledger) else None
 
     def members(self) -> list[str]:
-        """The nodes that are in the cluster, as far as this one knows."""
+        """Return the nodes that have joined the cluster, according to this node's ledger."""
         return [name for name, member in self.node.ledger.members.items() if member.joined]
 
     def outcome(self, fmri: str, group: str, method: str, ok: bool, error: str, refused: bool) -> bool:
@@ -390,9 +398,9 @@ class Daemon:
         if method == "start":
             self.watched.started(group, fmris.parts(fmri)[2])
         self._durations.ends(group, fmri)
-        again = self.execution.outcome(fmri, group, method, ok, error, refused)
+        may_retry = self.execution.outcome(fmri, group, method, ok, error, refused)
         self.control.changed()
-        return again
+        return may_retry
 
     def identified(self, group: str, known: dict[str, str]) -> None:
         """Record the identities of resources of the group, such as the GUID of a pool."""
@@ -425,12 +433,15 @@ class Daemon:
         return await self.survey.before(request, group)
 
     async def request(self, request: LeaderRequest) -> Answer:
-        """Ask the leader; raises NotPermitted with its refusal."""
-        said = await self.requests.request(request)
-        return {"ok": True, "text": said.text, **(vars(said.findings) if said.findings else {})}
+        """Send a request to the leader and return the reply. Raises NotPermitted if the leader refuses."""
+        reply = await self.requests.request(request)
+        return {"ok": True, "text": reply.text, **(vars(reply.findings) if reply.findings else {})}
 
     async def fence(self, request: str, node: str) -> Answer:
-        """An operator's word on the boot of `node` that this node's ledger knows now, and on no later one."""
+        """Fence `node` for an operator, or confirm that it is off.
+
+        The request applies to the boot of `node` that this node's ledger names now, and to no later boot.
+        """
         member = self.node.ledger.members.get(node)
         boot_id = member.boot_id if member is not None else ""
         if request == "fence-confirm":
@@ -440,13 +451,14 @@ class Daemon:
     async def fence_test(self, node: str) -> Answer:
         return {"ok": True, "fence": await self.fencer.test(node)}
 
-    # ---- the end
+    # ---- shutdown
 
     async def leave_orderly(self) -> None:
-        """Hand over or stop what runs here, keeping the lease alive meanwhile; then nothing is armed any more.
+        """Switch over or stop the groups on this node while the lease is still renewed, and then disarm failfast.
 
-        Failfast holds a deadline for that too, until here: a host that hangs while it stops is reset, so that others
-        may start. Where the vote file was lost or old, and nobody has told the rest, the lease's deadline stays.
+        Failfast also has a deadline for the shutdown itself, until this method clears it: a host that hangs while it
+        stops its groups is reset, so that other nodes may start them. The lease's deadline stays armed if the vote file
+        was lost or old, and no ledger has yet shown what else may run here.
         """
         await hand_over(self)
         self.leaving = True
@@ -455,21 +467,21 @@ class Daemon:
         elif self.node.detached:
             await self.deadline.confirmed(self.cluster.timing.timeout_s)  # the core has disarmed it
         else:
-            self._effects.disarmed = True  # it stays as an earlier run left it
+            self._effects.disarmed = True  # failfast stays as an earlier run left it
         self.orders.stop_by(None)
         await self.orders.confirmed(_FAILFAST_WITHIN_S)
         await farewell.vote_on(self)
 
     async def _stop_and_disarm(self) -> None:
         await self.execution.stop_all()
-        await hand_over(self)  # what it was given just then, or stopped by itself
-        self._effects.disarmed = True  # the core was not asked for these stops: a lease that comes now is for nothing
+        await hand_over(self)  # groups that were assigned just now, or that stopped on their own
+        self._effects.disarmed = True  # the core did not order these stops, so a new lease must not arm failfast
         if not self._unsure:
             self.deadline.set(None)
             await self.deadline.confirmed(_FAILFAST_WITHIN_S)
 
     async def close(self) -> None:
-        self._closed = True  # what is still on its way finds nobody
+        self._closed = True  # ignore events that are still in transit
         if self._tick is not None:
             self._tick.cancel()
         self._tasks.cancel()

@@ -1,7 +1,8 @@
-"""sundogd: puts one node's daemon together from its configuration and runs it until SMF or the cluster ends it.
+"""sundogd: builds a node's coordinator from its configuration, and runs it until SMF or the cluster ends it.
 
-Exit status, as svc.startd reads it: 0 ended on request, 96 the configuration is wrong or the cluster refuses this node
-(a human is needed, so: maintenance); anything else is tried again.
+svc.startd reads the exit status. 0 means that the coordinator ended on request. 96 means that the configuration is
+wrong or that the cluster refuses this node; this needs an operator, so SMF puts the service in maintenance. After any
+other status, SMF starts the coordinator again.
 """
 
 import asyncio
@@ -110,19 +111,19 @@ class Paths:
 
 
 def say(text: str) -> None:
-    """A line for the SMF log."""
+    """Write a line to the SMF log."""
     log(f"sundogd: {text}")
 
 
 def fill(pool: ThreadPoolExecutor, count: int) -> None:
-    """Have all threads of the pool made now: later the process table may be full."""
-    met = threading.Barrier(count)
+    """Start all threads of the pool now, because the process table may be full later."""
+    barrier = threading.Barrier(count)
     for _ in range(count):
-        pool.submit(met.wait)
+        pool.submit(barrier.wait)
 
 
 class Run:
-    """One life of the daemon on `host`; `types` are the resource types that the configuration may use."""
+    """One run of the coordinator on `host`. `types` are the resource types that the configuration may use."""
 
     signals: tuple[int, ...] = (signal.SIGTERM, signal.SIGINT)
 
@@ -145,10 +146,10 @@ class Run:
         keep_private(paths.etc, self.cluster.files)
         self.identity = Identity(paths.run, self.cluster, self._runs_something, name)
         self.name, self.key = self.identity.name, self.identity.key
-        first = not os.path.exists(os.path.join(paths.run, "incarnation"))  # start in this boot
-        self._aside = set_copy_aside(paths.var, host.file_system(paths.var)) if first else ""
+        is_first_start = not os.path.exists(os.path.join(paths.run, "incarnation"))  # in this boot
+        self._aside = set_copy_aside(paths.var, host.file_system(paths.var)) if is_first_start else ""
         self.store = Store(os.path.join(paths.var, "ledger"))
-        stored = recall(self.store, *(os.path.join(place, "incarnation") for place in (paths.var, paths.run)))
+        stored = recall(self.store, *(os.path.join(directory, "incarnation") for directory in (paths.var, paths.run)))
         self.boot = Boot(boot_id(os.path.join(paths.run, "boot_id")), stored.incarnation, host.hostid())
         self.racks = Racks(os.path.join(paths.var, "holders"))
         self.cluster = self.racks.with_retired(self.cluster)
@@ -162,7 +163,7 @@ class Run:
         self._refused_at = float("-inf")
 
     async def live(self, keeps_reserve: bool = False) -> int:
-        """Until the end; the exit status."""
+        """Run the coordinator until it ends, and return the exit status."""
         self.loop = asyncio.get_running_loop()
         self.over = asyncio.Event()
         self.begun = asyncio.Event()
@@ -191,43 +192,45 @@ class Run:
         return OK if self.reason is None else MISCONFIGURED
 
     async def _begin(self) -> None:
-        late = not await self.loop.run_in_executor(self.fast, self._is_laid_out)
+        needs_layout = not await self.loop.run_in_executor(self.fast, self._is_laid_out)
         refused: Mapping[str, str] = {}
-        if late and not await self.loop.run_in_executor(self.fast, self._runs_something):
+        if needs_layout and not await self.loop.run_in_executor(self.fast, self._runs_something):
             try:
                 await self.loop.run_in_executor(self.slow, self._lay_out)
-                late = False
-            except LayoutFailed as failed:
-                refused = failed.causes
+                needs_layout = False
+            except LayoutFailed as failure:
+                refused = failure.causes
             except (SundogError, OSError) as error:
-                say(f"the configuration is not laid out, which is tried again: {error}")
+                say(f"the configuration could not be set up, and will be retried: {error}")
         self.daemon.suspensions.follow()
         adopted = await self.daemon.execution.adopt({**await self._came_up(), **self.daemon.node.assigned})
         if not adopted and not is_member(self.name, self.boot.boot_id, self.node.ledger):
-            # The first heartbeat of a boot has the strays. With a lease or a vote in use, nothing may wait.
+            # The first heartbeat of a boot reports the strays. A node whose lease or vote is in use must not wait for
+            # that.
             await self.daemon.strays.check(self.daemon.strays.targets(self.cluster.groups), _FIRST_CHECK_S)
         await self.daemon.control.open()
         await self.daemon.settlement.open()
         say(
             f"node {self.name} of cluster {self.cluster.name}, start {incarnation.starts(self.boot.incarnation)}"
-            + (f", adopts {', '.join(f'{group} ({what})' for group, what in adopted.items())}" if adopted else "")
+            + (f", adopts {', '.join(f'{group} ({state})' for group, state in adopted.items())}" if adopted else "")
         )
         if self._aside:
             self.daemon.tell(
                 "VOTE-COPIED",
                 "warning",
-                f"the vote file had been copied with its file system, as a boot "
-                f"environment is: it is set aside as {self._aside}, and this node begins with a new life",
+                "the vote file was copied with its file system, as happens with a boot environment; it is set aside "
+                f"as {self._aside}, and this node starts with a new store ID",
             )
         if self._edited and not edited.has_digest(self._edited, self.node.ledger.config_digest, self.types):
             self.daemon.tell(
                 "CONFIG-EDITED",
                 "error",
-                "cluster.yaml was changed by hand while groups run here, which "
-                f"go on by the one before: to put the new one in force, sundog apply {self._edited}",
+                "cluster.yaml was edited by hand while groups run on this node, and they continue with the previous "
+                f"configuration; to activate the new one, run 'sundog apply {self._edited}'",
             )
-        if late:
-            # Beside the heartbeats: what runs here has a lease, and svccfg may take longer than that.
+        if needs_layout:
+            # Do this while heartbeats run: the groups here have a lease, and svccfg may take longer than the lease
+            # lasts.
             self.daemon.settlement.catch_up(self._lay_out, set(self.cluster.groups) - set(adopted), refused)
         self.daemon.start(adopted)
         self.daemon.begin(self.daemon.strays.run())
@@ -243,20 +246,25 @@ class Run:
         self.daemon.begin(self.daemon.exchange.run())
 
     async def _came_up(self) -> dict[str, str]:
-        """What the host itself has brought up, as Node.assigned. An admitted boot has stopped it."""
+        """Return the groups that the host has started by itself, in the form of `Node.assigned`.
+
+        If this boot has been admitted to the cluster, those groups were already stopped.
+        """
         if is_member(self.name, self.boot.boot_id, self.node.ledger):
             return {}
         return dict.fromkeys(await self.loop.run_in_executor(self.slow, self.host.came_up, self.cluster), "partial")
 
     def _lay_out(self) -> None:
-        """Files and SMF instances: once a boot for the same configuration."""
+        """Write the configuration's files and SMF instances. This is done once per boot for each configuration."""
         with contextlib.suppress(NotKept):
-            self.shelf.put(Bundle(self.cluster.source, self.cluster.files))  # for edited.py
+            self.shelf.put(Bundle(self.cluster.source, self.cluster.files))  # for daemon/settings/edited.py
         self.shelf.lay_out(self.cluster.files)
         self._apply(self.cluster)
 
     def _is_laid_out(self) -> bool:
-        """Have all instances been written in this boot, from this configuration and as this release writes them?"""
+        """Return whether all instances were written in this boot, from this configuration and as this release writes
+        them.
+        """
         if self._last_laid_out() != self.cluster.digest:
             return False
         with contextlib.suppress(FileNotFoundError), open(self._fingerprint, encoding="ascii") as file:
@@ -264,7 +272,7 @@ class Run:
         return False
 
     def _last_laid_out(self) -> str:
-        """The digest of the configuration that the SMF instances were made from in this boot; "": none yet."""
+        """Return the digest of the configuration from which the SMF instances were written in this boot, or ""."""
         with contextlib.suppress(FileNotFoundError), open(self._laid_out, encoding="ascii") as file:
             return file.read()
         return ""
@@ -272,28 +280,29 @@ class Run:
     def _runs_something(self) -> bool:
         try:
             return any(
-                seen.moving or seen.state not in (DISABLED, OFFLINE, *UNFINISHED)
-                for seen in self.host.states().values()
+                instance.moving or instance.state not in (DISABLED, OFFLINE, *UNFINISHED)
+                for instance in self.host.states().values()
             )
         except SundogError:
-            return True  # whoever cannot see it changes nothing under it
+            return True  # if the states are unknown, assume that something runs and change nothing
 
     def _apply(self, cluster: Cluster) -> None:
-        """Make the SMF instances those of `cluster`, and remember that they are.
+        """Write the SMF instances of `cluster`, and record that this is done.
 
-        Until a running group has the instances of its new resources, the previous configuration stays on record:
-        a coordinator that restarts goes on with that one (edited.py), and does not stop the group as incomplete.
+        The previous configuration stays on record until each running group has the instances of its new resources. A
+        coordinator that restarts meanwhile continues with that configuration (daemon/settings/edited.py), and does not
+        stop the group as incomplete.
         """
-        settlement = self.daemon.settlement
-        extended = set(settlement.difference(settlement.cluster, cluster).changed) & set(self.daemon.execution.active())
+        rollout = self.daemon.settlement
+        extended = set(rollout.difference(rollout.cluster, cluster).changed) & set(self.daemon.execution.active())
         for path in (self._fingerprint,) if extended else (self._fingerprint, self._laid_out):
             if os.path.exists(path):
                 os.unlink(path)
         try:
             self.host.apply(cluster)
-        except LayoutFailed as failed:
-            if extended.isdisjoint(failed.causes):
-                write_whole(self._laid_out, cluster.digest.encode())  # the other groups run by it
+        except LayoutFailed as failure:
+            if extended.isdisjoint(failure.causes):
+                write_whole(self._laid_out, cluster.digest.encode())  # the other groups use the new configuration
             raise
         write_whole(self._laid_out, cluster.digest.encode())
         write_whole(self._fingerprint, self.host.layout_fingerprint(cluster).encode())
@@ -323,24 +332,26 @@ class Run:
             daemon.tell,
             lambda: reset(daemon.settlement.cluster.protection.expiry),
         )
-        orders = Orders(loop, self.name, deadline.send, daemon.tell)
-        orders.follow(cluster.protection)
-        deadline.other = orders.take
-        last = daemon.last_words = LastWords(lan, self.journal, lambda: self.node.ledger.format >= formats.SECOND)
-        daemon.begin(last.watch(lambda: deadline.at))
-        sick = last.before(deadline.condemn, lambda: daemon.health.unfit)
-        barred = last.before(deadline.condemn, lambda: "its key was taken off a shared disk")
-        health = Health(
+        failfast_settings = Orders(loop, self.name, deadline.send, daemon.tell)
+        failfast_settings.follow(cluster.protection)
+        deadline.other = failfast_settings.take
+        final_log = daemon.last_words = LastWords(lan, self.journal, lambda: self.node.ledger.format >= formats.SECOND)
+        daemon.begin(final_log.watch(lambda: deadline.at))
+        reset_if_unhealthy = final_log.before(deadline.condemn, lambda: daemon.health.unfit)
+        reset_if_fenced = final_log.before(
+            deadline.condemn, lambda: "its reservation key was removed from a shared disk"
+        )
+        host_health = Health(
             loop,
             lambda: daemon.settlement.cluster.protection,
             paths.var,
             daemon.tell,
             lambda: deadline.at is not None,
-            sick,
+            reset_if_unhealthy,
             self.readiness.report,
         )
         execution = Execution(loop, self.fast, self.host, cluster, daemon.happen, daemon.tell, self._sweep)
-        settlement = Settlement(
+        rollout = Settlement(
             loop,
             self.slow,
             cluster,
@@ -359,14 +370,14 @@ class Run:
         fencer = Fencer(
             loop,
             self.name,
-            lambda: settlement.cluster,
+            lambda: rollout.cluster,
             self.node.fence_wanted,
             self.node.heard,
             daemon.happen,
             daemon.tell,
             daemon.begin,
         )
-        holders = Holders(
+        quorum_devices = Holders(
             self.racks,
             maker(
                 loop,
@@ -392,17 +403,27 @@ class Run:
         reservations = Reservations(
             loop,
             self.name,
-            lambda: settlement.cluster,
+            lambda: rollout.cluster,
             daemon.lease,
             lambda: self.node.leased_from,
             lambda: {*daemon.members(), *self.node.ledger.detached},
             execution.active,
-            barred,
+            reset_if_fenced,
             fencer.test_soon,
             daemon.tell,
         )
         daemon.attach(
-            lan, deadline, execution, settlement, control, holders, orders, health, fencer, pinger, reservations
+            lan,
+            deadline,
+            execution,
+            rollout,
+            control,
+            quorum_devices,
+            failfast_settings,
+            host_health,
+            fencer,
+            pinger,
+            reservations,
         )
         daemon.stretching = Stretching(daemon, self.host, self.slow, paths.run, paths.var)
         daemon.network_changed = self.readiness.network_changed
@@ -410,10 +431,10 @@ class Run:
             loop, self.host.pool_commands(), execution, lambda: self.node.ledger, daemon.happen, daemon.tell
         )
         daemon.children = Children(loop)
-        daemon.peers = Peers(lambda: settlement.cluster, self.name, self.key, daemon.members)
-        daemon.layouts = LayoutReports(settlement, daemon.peers, str(self.boot.incarnation), daemon.begin)
-        settlement.groups_changed = self.readiness.may_be_fit
-        settlement.failures_changed = self._layout_failures_changed
+        daemon.peers = Peers(lambda: rollout.cluster, self.name, self.key, daemon.members)
+        daemon.layouts = LayoutReports(rollout, daemon.peers, str(self.boot.incarnation), daemon.begin)
+        rollout.groups_changed = self.readiness.may_be_fit
+        rollout.failures_changed = self._layout_failures_changed
         daemon.secrets = SecretReplicator(
             loop, SecretStore(paths.etc, paths.var), daemon.peers, lambda: self.node.ledger.members, daemon.tell
         )
@@ -427,7 +448,7 @@ class Run:
             daemon.defects,
         )
         daemon.cluster_links = ClusterLinks(daemon, daemon.peers, paths.var)
-        settlement.server.requests = Relay(control.path).serve
+        rollout.server.requests = Relay(control.path).serve
         daemon.queries = Queries(loop, self.name, daemon.peers.ask_all, daemon.watched.is_verified)
         daemon.watched.attach_verified(cluster, os.path.join(paths.var, questions.FILE), daemon.peers)
         daemon.watched.attach(cluster, daemon.queries.try_on, deadline.condemn, self.journal.last(1000))
@@ -454,57 +475,65 @@ class Run:
     def _sweep(self, group: str, name: str) -> None:
         self.host.stop_directly(self.daemon.settlement.cluster.groups[group], name)
 
-    # ---- the end
+    # ---- shutdown
 
     def _end(self, reason: Optional[SundogError]) -> None:
         self.reason = reason
         self.over.set()
 
     def _crashed(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-        """A defect must not go on half-alive: SMF starts a new daemon, which adopts what runs."""
+        """End the daemon after an unexpected error, so that it does not continue half working.
+
+        SMF then starts a new daemon, which adopts the running groups.
+        """
         error = context.get("exception")
         if could_not_accept(context):
             self._say_refused(error)
             return
         if is_abandoned_error(context):
-            say(f"work whose result is no longer needed has ended with {type(error).__name__}; the coordinator goes on")
+            say(
+                f"a task whose result is no longer needed failed with {type(error).__name__}; the coordinator continues"
+            )
             return
         self.crash = self.crash or error or SundogError(str(context.get("message")))
         self.over.set()
 
     def _say_refused(self, error: Any) -> None:
-        """Once a minute: who could not connect tries again, and the event loop does each second."""
+        """Log that connections cannot be accepted, at most once a minute.
+
+        Clients retry, and the event loop retries every second.
+        """
         if self.loop.time() >= self._refused_at + _REFUSED_AGAIN_S:
             self._refused_at = self.loop.time()
             self.daemon.tell(
                 "ACCEPT-FAILED",
                 "error",
-                f"no connection can be accepted: {error.strerror}; pfiles "
-                f"{os.getpid()} tells what is open, swap -s whether there is memory",
+                f"cannot accept connections: {error.strerror}; check open files with 'pfiles {os.getpid()}', and "
+                "memory with 'swap -s'",
             )
 
     def _asked_to_end(self) -> None:
-        """SIGTERM: stop what runs here if the coordinator is disabled, leave it running if it is restarted."""
+        """Handle SIGTERM: stop the groups if the coordinator is disabled, and leave them running if it is restarted."""
         if not self.over.is_set():
             self.shutdown.begin()
 
 
 def main(arguments: Optional[list[str]] = None) -> int:
     if arguments or len(sys.argv) > 1:
-        say("takes no arguments: everything is in /etc/sundog/cluster.yaml; sundogd --help tells more")
+        say("takes no arguments: all settings are in /etc/sundog/cluster.yaml; see 'sundogd --help'")
         return USAGE
-    # Python itself would wait for its threads, whatever their commands wait for, and SMF would start nobody meanwhile.
+    # A normal exit would wait for threads whose commands may hang, and SMF would not start a new coordinator meanwhile.
     os._exit(life())
 
 
 def life() -> int:
-    """The exit status of this host's coordinator, when it has ended."""
+    """Run this host's coordinator, and return its exit status."""
     raise_limit()
     asyncio.set_event_loop_policy(Policy())
-    refused = be_urgent()
-    if refused:
-        say(f"warning: no real-time class, so a busy host may hold the coordinator up: {refused}")
-    spawner.enable()  # after be_urgent: it inherits the real-time class
+    realtime_error = be_urgent()
+    if realtime_error:
+        say(f"warning: cannot enter the real-time class, so a busy host may delay the coordinator: {realtime_error}")
+    spawner.enable()  # after be_urgent, so that the spawner inherits the real-time class
     try:
         require_global_zone()
         run = Run(Paths(), ThisHost(), resource.parameters())

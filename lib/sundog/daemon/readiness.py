@@ -1,4 +1,7 @@
-"""Which groups this host could take: looked at twice a minute, and reported to the leader with each heartbeat."""
+"""Determines which groups this node is ready to run.
+
+A preflight runs twice a minute, and each heartbeat reports its result to the leader.
+"""
 
 import asyncio
 import contextlib
@@ -25,20 +28,20 @@ _FIRST_PREFLIGHT_S = 1.0
 
 
 class Readiness:
-    """`slow` is the thread that a hanging pool may hold."""
+    """Runs the preflights of this node. They use the slow thread, which a hanging ZFS pool may block."""
 
-    def __init__(self, daemon: Daemon, host: Surroundings, identity: Identity, slow: Executor) -> None:
+    def __init__(self, daemon: Daemon, host: Surroundings, identity: Identity, slow_pool: Executor) -> None:
         self.daemon = daemon
         self.host = host
         self.identity = identity
-        self.slow = slow
+        self.slow = slow_pool
         self.loop = daemon.loop
         self.name = daemon.name
-        self.unfit: dict[str, str] = {}  # what preflight found last
-        self.handed_over = False  # the coordinator ends: no group is to come here any more
+        self.unfit: dict[str, str] = {}  # group -> reason, from the last preflight
+        self.handed_over = False  # the coordinator is shutting down, so no group may be assigned to this node
         self._standby = Standby(daemon.tell)
-        self._cut_off: dict[str, str] = {}  # while a look is under way: what the network lacks by now
-        self._without_network: set[str] = set()  # groups, when the network changed last
+        self._cut_off: dict[str, str] = {}  # network problems that were found during the running preflight
+        self._without_network: set[str] = set()  # groups that lacked their network at the last network change
         self._next_look: Optional[asyncio.TimerHandle] = None
         self._rechecks = Rechecks(
             self.loop,
@@ -63,18 +66,22 @@ class Readiness:
         self.daemon.begin(self._look_at_network())
 
     def may_be_fit(self, groups: set[str]) -> None:
-        """What the last preflight found against these groups seems to be over: the next one does not wait."""
+        """Run the next preflight at once if any of these groups is not ready, because its problem seems to
+        be solved.
+        """
         if groups & self.unfit.keys():
             self.look()
 
     def _failing(
-        self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
+        self, cluster: Cluster, resources: Mapping[str, Sequence[Resource]], identities: Mapping[str, Mapping[str, str]]
     ) -> set[str]:
-        return self.host.failing(cluster, asked, known) | (asked.keys() & self.daemon.settlement.refused.keys())
+        return self.host.failing(cluster, resources, identities) | (
+            resources.keys() & self.daemon.settlement.refused.keys()
+        )
 
     def _bad_monitors(self) -> tuple[str, ...]:
-        """The host's own monitors, and the probes of `protection`."""
-        probes = (f"protection.{name}" for name, one in self.daemon.health.troubles.items() if one.text)
+        """Return the names of the failing host monitors and of the failing probes of `protection`."""
+        probes = (f"protection.{name}" for name, trouble in self.daemon.health.troubles.items() if trouble.text)
         return (*self.daemon.watched.bad_of_host, *probes)
 
     async def _look_ahead(self) -> None:
@@ -83,7 +90,7 @@ class Readiness:
             await self.loop.run_in_executor(self.slow, self.identity.troubles, self.daemon.settlement.cluster)
         )
         self._cut_off = {}
-        unfit = await self.loop.run_in_executor(
+        not_ready = await self.loop.run_in_executor(
             self.slow,
             self.host.unfit,
             self._without_adoptable(),
@@ -91,7 +98,7 @@ class Readiness:
             self.daemon.execution.active(),
             self._known(),
         )
-        self.unfit = self._not_begun({**self._cut_off, **unfit})
+        self.unfit = self._not_begun({**self._cut_off, **not_ready})
         self._standby.found(self.unfit, self.daemon.settlement.cluster.groups)
         self.report()
         if self._next_look is not None:
@@ -99,7 +106,9 @@ class Readiness:
         self._next_look = self.loop.call_later(PREFLIGHT_EACH_S, self.look)
 
     def _without_adoptable(self) -> Cluster:
-        """Return the configuration without the strays that a start would adopt: a preflight would object to them."""
+        """Return the configuration without the strays that a start would adopt, which a preflight would report as
+        problems.
+        """
         cluster = self.daemon.settlement.cluster
         adoptable = self.daemon.strays.register.adoptable()
         if not adoptable:
@@ -108,59 +117,70 @@ class Readiness:
             cluster,
             groups={
                 name: replace(
-                    group, resources=tuple(one for one in group.resources if (name, one.name) not in adoptable)
+                    group,
+                    resources=tuple(resource for resource in group.resources if (name, resource.name) not in adoptable),
                 )
                 for name, group in cluster.groups.items()
             },
         )
 
-    def _not_begun(self, found: dict[str, str]) -> dict[str, str]:
-        """Without groups that have begun to start here during the look, which took what they bring for leftovers."""
+    def _not_begun(self, problems: dict[str, str]) -> dict[str, str]:
+        """Drop the groups that began to start here during the check, which mistook their resources for leftovers."""
         active = self.daemon.execution.active()
-        return {name: why for name, why in found.items() if name not in active}
+        return {name: reason for name, reason in problems.items() if name not in active}
 
     async def _look_at_network(self) -> None:
-        """A switch that fails takes the links of several hosts: no group must be moved from one of them to the next."""
+        """Check only the network prerequisites, without waiting for the next preflight.
+
+        A failed switch takes down the links of several nodes, and a group must not fail over from one of them to the
+        next.
+        """
         with contextlib.suppress(SundogError):
-            found = self._not_begun(
+            problems = self._not_begun(
                 await in_thread(
                     self.loop,
                     partial(self.host.cut_off, self._without_adoptable(), self.name, self.daemon.execution.active()),
                 )
             )
-            self._cut_off.update(found)
-            self.unfit = {**found, **self.unfit}  # that a link is back the next preflight says
+            self._cut_off.update(problems)
+            self.unfit = {**problems, **self.unfit}  # only the next preflight reports that a link is back
             self.report()
             before = self._without_network
-            self._without_network = set(found)
-            self.may_be_fit(before - found.keys())
+            self._without_network = set(problems)
+            self.may_be_fit(before - problems.keys())
 
-    def _say_identity(self, troubles: list[str]) -> None:
-        said = self.daemon.identity
-        self.daemon.identity = "; ".join(troubles)
-        if self.daemon.identity not in ("", said):
+    def _say_identity(self, problems: list[str]) -> None:
+        previous = self.daemon.identity
+        self.daemon.identity = "; ".join(problems)
+        if self.daemon.identity not in ("", previous):
             self.daemon.tell("IDENTITY-WRONG", "error", self.daemon.identity)
-        elif said and not troubles:
-            self.daemon.tell("IDENTITY-RIGHT", "notice", "this host's name and its key file are those of the cluster")
+        elif previous and not problems:
+            self.daemon.tell("IDENTITY-RIGHT", "notice", "this host's name and key file match the cluster again")
 
     def _known(self) -> dict[str, Mapping[str, str]]:
-        """By group, what the cluster tells its things by from others of their names."""
+        """Return the resource identities of each group."""
         return {name: self.daemon.node.known(name) for name in self.daemon.node.ledger.groups}
 
     def report(self) -> None:
-        """What preflight found, and what the probes say against every group that does not run here."""
-        sick = self.daemon.health.unfit
+        """Report to the core which groups this node cannot run.
+
+        The report has the preflight's results. If the host is unhealthy, it also has every group that is not active
+        here.
+        """
+        host_problem = self.daemon.health.unfit
         active = self.daemon.execution.active()
-        leaves = {}
+        shutdown_mark = {}
         if self.handed_over:
-            sick = parting.LEAVING
+            host_problem = parting.LEAVING
             active = ()
-            leaves = {parting.MARK: parting.LEAVING}
-        groups = self.daemon.settlement.cluster.groups if sick else {}
-        ill = {name: sick for name, group in groups.items() if self.name in group.nodes and name not in active}
+            shutdown_mark = {parting.MARK: parting.LEAVING}
+        groups = self.daemon.settlement.cluster.groups if host_problem else {}
+        blocked = {
+            name: host_problem for name, group in groups.items() if self.name in group.nodes and name not in active
+        }
         refused = {
             name: f"its SMF instances cannot be set up: {shorten_message(cause, MAX_REASON)}"
             for name, cause in self.daemon.settlement.refused.items()
             if name not in active
         }
-        self.daemon.happen(Preflight({**self.unfit, **refused, **ill, **leaves}))
+        self.daemon.happen(Preflight({**self.unfit, **refused, **blocked, **shutdown_mark}))

@@ -1,10 +1,11 @@
-"""Disk space that the coordinator holds back below /var/sundog, and gives up when the vote file cannot be written.
+"""Reserves disk space below /var/sundog, and releases it when the vote file cannot be written.
 
-ZFS needs free space even to overwrite a file. A coordinator that cannot write its votes ends, its lease runs out, and
-failfast resets the host. The reserve is given up piece by piece, as whatever has filled the disk may still be writing.
+ZFS needs free space even to overwrite a file. A coordinator that cannot write its votes ends, its lease expires, and
+failfast resets the host. The reserve is released one piece at a time, because whatever filled the disk may still be
+writing.
 
-Removing a file frees nothing that a snapshot has, and each new boot environment makes one. So the pieces are written
-again in turn, and the newest is given up first.
+Removing a file frees no space that a snapshot holds, and each new boot environment creates a snapshot. The pieces are
+therefore rewritten in turn, and the newest is released first.
 """
 
 import asyncio
@@ -24,9 +25,9 @@ PIECES = 4
 PIECE = 1 << 20
 FULL = (errno.ENOSPC, errno.EDQUOT)
 _REFILL_EVERY_S = 60.0
-#: The oldest piece is written again at the start, and then once in so many refills.
+#: The oldest piece is rewritten at the start, and then once in this many refills.
 _RENEW_EVERY = 60
-#: ZFS hands out freed space only after the next transaction groups.
+#: ZFS makes freed space available only after the next transaction groups.
 _TRIES_FOR_A_PIECE = 10
 _PAUSE_S = 0.05
 
@@ -34,15 +35,15 @@ Result = TypeVar("Result")
 
 
 class Reserve:
-    """The files `reserve.N` in `folder`. `say` writes to the SMF log."""
+    """The files `reserve.N` in one directory. Each release is logged to the SMF log."""
 
-    def __init__(self, folder: str, say: Callable[[str], None]) -> None:
-        self._folder = folder
-        self._say = say
-        self._paths = [os.path.join(folder, f"reserve.{number}") for number in range(1, PIECES + 1)]
+    def __init__(self, directory: str, log_line: Callable[[str], None]) -> None:
+        self._folder = directory
+        self._say = log_line
+        self._paths = [os.path.join(directory, f"reserve.{number}") for number in range(1, PIECES + 1)]
 
     def write(self, attempt: Callable[[], Result]) -> Result:
-        """Call `attempt`, and again with more room as long as it finds the disk full. Raises its OSError."""
+        """Call `attempt`. While it finds the disk full, release space and call it again. Raises its OSError."""
         tries_left = 0
         while True:
             try:
@@ -65,7 +66,9 @@ class Reserve:
                     os.unlink(path)
                 except OSError:
                     os.truncate(path, 0)  # some versions of ZFS need space to remove a file
-                self._say(f"{self._folder} is full: {path} is given up for the vote file; free some space now")
+                self._say(
+                    f"{self._folder} is full: {path} was released to make space for the vote file; free some space now"
+                )
                 return True
         return False
 
@@ -73,7 +76,10 @@ class Reserve:
         return [path for path in self._paths if _size(path) < PIECE]
 
     def fill(self, renews: bool = False) -> None:
-        """Write the missing pieces, or with `renews` the oldest, if twice the whole reserve is free. Raises OSError."""
+        """Write the missing pieces, or with `renews` rewrite the oldest piece. Raises OSError.
+
+        A piece is written only if twice the size of the whole reserve is free.
+        """
         oldest = [min(self._paths, key=_written_at)] if renews else []
         for path in self._missing() or oldest:
             free = os.statvfs(self._folder)
@@ -82,7 +88,7 @@ class Reserve:
             write(path, os.urandom(PIECE), PRIVATE)  # ZFS would compress zeros to nothing
 
     async def keep_filled(self) -> None:
-        """Runs until the daemon ends."""
+        """Refill the reserve periodically until the daemon ends."""
         loop = asyncio.get_running_loop()
         for count in itertools.count():
             with suppress(OSError, SundogError):

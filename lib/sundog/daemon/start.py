@@ -1,4 +1,4 @@
-"""What `sundogd` is to be: a node's coordinator, or with --witness a witness. Imports only what that needs."""
+"""The entry point of `sundogd`. It imports and runs either the coordinator or, with --witness, the witness."""
 
 import gc
 import os
@@ -12,11 +12,11 @@ STARTED_BEFORE = "/var/run/sundog/incarnation"
 HELP = """usage: sundogd [-h]
        sundogd --witness [--config FILE] [--check [--json]]
 
-Be the coordinator of this node, as /etc/sundog/cluster.yaml says: SMF runs it, without arguments and once on a host.
-With --witness: vote for clusters on a host that runs none of their groups.
+Run the coordinator of this node, as configured in /etc/sundog/cluster.yaml. SMF starts one on each host, without
+arguments. With --witness, run a witness, which votes for clusters on a host that runs none of their groups.
 
 options:
-  -h, --help  show this and end; with --witness: what a witness takes
+  -h, --help  show this help and exit; with --witness, show the witness's options
 
 examples:
   svcadm enable -r sundog
@@ -24,30 +24,30 @@ examples:
   sundogd --witness --check
 
 exit status:
-  0   it has ended as SMF asked
-  1   it cannot begin now, or something went wrong; SMF tries again
-  2   called with arguments that it does not take
-  96  the configuration is wrong, another one runs, or the cluster refuses this node (SMF: maintenance)
+  0   ended at the request of SMF
+  1   cannot start now, or failed; SMF starts it again
+  2   invalid arguments
+  96  invalid configuration, another sundogd is running, or the cluster refuses this node (SMF: maintenance)
 """
 
 
 def main(arguments: Optional[list[str]] = None) -> int:
-    given = sys.argv[1:] if arguments is None else arguments
-    if "--witness" in given:
+    args = sys.argv[1:] if arguments is None else arguments
+    if "--witness" in args:
         from sundog.witness.main import main as witness
 
-        return witness(given)
-    if "-h" in given or "--help" in given:
+        return witness(args)
+    if "-h" in args or "--help" in args:
         sys.stdout.write(HELP)
         return OK
     if os.path.exists(STARTED_BEFORE):
         be_urgent()  # the lease runs during a restart, and imports take seconds on a busy host
-    gc.disable()  # imports make many objects and no garbage
+    gc.disable()  # imports create many objects and no garbage
     from sundog.daemon.main import main as coordinator
 
     gc.freeze()
     gc.enable()
-    return coordinator(given)
+    return coordinator(args)
 
 
 if __name__ == "__main__":

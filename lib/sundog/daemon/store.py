@@ -1,7 +1,8 @@
-"""What a node must find again after a crash: one file with two places, written in turn, each with a checksum.
+"""The vote file, which holds the state that a node must find again after a crash.
 
-Writing is one pwrite and one fdatasync into the older place, so a torn write leaves the one before. A second file tells
-how many records there were, so that an older copy of the first that is put back is known.
+The file has two slots, each with a checksum, which are written in turn. A save is one pwrite and one fdatasync to the
+older slot, so a torn write leaves the previous record intact. A second file counts the records, so that a restored
+older copy of the vote file is detected.
 """
 
 import errno
@@ -20,19 +21,19 @@ from sundog.solaris.log import log
 
 PLACE = 1 << 20
 _MAGIC = b"SUNDOGV1"
-_COUNT = 64  # bytes of the second file, written at once
+_COUNT = 64  # the count file is written in one piece
 _HEAD = struct.Struct(">8sQI32s")  # magic, sequence, length, SHA-256 of sequence and text
 
 
 class StoreFailed(SundogError):
-    """The node's own record could not be read or written: it must not take part as a vote holder."""
+    """The vote file could not be read or written, so the node must not vote."""
 
 
 class Store:
-    """The file `path`, opened once and kept open.
+    """The vote file at `path`, which is opened once and kept open.
 
-    Raises StoreFailed; ConfigProblem when both places are damaged, or when another version of Sundog wrote one: that
-    is never overwritten.
+    Methods raise StoreFailed. They raise ConfigProblem if both slots are damaged, or if another version of Sundog wrote
+    a slot; such a slot is never overwritten.
     """
 
     def __init__(self, path: str) -> None:
@@ -40,43 +41,43 @@ class Store:
         self.reserve = Reserve(os.path.dirname(path), lambda text: log(f"sundogd: {text}"))
         self._remedy = to_look_at(os.path.dirname(path))
         try:
-            fresh = not os.path.exists(path)
+            is_new = not os.path.exists(path)
             self._fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
-            if fresh:
+            if is_new:
                 sync_directory(os.path.dirname(path))
         except OSError as error:
             raise StoreFailed(f"{path}: {error.strerror}", self._remedy) from None
         self._sequence = 0
-        self._count: Optional[int] = None  # descriptor of the second file
+        self._count: Optional[int] = None  # descriptor of the count file
 
     def load(self) -> Stored:
-        """The newest whole record; an empty one when nothing was ever written."""
-        raw = [os.pread(self._fd, PLACE, side * PLACE) for side in (0, 1)]
-        found = [one for one in map(_whole, raw) if one is not None]
+        """Return the newest intact record, or an empty one if nothing was ever written."""
+        raw = [os.pread(self._fd, PLACE, index * PLACE) for index in (0, 1)]
+        records = [record for record in map(_whole, raw) if record is not None]
         stored: Optional[Stored]
-        if not found:
-            if any(place.strip(b"\0") for place in raw):
+        if not records:
+            if any(slot.strip(b"\0") for slot in raw):
                 raise ConfigProblem(
                     f"{self.path}: both copies are damaged",
-                    f"if every other node is healthy, remove {self.path}: the node then learns everything from them",
+                    f"if every other node is healthy, remove {self.path}; the node then gets the ledger from them",
                 )
             return Stored()
-        if any(stored is None for _, stored in found):
+        if any(stored is None for _, stored in records):
             raise ConfigProblem(
                 f"{self.path}: written by another version of Sundog",
-                f"install that version again; or, if a majority of the other votes is there, remove "
-                f"{self.path}: this node then has no vote until the cluster takes it in again",
+                f"install that version again; or, if the other voters have quorum, remove {self.path}, after which "
+                "this node has no vote until the cluster readmits it",
             )
-        self._sequence, stored = max(found, key=lambda one: one[0])
+        self._sequence, stored = max(records, key=lambda record: record[0])
         assert stored is not None
         return stored
 
     def save(self, stored: Stored) -> None:
-        """Durable when it returns."""
+        """Write the record. It is durable when this method returns."""
         text = pack(stored)
         if _HEAD.size + len(text) > PLACE:
             raise StoreFailed(
-                f"{self.path}: a record of {len(text)} bytes; {PLACE - _HEAD.size} fit",
+                f"{self.path}: the record has {len(text)} bytes; the limit is {PLACE - _HEAD.size}",
                 "make the configuration smaller: fewer groups in one cluster",
             )
         sequence = self._sequence + 1
@@ -88,41 +89,47 @@ class Store:
         self._sequence = sequence
         self._tell(stored.life)
 
-    def _write(self, raw: bytes, place: int) -> None:
-        """Raises OSError."""
-        written = os.pwrite(self._fd, raw, place)
+    def _write(self, raw: bytes, offset: int) -> None:
+        """Write and sync one slot. Raises OSError."""
+        written = os.pwrite(self._fd, raw, offset)
         if written != len(raw):
-            # Cut short is no error to pwrite(2), and after a restart the older place would count.
+            # pwrite(2) does not report a short write as an error, and after a restart the older slot would be used.
             raise OSError(errno.ENOSPC, f"only {written} of {len(raw)} bytes could be written")
         os.fdatasync(self._fd)
 
-    def _tell(self, life: str) -> None:
-        """Not durable at once: what counts is that it is never ahead of the record, and seldom long behind."""
+    def _tell(self, store_id: str) -> None:
+        """Update the count file without syncing it.
+
+        The count must never be ahead of the record, and is seldom far behind.
+        """
         try:
             if self._count is None:
                 self._count = os.open(f"{self.path}.count", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
-            os.pwrite(self._count, f"{self._sequence} {life}".ljust(_COUNT).encode(), 0)
+            os.pwrite(self._count, f"{self._sequence} {store_id}".ljust(_COUNT).encode(), 0)
         except OSError:
-            pass  # the record itself is safe; without this an older copy is found out less often
+            pass  # the record itself is safe; without the count, an older copy is less likely to be detected
 
     def lacks(self, stored: Stored) -> int:
-        """How many records came after the one that `load` found, as far as is known: more than 0 in an older copy."""
+        """Return how many records are known to be newer than the one that `load` found.
+
+        More than 0 means an older copy.
+        """
         try:
             with open(f"{self.path}.count", encoding="ascii", errors="replace") as file:
-                sequence, _, life = file.read(_COUNT).strip().partition(" ")
-            return max(0, int(sequence) - self._sequence) if life == stored.life else 0
+                sequence, _, store_id = file.read(_COUNT).strip().partition(" ")
+            return max(0, int(sequence) - self._sequence) if store_id == stored.life else 0
         except (OSError, ValueError):
             return 0
 
     def set_aside(self) -> str:
-        """Give the file another name, under which nothing looks for it; returns that. Raises StoreFailed."""
-        aside = f"{self.path}.forked"
+        """Rename the file, so that the next start does not find it. Return the new path. Raises StoreFailed."""
+        new_path = f"{self.path}.forked"
         try:
-            os.replace(self.path, aside)
+            os.replace(self.path, new_path)
             sync_directory(os.path.dirname(self.path))
         except OSError as error:
             raise StoreFailed(f"{self.path}: {error.strerror}", self._remedy) from None
-        return aside
+        return new_path
 
     def close(self) -> None:
         os.close(self._fd)
@@ -135,7 +142,10 @@ def _digest(sequence: int, text: bytes) -> bytes:
 
 
 def _whole(raw: bytes) -> Optional[tuple[int, Optional[Stored]]]:
-    """(sequence, record) of a place that is whole; the record is None when another version of Sundog wrote it."""
+    """Return the sequence number and the record of a slot, or None if the slot is damaged.
+
+    The record is None if another version of Sundog wrote it.
+    """
     if len(raw) < _HEAD.size:
         return None
     if raw[:7] == _MAGIC[:7] and raw[:8] != _MAGIC:

@@ -1,4 +1,4 @@
-"""What runs beside the event loop's callbacks: coroutines, held until they end, their failures made known; threads."""
+"""Background work of the event loop: tasks whose failures are reported, and calls that run in threads."""
 
 import asyncio
 import threading
@@ -11,11 +11,14 @@ _EXPECTED = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, SundogE
 
 
 class Tasks:
-    """`what` names them when one fails; a failure goes to the loop's exception handler, which ends the daemon."""
+    """Holds tasks until they end.
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, what: str) -> None:
+    A failure goes to the loop's exception handler, with a description, and ends the daemon.
+    """
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, description: str) -> None:
         self._loop = loop
-        self._what = what
+        self._what = description
         self._running: "set[asyncio.Task[None]]" = set()
 
     def begin(self, work: Coroutine[Any, Any, None]) -> "asyncio.Task[None]":
@@ -35,41 +38,44 @@ class Tasks:
             task.cancel()
 
     async def over(self) -> None:
-        """Until those that run now have ended."""
+        """Wait until the tasks that are running now have ended."""
         await asyncio.gather(*self._running, return_exceptions=True)
 
 
 def is_abandoned_error(context: Mapping[str, Any]) -> bool:
-    """Does the event loop only report an expected error of work that nobody waits for any more?
+    """Return whether the event loop only reports an expected error of work that no caller waits for any more.
 
     A caller that is cancelled or times out in `wait`, `wait_for` or `shield` leaves its work behind. If that work then
-    fails, asyncio reports its future: when it collects garbage, or at once for `shield` in recent versions. Work that
-    the daemon needs runs in `Tasks`, whose reports name no future.
+    fails, asyncio reports its future: at garbage collection, or at once for `shield` in recent versions. Work that the
+    daemon needs runs in `Tasks`, whose reports name no future.
     """
     return "future" in context and isinstance(context.get("exception"), _EXPECTED)
 
 
 def in_thread(loop: asyncio.AbstractEventLoop, call: Callable[[], Any]) -> "asyncio.Future[Any]":
-    """What `call` gives or raises, from a thread of its own that keeps no daemon from ending; or NoThread."""
-    answer: "asyncio.Future[Any]" = loop.create_future()
+    """Run `call` in a new thread that does not keep the process from exiting.
 
-    def settle(error: Any, result: Any) -> None:
-        if answer.done():
-            return  # nobody waits any more
+    Return a future of its result or exception. The future fails with NoThread if no thread can be started.
+    """
+    future: "asyncio.Future[Any]" = loop.create_future()
+
+    def resolve(error: Any, result: Any) -> None:
+        if future.done():
+            return  # the caller no longer waits
         if error is None:
-            answer.set_result(result)
+            future.set_result(result)
         else:
-            answer.set_exception(error)
+            future.set_exception(error)
 
     def run() -> None:
         error = None
         result = None
         try:
             result = call()
-        except Exception as raised:  # noqa: BLE001 (handed on to who waits)
+        except Exception as raised:  # noqa: BLE001 (passed on to the caller)
             error = raised
         try:
-            loop.call_soon_threadsafe(settle, error, result)
+            loop.call_soon_threadsafe(resolve, error, result)
         except RuntimeError:
             # The loop is closed: the daemon has ended meanwhile.
             return
@@ -77,5 +83,5 @@ def in_thread(loop: asyncio.AbstractEventLoop, call: Callable[[], Any]) -> "asyn
     try:
         threading.Thread(target=run, daemon=True, name="task").start()
     except RuntimeError as error:
-        answer.set_exception(NoThread(error))
-    return answer
+        future.set_exception(NoThread(error))
+    return future

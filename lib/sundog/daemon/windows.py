@@ -1,4 +1,4 @@
-"""Tells the core which failback windows are open, by the local time of the host that leads."""
+"""Reports to the core which failback windows are open, by the leader's local time."""
 
 import time
 
@@ -20,7 +20,7 @@ class Windows:
         if now < self._look_at or daemon.node.leader != daemon.name:
             return
         self._look_at = now + daemon.cluster.timing.timeout_s
-        clock = time.localtime()
+        local_time = time.localtime()
         groups = daemon.cluster.groups
         due = [
             name
@@ -28,7 +28,7 @@ class Windows:
             if name in groups
             and entry.state == ONLINE
             and failback.preferred(groups[name], entry.owner)
-            and window_is_open(groups[name].failback, 60 * clock.tm_hour + clock.tm_min)
+            and window_is_open(groups[name].failback, 60 * local_time.tm_hour + local_time.tm_min)
         ]
         if due:
             daemon.begin(self._tell(due))
@@ -37,4 +37,4 @@ class Windows:
         try:
             await self._daemon.request(OpenFailbackWindow(tuple(groups)))
         except NotPermitted:
-            pass  # the next leader looks at its own clock
+            pass  # the next leader checks its own clock

@@ -1,4 +1,7 @@
-"""A host's journal: numbers its entries, and keeps audit lines, refusals and notes apart (incident/copies.py)."""
+"""A node's journal, which numbers its entries and keeps separate copies of audit lines, refusals and notes.
+
+incident/copies.py defines the copies.
+"""
 
 import os
 from collections import Counter
@@ -12,12 +15,17 @@ from sundog.journal.writer import LARGEST, RECENT, Entry, Journal, last_entries
 
 
 class AuditedJournal(Journal):
-    """`seq` is the number of the last entry. It goes on from the files, and depends on no clock."""
+    """A journal with numbered entries.
 
-    def __init__(self, path: str, say: Callable[[str], None], largest: int = LARGEST, recent: int = RECENT) -> None:
+    `seq` is the last number; it continues from the files, and depends on no clock.
+    """
+
+    def __init__(
+        self, path: str, log_line: Callable[[str], None], largest: int = LARGEST, recent: int = RECENT
+    ) -> None:
         self.seq = 0
         self._copies: dict[Copy, Journal] = {}
-        super().__init__(path, say, largest, recent)
+        super().__init__(path, log_line, largest, recent)
         self._first_seq = self.seq
         self._run = os.urandom(4).hex()
         self._used = self._shares_used()
@@ -25,15 +33,17 @@ class AuditedJournal(Journal):
     def _read(self, count: int) -> tuple[list[Entry], bool]:
         paths = [self.path, *(copies.path_of(self.path, copy) for copy in copies.COPIES)]
         files = [last_entries(path, max(count, 1)) for path in paths]
-        entries = list(copies.in_order(found for found, _ in files))
+        entries = list(copies.in_order(file_entries for file_entries, _ in files))
         self.seq = max(map(seq_of, entries), default=0)
         # Before the first entry of a file that has more, the merged entries would have gaps.
-        start = max((seq_of(found[0]) for found, is_all in files if found and not is_all), default=0)
+        start = max(
+            (seq_of(file_entries[0]) for file_entries, is_all in files if file_entries and not is_all), default=0
+        )
         skipped = next((index for index, entry in enumerate(entries) if seq_of(entry) >= start), 0)
         return entries[skipped:], all(is_all for _, is_all in files)
 
     def _shares_used(self) -> "Counter[Copy]":
-        """Return the bytes that each kind of line has in the present file."""
+        """Return the bytes that each kind of line takes in the current file."""
         used: "Counter[Copy]" = Counter()
         marks = tuple(f'"code":"{code}"'.encode() for code in copies.BY_CODE)
         with suppress(OSError):
@@ -69,7 +79,7 @@ class AuditedJournal(Journal):
         self._used.clear()
 
     def cursor(self) -> str:
-        """Return the place after the last entry, for a follower to come back with."""
+        """Return the position after the last entry, with which a follower can resume."""
         return f"{self._run}:{self.seq}"
 
     def seq_at(self, cursor: str) -> int:

@@ -1,4 +1,4 @@
-"""The journal: one JSON object a line, kept in two files of bounded size, followed by whoever watches."""
+"""Writes a journal: one JSON object per line, in two files of limited size. Followers receive each new entry."""
 
 import errno
 import json
@@ -18,23 +18,25 @@ Follower = Callable[[Entry], None]
 
 LARGEST = 4 << 20
 RECENT = 1000
-#: Characters of an entry's text.
+#: The limit on an entry's text, in characters.
 LONGEST_TEXT = 4000
-#: How much of a file's end is read for each entry that is wanted.
+#: The bytes that are read from the end of a file for each requested entry.
 _BYTES_OF_AN_ENTRY = 2048
 
 
 class Journal:
-    """Appends to `path`; when it reaches `largest` bytes it becomes `path`.1 and a new one is begun.
+    """Appends entries to `path`. When the file reaches `largest` bytes, it is renamed to `path`.1 and a new one begins.
 
-    A journal that cannot be written must not stop a failover: what is missing in it is counted in `lost` and said on
-    standard error, and every line tries it anew. Not buffered: what was refused is not written later, half a line at
-    a time.
+    A journal that cannot be written must not stop a failover. A lost entry is counted in `lost` and reported on
+    standard error, and the next entry tries again. Writes are not buffered, so a failed write cannot appear later as a
+    partial line.
     """
 
-    def __init__(self, path: str, say: Callable[[str], None], largest: int = LARGEST, recent: int = RECENT) -> None:
+    def __init__(
+        self, path: str, log_line: Callable[[str], None], largest: int = LARGEST, recent: int = RECENT
+    ) -> None:
         self.path = path
-        self.say = say
+        self.say = log_line
         self.largest = largest
         self.lost = 0
         self._followers: list[Follower] = []
@@ -43,7 +45,7 @@ class Journal:
         self._recent: deque[Entry] = deque(entries, recent)
         self._unread = not is_all  # the files have entries that were never in memory
         self._file: Optional[FileIO] = None
-        self._stuck = False  # it is too long, and that has been said
+        self._stuck = False  # the file is too large, and this has been reported
         try:
             self._open()
         except OSError as error:
@@ -62,13 +64,13 @@ class Journal:
         more: Mapping[str, Any] = {},
         fields: Mapping[str, Any] = {},
     ) -> Entry:
-        """Write one entry. `more` keys come last."""
+        """Create and write one entry, and return it. The keys of `more` come last."""
         entry = {**stamped(code, severity, text, group, node, fields), **more}
         self.put(entry)
         return entry
 
     def put(self, entry: Entry) -> None:
-        """Write one that is made already."""
+        """Write a complete entry."""
         self._recent.append(entry)
         self._store(entry, json.dumps(entry, separators=(",", ":")).encode() + b"\n")
         for follower in list(self._followers):
@@ -91,16 +93,16 @@ class Journal:
         return self._file
 
     def _write(self, line: bytes) -> None:
-        """Raises OSError."""
+        """Append one line. Raises OSError."""
         file = self._open()
-        whole = (b"\n" if self._cut else b"") + line
-        written = file.write(whole)
-        self._cut = self._cut and not written or 0 < written < len(whole)
-        if written < len(whole):
+        data = (b"\n" if self._cut else b"") + line
+        written = file.write(data)
+        self._cut = self._cut and not written or 0 < written < len(data)
+        if written < len(data):
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
     def _turn(self) -> None:
-        """Begin a new file if this one is full; it grows on if that cannot be done."""
+        """Begin a new file if this one is full. If that fails, the file continues to grow."""
         try:
             if self._file is None or self._file.tell() < self.largest:
                 return
@@ -113,18 +115,18 @@ class Journal:
             self._stuck = False
         except OSError as error:
             if not self._stuck:
-                self.say(f"{self.path}: no new one can be begun: {error.strerror}")
+                self.say(f"{self.path}: cannot rotate the journal: {error.strerror}")
             self._stuck = True
 
     def last(self, lines: int) -> list[Entry]:
         return list(self._recent)[-lines:] if lines > 0 else []
 
     def has_older(self) -> bool:
-        """May the files have entries that `last` does not return?"""
+        """Return whether the files may have entries that `last` does not return."""
         return self._unread or len(self._recent) == self._recent.maxlen
 
     def follow(self, follower: Follower) -> Callable[[], None]:
-        """Call `follower` with every new entry until the function that is returned is called."""
+        """Call `follower` with every new entry. Return a function that unsubscribes it."""
         self._followers.append(follower)
         return lambda: self._followers.remove(follower)
 
@@ -139,10 +141,10 @@ class Journal:
 
 
 def stamped(code: str, severity: str, text: str, group: str, node: str, fields: Mapping[str, Any] = {}) -> Entry:
-    """An entry of this moment; `at` is this host's monotonic clock, `time` is UTC.
+    """Return an entry with the current time: `at` is this host's monotonic clock, and `time` is UTC.
 
-    `fields` has what a program needs to know of the text, as JSON values: `resource`, `monitor`, `cause`. An entry
-    without any has no such key, like all entries of earlier versions.
+    `fields` holds the facts of the text for programs, as JSON values: `resource`, `monitor`, `cause`. An entry without
+    fields has no such key, like all entries of earlier versions.
     """
     now = datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
     entry = {
@@ -158,20 +160,23 @@ def stamped(code: str, severity: str, text: str, group: str, node: str, fields: 
 
 
 def _cleaned(value: Any) -> Any:
-    """Any text in an entry may quote a command, a server or a user."""
+    """Mask secrets, replace unprintable characters and limit the length of every text in the value.
+
+    Any text in an entry may quote a command, a server or a user.
+    """
     if isinstance(value, str):
         return shorten_message(masked(printable(value)), LONGEST_TEXT)
     if isinstance(value, Mapping):
-        return {key: _cleaned(one) for key, one in value.items()}
+        return {key: _cleaned(item) for key, item in value.items()}
     return list(map(_cleaned, value)) if isinstance(value, (list, tuple)) else value
 
 
 def last_entries(path: str, count: int) -> tuple[list[Entry], bool]:
-    """Return up to `count` entries from the end of a journal and the one before it, and whether those are all."""
+    """Return up to `count` entries from the end of a journal and its rotated file, and whether those are all."""
     entries: list[Entry] = []
-    for one in (path, path + ".1") if count else ():
+    for file_path in (path, path + ".1") if count else ():
         try:
-            lines, is_all = reader.last_lines(one, count * _BYTES_OF_AN_ENTRY + reader.LONGEST_LINE)
+            lines, is_all = reader.last_lines(file_path, count * _BYTES_OF_AN_ENTRY + reader.LONGEST_LINE)
         except OSError:
             continue
         wanted = lines[-count:]

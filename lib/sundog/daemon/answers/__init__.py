@@ -1,1 +1,1 @@
-"""What an operator is told, as plain values."""
+"""Builds the status of the cluster, its voters and its links, as plain values for JSON."""

@@ -1,4 +1,7 @@
-"""Calls a function in a child process, with JSON in and out. Work on large files would delay the heartbeats."""
+"""Calls a function in a child process, with JSON input and output.
+
+In the coordinator itself, work on large files would delay the heartbeats.
+"""
 
 import asyncio
 import json
@@ -30,29 +33,34 @@ class Children:
         self._slots = asyncio.Semaphore(MOST_AT_ONCE)
         self._calls = 0
 
-    async def call(self, function: str, limit_s: float = 25.0, **words: Any) -> dict[str, Any]:
-        """What "module:function" returns for `words`. Raises SundogError, also the function's own."""
+    async def call(self, function: str, limit_s: float = 25.0, **arguments: Any) -> dict[str, Any]:
+        """Call "module:function" with these keyword arguments, and return its result.
+
+        Raises SundogError, which includes the errors that the function itself raises.
+        """
         if self._calls >= MOST_WAITING:
-            raise SundogError(f"the coordinator works on {MOST_WAITING} such requests already", "try again")
+            raise SundogError(f"the coordinator is already handling {MOST_WAITING} such requests", "try again")
         self._calls += 1
         try:
             async with self._slots:
-                done: Done = await in_thread(
-                    self._loop, partial(run, [*_CHILD, function], timeout_s=limit_s, input=json.dumps(words))
+                process: Done = await in_thread(
+                    self._loop, partial(run, [*_CHILD, function], timeout_s=limit_s, input=json.dumps(arguments))
                 )
         finally:
             self._calls -= 1
-        if done.timed_out or len(done.out) > _LARGEST:
-            raise SundogError(f"the answer takes more than {limit_s:g} s or {_LARGEST >> 20} MiB", "ask for less")
-        try:
-            answer: dict[str, Any] = json.loads(done.out)
-        except ValueError:
-            raise SundogError(f"{function} ended with status {done.rc}", said=done.last_line) from None
-        if not done.ok:
+        if process.timed_out or len(process.out) > _LARGEST:
             raise SundogError(
-                answer.get("error", "it failed"),
-                answer.get("remedy", ""),
-                code=answer.get("code", ""),
-                fields=answer.get("fields"),
+                f"the result takes more than {limit_s:g} s or is larger than {_LARGEST >> 20} MiB", "request less data"
             )
-        return answer
+        try:
+            result: dict[str, Any] = json.loads(process.out)
+        except ValueError:
+            raise SundogError(f"{function} ended with status {process.rc}", said=process.last_line) from None
+        if not process.ok:
+            raise SundogError(
+                result.get("error", "the child process failed"),
+                result.get("remedy", ""),
+                code=result.get("code", ""),
+                fields=result.get("fields"),
+            )
+        return result

@@ -1,4 +1,7 @@
-"""The process that child.py starts: MODULE:FUNCTION is its argument, the function's words are its input."""
+"""The process that daemon/answers/child.py starts.
+
+Its argument is MODULE:FUNCTION, and its standard input holds the function's keyword arguments as JSON.
+"""
 
 import json
 import sys
@@ -10,11 +13,11 @@ from sundog.errors import SundogError
 def main() -> int:
     module, _, name = sys.argv[1].partition(":")
     try:
-        answer = getattr(import_module(module), name)(**json.load(sys.stdin))
+        result = getattr(import_module(module), name)(**json.load(sys.stdin))
     except SundogError as error:
         sys.stdout.write(json.dumps(error.answer()))
         return 1
-    sys.stdout.write(json.dumps(answer))
+    sys.stdout.write(json.dumps(result))
     return 0
 
 

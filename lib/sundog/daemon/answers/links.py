@@ -1,4 +1,4 @@
-"""What `sundog link list` is told: who hears whom on which link, the whole cluster; plain values for JSON."""
+"""Builds the state of all heartbeat links in the cluster, for `sundog link list`."""
 
 from typing import Optional
 
@@ -14,15 +14,16 @@ UNKNOWN = "unknown"
 
 
 async def matrix(daemon: Coordinator) -> LinkMatrix:
-    """Every pair of nodes, each direction and link: state and, where it is not up, for how many seconds.
+    """Return the state of each link in each direction between every pair of nodes, and how long it has been silent.
 
-    The leader has it from every node's heartbeats. Without one this node knows its own side only; the rest is unknown.
+    The leader learns this from the heartbeats of all nodes. Without a leader, this node knows only its own side, and
+    the rest is unknown.
     """
     leader = daemon.node.leader
-    said: dict[str, dict[str, float]] = {}
+    reported: dict[str, dict[str, float]] = {}
     if leader is not None:
         try:
-            said = (await daemon.request(QueryLinks()))["silent"]
+            reported = (await daemon.request(QueryLinks()))["silent"]
         except NotPermitted:
             leader = None
     rows: list[LinkDirection] = []
@@ -30,21 +31,21 @@ async def matrix(daemon: Coordinator) -> LinkMatrix:
         for peer in daemon.cluster.nodes:
             if node != peer:
                 shared = (*paths.shared(daemon.cluster, node, peer), *pulses.links(daemon.cluster))
-                rows += [_row(daemon, said, node, peer, link) for link in shared]
+                rows += [_row(daemon, reported, node, peer, link) for link in shared]
     return {"leader": leader, "node": daemon.name, "links": rows}
 
 
-def _row(daemon: Coordinator, said: dict[str, dict[str, float]], node: str, peer: str, link: str) -> LinkDirection:
-    silent = daemon.node.links.silent(daemon.loop.time()) if node == daemon.name else said.get(node, {})
+def _row(daemon: Coordinator, reported: dict[str, dict[str, float]], node: str, peer: str, link: str) -> LinkDirection:
+    silent = daemon.node.links.silent(daemon.loop.time()) if node == daemon.name else reported.get(node, {})
     for_s = silent.get(f"{peer}/{link}")
     if node == daemon.name:
         state = _seen_here(daemon, peer, link)
-    elif node not in said:
+    elif node not in reported:
         state = UNKNOWN
-    elif peer not in said and peer != daemon.name:
+    elif peer not in reported and peer != daemon.name:
         state = links.DOWN
     elif for_s is None and link.startswith(pulses.DISK) and peer not in daemon.members():
-        state = UNKNOWN  # who has no lease shows no pulse
+        state = UNKNOWN  # a node without a lease writes no disk heartbeat
     else:
         state = links.UP if for_s is None else links.LOST
     if state == links.LOST and for_s is not None and for_s < 0:
@@ -59,9 +60,9 @@ def _row(daemon: Coordinator, said: dict[str, dict[str, float]], node: str, peer
 
 
 def _seen_here(daemon: Coordinator, peer: str, link: str) -> str:
-    """The state of a link to this node, as it sees it itself."""
+    """Return the state of a link from `peer` to this node, as this node sees it."""
     states = daemon.node.link_states(daemon.loop.time(), peer)
     state: Optional[str] = states.get(link)
     if link.startswith(pulses.DISK) and state in (None, links.DOWN) and links.UP in states.values():
-        return UNKNOWN  # it is heard elsewhere, and no pulse is due, or not for long
+        return UNKNOWN  # the peer is heard on another link, and a disk heartbeat is not due, or only just
     return state or links.UNHEARD

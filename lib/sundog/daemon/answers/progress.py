@@ -1,4 +1,4 @@
-"""How far a group is that starts, stops or is restarted on this host, as `sundog status` tells it."""
+"""Describes the progress of a group that is starting, stopping or restarting on this node, for `sundog status`."""
 
 import time
 from typing import Mapping
@@ -16,7 +16,7 @@ _WORDS: Mapping[str, str] = {
 
 
 def under_way(execution: Execution, group: str) -> GroupProgress:
-    """What is done with it, and what that waits for; nothing where nothing is under way here."""
+    """Return the group's current operation and what it waits for, or {} if none is in progress on this node."""
     track = execution.tracks.get(group)
     if track is None or track.phase not in _WORDS:
         return {}
@@ -25,5 +25,5 @@ def under_way(execution: Execution, group: str) -> GroupProgress:
         killed_at = track.killed_at(name)
         if killed_at is not None:
             clock = time.localtime(time.time() + killed_at - execution.loop.time())
-            waits.append(f"{processes} of {name} not ended yet: killed at {time.strftime('%H:%M:%S', clock)}")
+            waits.append(f"{processes} of {name} still running, to be killed at {time.strftime('%H:%M:%S', clock)}")
     return {"doing": _WORDS[track.phase], "waits_for": "; ".join(filter(None, waits))}

@@ -1,8 +1,12 @@
-"""Who shows a pulse on which shared partition. Nothing is decided by it: it is told, as lead/links.py tells of frames.
+"""Reports lost and restored disk heartbeats, as core/lead/links.py does for network links. No decision depends on it.
 
-Whoever has a lease writes and reads every partition each beat. A peer's silence there is its own only while this
-node's reads succeed (else that is DISK-FAILED here), somebody leads, and the peer is in the cluster and heard on a
-link: who has no lease shows no pulse. Instants are seconds of the node's clock.
+Every node with a lease writes and reads each shared partition once per heartbeat interval. A missing disk heartbeat is
+blamed on the peer only while three conditions hold:
+* This node's own reads succeed. Otherwise this node logs DISK-FAILED.
+* The cluster has a leader.
+* The peer is a member and is heard on another link. A node without a lease writes no disk heartbeat.
+
+Points in time are seconds on this node's clock.
 """
 
 from typing import Callable, Mapping, Optional
@@ -12,32 +16,34 @@ from sundog.config.sections import paths
 from sundog.core.member.membership import NEVER
 from sundog.core.node import Node
 
-#: What a partition is called among the links.
+#: The prefix of a partition's name in the list of links.
 DISK = "disk:"
 
-_LOOKS = 4  # within L
+_LOOKS = 4  # per `timing.timeout`
 Way = tuple[str, str]  # peer, link
 Tell = Callable[[str, str, str, str, str], None]  # code, severity, text, group, node
 
 
 def links(cluster: Cluster) -> tuple[str, ...]:
-    """The partitions of a configuration, as links."""
+    """Return the link names of the configuration's heartbeat partitions."""
     return tuple(DISK + name for name in paths.pulsing(cluster))
 
 
 class Pulses:
-    """`node` tells what it has seen, and gets in `links.unseen` what its heartbeats are to say of it."""
+    """Reads from `node` when each disk heartbeat was last seen, and sets `links.unseen`, which the node's heartbeats
+    report.
+    """
 
-    def __init__(self, node: Node, tell: Tell) -> None:
+    def __init__(self, node: Node, log: Tell) -> None:
         self.node = node
-        self.tell = tell
+        self.tell = log
         self._look_at = NEVER
-        self._due_since: dict[str, float] = {}  # peer -> since when it should show a pulse, without a break
-        self._reads_since: dict[str, float] = {}  # link -> since when this node reads it, without a break
-        self._lost: set[Way] = set()  # what was told
+        self._due_since: dict[str, float] = {}  # peer -> since when a disk heartbeat has been due without a break
+        self._reads_since: dict[str, float] = {}  # link -> since when this node has read it without a break
+        self._lost: set[Way] = set()  # logged as lost
 
     def look(self, now: float, cluster: Cluster) -> None:
-        """Tell what has changed since the last look; asked more than four times in L it does not look."""
+        """Log the changes since the last check. Check at most four times per `timing.timeout`."""
         if now < self._look_at:
             return
         self._look_at = now + cluster.timing.timeout_s / _LOOKS
@@ -49,18 +55,18 @@ class Pulses:
         self._reads_since = {link: self._reads_since.get(link, now) for link in reads}
         patience_s = self.node.links.patience_s + cluster.timing.timeout_s
         unseen: dict[Way, float] = {}
-        for way in ((peer, link) for peer in heard for link in disks):
-            at = heard[way[0]].get(way[1], NEVER)
+        for peer_link in ((peer, link) for peer in heard for link in disks):
+            at = heard[peer_link[0]].get(peer_link[1], NEVER)
             if at > now - patience_s:
-                self._seen(way)
-            elif way in self._lost or now - self._due_since.get(way[0], now) > patience_s:
-                unseen[way] = at
-                self._missed(now, way, at, patience_s)
+                self._seen(peer_link)
+            elif peer_link in self._lost or now - self._due_since.get(peer_link[0], now) > patience_s:
+                unseen[peer_link] = at
+                self._missed(now, peer_link, at, patience_s)
         self._lost &= unseen.keys()
         self.node.links.unseen = unseen
 
     def _due(self, now: float, peer: str, heard: Mapping[str, float]) -> bool:
-        """Has the peer a lease, as far as is known here, and the means to say so?"""
+        """Return whether the peer has a lease, as far as this node knows, and is heard on a link other than a disk."""
         member = self.node.ledger.members.get(peer)
         return (
             self.node.leader is not None
@@ -74,25 +80,30 @@ class Pulses:
         at: Optional[float] = None if disk is None else disk.read_at
         return at is not None and at > now - within_s
 
-    def _seen(self, way: Way) -> None:
-        if way in self._lost:
-            self._lost.remove(way)
+    def _seen(self, peer_link: Way) -> None:
+        if peer_link in self._lost:
+            self._lost.remove(peer_link)
             self.tell(
-                "LINK-BACK", "notice", f"{self.node.name} sees the pulse of {way[0]} on link {way[1]} again", "", way[0]
+                "LINK-BACK",
+                "notice",
+                f"{self.node.name} sees the disk heartbeat of {peer_link[0]} on link {peer_link[1]} again",
+                "",
+                peer_link[0],
             )
 
-    def _missed(self, now: float, way: Way, at: float, patience_s: float) -> None:
-        peer, link = way
+    def _missed(self, now: float, peer_link: Way, at: float, patience_s: float) -> None:
+        peer, link = peer_link
         since = max(self._due_since.get(peer, now), self._reads_since.get(link, now))
-        if way in self._lost or now - since <= patience_s:
+        if peer_link in self._lost or now - since <= patience_s:
             return
-        self._lost.add(way)
+        self._lost.add(peer_link)
         silent = f"for {now - at:.1f} s" if at > NEVER else "since this daemon started"
         self.tell(
             "LINK-LOST",
             "warning",
-            f"{self.node.name} has not seen the pulse of {peer} on link {link} {silent}; "
-            f"it hears it on another: sundog log on {peer} has DISK-FAILED, or its device is another partition",
+            f"{self.node.name} has not seen the disk heartbeat of {peer} on link {link} {silent}, but hears it on "
+            f"another link; look for DISK-FAILED in 'sundog log' on {peer}, and check that both nodes use the same "
+            "partition",
             "",
             peer,
         )

@@ -1,4 +1,4 @@
-"""Runs monitord/query.py for the coordinator, and gathers the same answer from other hosts."""
+"""Runs the functions of monitord/query.py for the coordinator, and runs monitor tests on other nodes."""
 
 import asyncio
 from typing import Any, Awaitable, Callable, Mapping, Sequence
@@ -9,14 +9,17 @@ from sundog.daemon.monitors.verdicts import spec
 from sundog.errors import SundogError
 from sundog.json_types import Plain
 
-#: A process has this long beyond a monitor's own time.
+#: The time that a child process gets in addition to the monitor's timeout.
 SPARE_S = 30.0
 
 AskAll = Callable[..., Awaitable[Mapping[str, Plain]]]
 
 
 class Queries:
-    """`ask_all` is that of sundog.peers. `is_verified`: has this monitor of this group had a good result?"""
+    """Runs monitor queries in child processes.
+
+    `ask_all` is the method of sundog.peers. `is_verified` returns whether a monitor of a group has had a good result.
+    """
 
     def __init__(
         self,
@@ -29,24 +32,28 @@ class Queries:
         self._loop = loop
         self._node = node
         self._ask_all = ask_all
-        # Each kind has its own queue: readers of history must not hold up a comparison that decides a move.
+        # Each kind of query has its own queue, so that readers of stored results cannot delay a comparison that decides
+        # a failover.
         self._children: dict[str, Children] = {}
 
-    async def run(self, kind: str, within_s: float = 0.0, **words: Any) -> Plain:
-        """`kind` is a function of monitord/query.py. Raises SundogError."""
-        children = self._children.setdefault(kind, Children(self._loop))
-        return await children.call(f"sundog.monitord.query:{kind}", within_s + SPARE_S, **words)
+    async def run(self, kind: str, within_s: float = 0.0, **arguments: Any) -> Plain:
+        """Call the function of monitord/query.py that `kind` names. Raises SundogError."""
+        runner = self._children.setdefault(kind, Children(self._loop))
+        return await runner.call(f"sundog.monitord.query:{kind}", within_s + SPARE_S, **arguments)
 
     async def test(self, monitor: Monitor, verified: bool = False) -> Plain:
         return await self.run("tried", monitor.watch.within_s, spec=spec(monitor), verified=verified)
 
     async def try_on(self, group: str, monitor: Monitor, nodes: Sequence[str]) -> Mapping[str, Plain]:
-        """As compare.Try: on this host alone, or on standbys."""
+        """Test a monitor on this node alone, or on standbys. Return the result of each node that gave one.
+
+        This method implements `Try` of daemon/monitors/compare.py.
+        """
         if self._node in nodes:
             try:
                 return {self._node: await self.test(monitor, self._is_verified(group, monitor))}
             except SundogError:
                 return {}
         request = {"op": "monitor-test", "group": group, "monitor": monitor.name, "standby": True}
-        answers = await self._ask_all(request, nodes=nodes, within_s=monitor.watch.within_s + SPARE_S)
-        return {node: one for node, one in answers.items() if one.get("ok")}
+        replies = await self._ask_all(request, nodes=nodes, within_s=monitor.watch.within_s + SPARE_S)
+        return {node: reply for node, reply in replies.items() if reply.get("ok")}

@@ -1,4 +1,4 @@
-"""What `sundog quorum status` is told: who votes, who answers, which change is under way; plain values for JSON."""
+"""Builds the reply for `sundog quorum status`: the voters, their states, and any change of voters in progress."""
 
 import time
 from typing import Optional
@@ -12,13 +12,13 @@ from sundog.core.vote import voters
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
-_OLDER = "never votes again: what it kept is older than what it acknowledged"
+_OLDER = "cannot vote: its stored data is older than the data that it acknowledged"
 
 
 async def quorum(daemon: Coordinator) -> QuorumStatus:
-    """The vote holders, by the ledger as this node knows it and by the answers that the leader has. Ages in seconds.
+    """Return the voters in this node's ledger, with the leader's view of their responses. Ages are in seconds.
 
-    Without a leader nobody knows who answers: `answered_s` is null for all.
+    Without a leader the responses are unknown, and `answered_s` is null for every voter.
     """
     node = daemon.node
     ledger = daemon.node.ledger
@@ -27,21 +27,21 @@ async def quorum(daemon: Coordinator) -> QuorumStatus:
     heard: dict[str, tuple[float, str]] = {}
     if leader is not None:
         try:
-            found = await daemon.request(QueryQuorum())
-            waits = found["waits"]
-            heard = found["holders"]
+            reply = await daemon.request(QueryQuorum())
+            waits = reply["waits"]
+            heard = reply["holders"]
         except NotPermitted:
             leader = None
     else:
         waits = missed(daemon)
     names = sorted({*ledger.voters, *ledger.next_voters, *voters.wanted(daemon.cluster)})
-    sets = [one for one in (ledger.voters, ledger.next_voters) if one]
+    voter_sets = [voter_set for voter_set in (ledger.voters, ledger.next_voters) if voter_set]
     return {
         "leader": leader,
         "version": ledger.version,
         "config_digest": ledger.config_digest,
         "format": ledger.format,
-        "majority": [voters.majority(one) for one in sets],
+        "majority": [voters.majority(voter_set) for voter_set in voter_sets],
         "changing": bool(ledger.next_voters),
         "waits": waits,
         "holders": {name: _holder(daemon, name, heard.get(name), leader) for name in names},
@@ -51,7 +51,7 @@ async def quorum(daemon: Coordinator) -> QuorumStatus:
 
 
 def _forced(ledger: Ledger) -> Optional[ForcedQuorumStatus]:
-    """The last forced quorum, and the lost nodes that have not joined since."""
+    """Return the last forced quorum, with the lost nodes that have not joined since."""
     forced = ledger.forced
     if forced is None:
         return None
@@ -64,9 +64,9 @@ def _forced(ledger: Ledger) -> Optional[ForcedQuorumStatus]:
 
 
 def missed(daemon: Coordinator) -> str:
-    """What a cluster without a leader waits for. Empty: for no host.
+    """Explain what a cluster without a leader is waiting for. Return "" if it waits for no host.
 
-    A new one waits for all: one that remembers another one might be the one that is missing.
+    A new cluster waits for all voters, because a missing voter might be the one that remembers an earlier cluster.
     """
     if daemon.node.leader is not None:
         return ""
@@ -76,10 +76,13 @@ def missed(daemon: Coordinator) -> str:
         return _outvoted(daemon)
     answered = {daemon.name, voters.ARBITER, *daemon.node.voting.memories.lives}
     silent = [name for name in voters.wanted(daemon.cluster) if name not in answered]
-    waits = "a new cluster begins when every vote holder has answered"
+    reason = "a new cluster starts when all voters have responded"
     if not silent:
-        return waits
-    return f"{waits}; not heard yet: {', '.join(silent)}: bring it up, or take it out of cluster.yaml on every node"
+        return reason
+    return (
+        f"{reason}; no response yet from {', '.join(silent)}; bring each one up, or remove it from cluster.yaml on "
+        "every node"
+    )
 
 
 def _outvoted(daemon: Coordinator) -> str:
@@ -94,58 +97,57 @@ def _outvoted(daemon: Coordinator) -> str:
     ]
     if not silent:
         return ""
-    return (
-        f"nobody leads: {voters.majority(votes)} of {len(votes)} votes must agree, and nothing is heard of "
-        f"{', '.join(silent)}"
-    )
+    return f"no quorum: {voters.majority(votes)} of {len(votes)} votes needed, no heartbeat from {', '.join(silent)}"
 
 
 def _holder(daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]) -> VoterStatus:
     ledger = daemon.node.ledger
-    named = ledger.next_voters.get(name, ledger.voters.get(name, ""))
-    seen = daemon.node.voting.memories.lives.get(name, "")
+    ledger_store_id = ledger.next_voters.get(name, ledger.voters.get(name, ""))
+    seen_store_id = daemon.node.voting.memories.lives.get(name, "")
     if heard is not None and heard[1]:
-        seen = heard[1]
+        seen_store_id = heard[1]
     elif name == daemon.name:
-        seen = daemon.node.voting.life
-    elif leader not in (None, daemon.name) and seen not in (named, ledger.distrusted.get(name)):
-        seen = ""  # a follower remembers the lives of its last election, which may be over
-    answers, state = _state(daemon, name, named, seen, heard, leader, ledger)
+        seen_store_id = daemon.node.voting.life
+    elif leader not in (None, daemon.name) and seen_store_id not in (ledger_store_id, ledger.distrusted.get(name)):
+        seen_store_id = ""  # a follower remembers the store IDs from its last election, which may be outdated
+    is_responding, state = _state(daemon, name, ledger_store_id, seen_store_id, heard, leader, ledger)
     return {
         "kind": _kind(daemon, name),
-        "life": named,
-        "seen_life": seen,
+        "life": ledger_store_id,
+        "seen_life": seen_store_id,
         "votes": name in ledger.voters,
         "wanted": name in voters.wanted(daemon.cluster),
         "answered_s": None if heard is None else round(heard[0], 3),
-        "answers": answers,
+        "answers": is_responding,
         "state": state,
     }
 
 
 def _kind(daemon: Coordinator, name: str) -> str:
-    """node, ping, disk, witness or zookeeper; unknown: the ledger names it, and no configuration of this node did."""
+    """Return node, ping, disk, witness or zookeeper, or unknown if no configuration on this node has named
+    the voter.
+    """
     if name == voters.ARBITER:
         return "ping"
     if name in daemon.cluster.nodes:
         return "node"
-    holder = daemon.disks.racks.known.get(name)
-    return "unknown" if holder is None else holder.kind
+    device = daemon.disks.racks.known.get(name)
+    return "unknown" if device is None else device.kind
 
 
 def _remedy(daemon: Coordinator, name: str) -> str:
-    """What gives a holder whose files are older than what it acknowledged a new life."""
-    holder = daemon.disks.racks.known.get(name)
+    """Return the steps that give a new store ID to a voter whose stored data is outdated."""
+    device = daemon.disks.racks.known.get(name)
     cluster = daemon.cluster.name
-    if isinstance(holder, DiskHolder):
-        return f"sundog quorum init-disk {holder.on(daemon.name)} --force sundog"
-    if isinstance(holder, WitnessHolder):
+    if isinstance(device, DiskHolder):
+        return f"sundog quorum init-disk {device.on(daemon.name)} --force sundog"
+    if isinstance(device, WitnessHolder):
         return (
-            f"stop the witness at {holder.address}, remove {cluster} from its directory ({DIRECTORY}/{cluster} by "
+            f"stop the witness at {device.address}, remove {cluster} from its directory ({DIRECTORY}/{cluster} by "
             "default) and start it again"
         )
-    if isinstance(holder, ZooKeeperHolder):
-        return f"remove {holder.path} from the ensemble, and run 'sundog quorum force'"
+    if isinstance(device, ZooKeeperHolder):
+        return f"remove {device.path} from the ensemble, and run 'sundog quorum force'"
     return (
         "remove /var/sundog/ledger there and restart its coordinator. "
         "After 'sundog node replace', only join and start the new installation"
@@ -153,9 +155,10 @@ def _remedy(daemon: Coordinator, name: str) -> str:
 
 
 def _arbiter(daemon: Coordinator) -> tuple[bool, str]:
-    """The arbiter's vote is given on each node by itself: this says how it stands on this one."""
+    """Return whether the tie-breaker can vote on this node, and its state. Each node casts that vote for itself."""
+    # A console of an earlier version takes a state that begins with "stands by:" or "votes" as a working vote.
     if not daemon.pinger.state().get("reached"):
-        return False, f"too few targets answer here: {daemon.pinger.line()}"
+        return False, f"too few ping targets respond on this node: {daemon.pinger.line()}"
     other = daemon.node.voting.arbiter.other
     if not daemon.node.voting.alone.is_current:
         return False, (
@@ -169,25 +172,33 @@ def _arbiter(daemon: Coordinator) -> tuple[bool, str]:
 def _state(
     daemon: Coordinator,
     name: str,
-    named: str,
-    seen: str,
+    ledger_store_id: str,
+    seen_store_id: str,
     heard: Optional[tuple[float, str]],
     leader: Optional[str],
     ledger: Ledger,
 ) -> tuple[bool, str]:
-    """Return whether the voter answers with a vote that counts, and its state in words."""
-    if seen and ledger.distrusted.get(name) == seen or name == daemon.name and daemon.node.voting.roll.distrust:
+    """Return whether the voter responds with a vote that counts, and its state as text.
+
+    A console of an earlier version takes a state that begins with "answers" or "votes" as a working vote.
+    """
+    if (
+        seen_store_id
+        and ledger.distrusted.get(name) == seen_store_id
+        or name == daemon.name
+        and daemon.node.voting.roll.distrust
+    ):
         return False, f"{_OLDER}; {_remedy(daemon, name)}"
-    if seen and named and seen != named:
-        return False, f"has another life ({seen}): it votes when the others have taken it in"
+    if seen_store_id and ledger_store_id and seen_store_id != ledger_store_id:
+        return False, f"has a new store ID ({seen_store_id}), and cannot vote until the other voters have readmitted it"
     if name == voters.ARBITER:
         return _arbiter(daemon)
     if name not in ledger.voters and name not in ledger.next_voters:
-        return False, "is to be taken in"
+        return False, "is to be added"
     if leader is None:
-        return False, "unknown: nobody leads"
-    if named == voters.NOBODY or heard is None:
+        return False, "unknown: no leader"
+    if ledger_store_id == voters.NOBODY or heard is None:
         return False, "has not answered yet"
-    answers = heard[0] <= daemon.cluster.timing.timeout_s
-    state = "answers" if answers else "silent"
-    return answers, state if name in voters.wanted(daemon.cluster) else f"{state}; is to be removed"
+    is_responding = heard[0] <= daemon.cluster.timing.timeout_s
+    state = "answers" if is_responding else "silent"
+    return is_responding, state if name in voters.wanted(daemon.cluster) else f"{state}; is to be removed"

@@ -1,4 +1,4 @@
-"""Requests of other nodes (sundog/peers.py), put to this node's control socket as any client's are."""
+"""Relays the requests of other nodes (sundog/peers.py) to this node's control socket, as an ordinary client."""
 
 import asyncio
 import contextlib
@@ -15,36 +15,36 @@ _TRANSFER_S = 30.0
 
 
 class Relay:
-    """`path` is the control socket."""
+    """Serves requests from other nodes. `path` is the control socket."""
 
     def __init__(self, path: str) -> None:
         self._path = path
         self._busy = 0
 
-    async def serve(self, line: Ciphered) -> None:
-        """Answer one request of a node that has proven the key."""
+    async def serve(self, connection: Ciphered) -> None:
+        """Serve one request of a node that has proved that it has the cluster key."""
         self._busy += 1
         try:
-            with contextlib.suppress(*peers.BROKEN):  # The asker reports a broken connection.
-                await peers.write(line, {"ok": True})
-                request = await asyncio.wait_for(peers.read(line), _TRANSFER_S)
-                objection = self._objection(request)
-                answer = (
-                    SundogError(objection).answer()
-                    if objection
+            with contextlib.suppress(*peers.BROKEN):  # The requesting node reports a broken connection.
+                await peers.write(connection, {"ok": True})
+                request = await asyncio.wait_for(peers.read(connection), _TRANSFER_S)
+                refusal = self._objection(request)
+                reply = (
+                    SundogError(refusal).answer()
+                    if refusal
                     else await asyncio.wait_for(self._ask(request), peers.LONGEST_S)
                 )
-                await asyncio.wait_for(peers.write(line, answer), _TRANSFER_S)
+                await asyncio.wait_for(peers.write(connection, reply), _TRANSFER_S)
         finally:
             self._busy -= 1
 
     def _objection(self, request: Answer) -> str:
         if self._busy > MOST_AT_ONCE:
-            return f"it works on {MOST_AT_ONCE} requests of other hosts already"
+            return f"the node is already handling {MOST_AT_ONCE} requests from other nodes"
         name = str(request.get("op"))
         operation = OPERATIONS.get(name)
         if operation is not None and (operation.who in (METHOD, MONITOR) or operation.follows or name == "log"):
-            return f"op {name!r} is for clients on the host itself"
+            return f"op {name!r} is only for local clients"
         return ""
 
     async def _ask(self, request: Answer) -> Answer:
@@ -52,8 +52,8 @@ class Relay:
         try:
             writer.write(json.dumps(request).encode() + b"\n")
             while True:
-                answer: Answer = json.loads(await reader.readline())
-                if "ok" in answer:  # Lines before it report progress.
-                    return answer
+                reply: Answer = json.loads(await reader.readline())
+                if "ok" in reply:  # Earlier lines report progress.
+                    return reply
         finally:
             writer.close()

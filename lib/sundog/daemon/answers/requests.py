@@ -1,4 +1,4 @@
-"""Requests of this node to the leader, each waiting for its answer."""
+"""Sends this node's requests to the leader, and matches the replies to them."""
 
 import asyncio
 from typing import Callable
@@ -13,43 +13,47 @@ _ANSWER_WITHIN_S = 18.0
 
 class Requests:
     def __init__(
-        self, loop: asyncio.AbstractEventLoop, name: str, boot: events.Boot, happen: Callable[[events.Event], None]
+        self, loop: asyncio.AbstractEventLoop, name: str, boot: events.Boot, submit: Callable[[events.Event], None]
     ) -> None:
         self.loop = loop
         self.name = name
         self.boot = boot
-        self.happen = happen
+        self.happen = submit
         self._asks = 0
         self._answers: dict[str, "asyncio.Future[effects.AnswerRequest]"] = {}
 
     async def request(self, request: LeaderRequest) -> effects.AnswerRequest:
-        """Ask the leader; raises NotPermitted with its refusal."""
+        """Send a request to the leader and return the reply.
+
+        Raises NotPermitted if the leader refuses or does not reply.
+        """
         self._asks += 1
-        # The ledger names requests for ever: the count of starts comes again after a backup, a boot id does not.
-        ask = f"{self.name}:{self.boot.incarnation}.{self.boot.boot_id}.{self._asks}"
-        answer: "asyncio.Future[effects.AnswerRequest]" = self.loop.create_future()
-        self._answers[ask] = answer
-        self.happen(events.Requested(ask, request))
+        # Request IDs stay in the ledger for ever. An incarnation can repeat after a restore from backup, but a boot ID
+        # cannot.
+        request_id = f"{self.name}:{self.boot.incarnation}.{self.boot.boot_id}.{self._asks}"
+        future: "asyncio.Future[effects.AnswerRequest]" = self.loop.create_future()
+        self._answers[request_id] = future
+        self.happen(events.Requested(request_id, request))
         try:
-            said = await asyncio.wait_for(answer, _ANSWER_WITHIN_S)
+            reply = await asyncio.wait_for(future, _ANSWER_WITHIN_S)
         except asyncio.TimeoutError:
             raise NotPermitted(
-                f"no leader has answered within {_ANSWER_WITHIN_S:g} s; the request may still be carried out",
-                "sundog status tells whether a majority of votes is there",
+                f"no leader replied within {_ANSWER_WITHIN_S:g} s; the request may still be carried out",
+                "run 'sundog status' to see whether the cluster has quorum",
                 code=codes.NO_LEADER,
             ) from None
         finally:
-            self._answers.pop(ask, None)
-        if not said.ok:
+            self._answers.pop(request_id, None)
+        if not reply.ok:
             raise NotPermitted(
-                said.text,
-                said.remedy,
-                code=legacy.refusal_code(said.code, said.text),
+                reply.text,
+                reply.remedy,
+                code=legacy.refusal_code(reply.code, reply.text),
                 fields=request_codec.subject_of(request),
             )
-        return said
+        return reply
 
     def answered(self, effect: effects.AnswerRequest) -> None:
-        waiting = self._answers.pop(effect.ask, None)
-        if waiting is not None and not waiting.done():
-            waiting.set_result(effect)
+        future = self._answers.pop(effect.ask, None)
+        if future is not None and not future.done():
+            future.set_result(effect)

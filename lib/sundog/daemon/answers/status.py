@@ -1,4 +1,4 @@
-"""What `sundog status` and `sundog explain` are told, as plain values for JSON."""
+"""Builds the replies for `sundog status` and `sundog explain`."""
 
 import time
 from typing import Callable, Mapping, Optional, cast
@@ -40,7 +40,7 @@ class UnknownGroup(SundogError):
 
 
 def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callable[[Group], list[str]]) -> ClusterState:
-    """The whole cluster as this node knows it. Durations are seconds."""
+    """Return the state of the whole cluster as this node knows it. Durations are in seconds."""
     node = daemon.node
     now = daemon.loop.time()
     ledger = node.ledger
@@ -101,17 +101,24 @@ def _node(daemon: Coordinator, name: str, now: float) -> NodeLiveness:
             "since_s": daemon.presence.since_s(name, True, now),
         }
     heard_at = max(daemon.node.heard(name).values(), default=float("-inf"))
-    # Its nodes do not speak with a host that is in the cluster no more.
-    known = member is not None and not daemon.settlement.outside
-    state = "up" if now - heard_at <= timeout_s else "down" if known else "unknown"
+    # The other nodes do not talk to a host that was removed from the cluster.
+    is_member = member is not None and not daemon.settlement.outside
+    if now - heard_at <= timeout_s:
+        state = "up"
+    elif is_member:
+        state = "down"
+    else:
+        state = "unknown"
     if state == "down" and member is not None:
-        # Followers speak with their leader only: of the others a node knows what the ledger says.
-        led = daemon.node.leader not in (None, daemon.name, name)
-        state = "out" if not member.joined else "up" if led else "down"
-    # The core remembers pulses on a disk that was removed.
+        # A follower talks only to its leader, so it takes the state of other followers from the ledger.
+        if not member.joined:
+            state = "out"
+        elif daemon.node.leader not in (None, daemon.name, name):
+            state = "up"
+    # The core still remembers the heartbeats on a disk that was removed.
     links = {
-        link: word
-        for link, word in daemon.node.link_states(now, name).items()
+        link: link_state
+        for link, link_state in daemon.node.link_states(now, name).items()
         if not link.startswith(pulses.DISK) or link.removeprefix(pulses.DISK) in daemon.cluster.holders
     }
     return {
@@ -166,22 +173,25 @@ def _group(
 
 
 def _cause(cause: Cause) -> StateCause:
-    """The core cannot import the reply types."""
+    """Convert a cause to its reply type, which the core cannot import."""
     return cast(StateCause, cause.as_json())
 
 
 def _resources(daemon: Coordinator, group: Group, entry: GroupEntry, evidence: Evidence) -> dict[str, str]:
-    """Of a group on another node, the ledger implies the states, and the owner reports the exceptions."""
-    seen: Mapping[str, str] = {}
+    """Return the state of each resource of the group.
+
+    For a group on another node, the ledger implies the states, and the owner reports the exceptions.
+    """
+    reported: Mapping[str, str] = {}
     if entry.owner is None or entry.owner == daemon.name:
-        seen = daemon.execution.states(group.name)
+        reported = daemon.execution.states(group.name)
         implied = "online" if entry.state == ONLINE else "disabled"
     elif entry.state == ONLINE and evidence.has_quorum and not groups.is_owner_down(entry, evidence):
-        seen = evidence.reports.get(entry.owner, NodeReport()).resources.get(group.name, {})
+        reported = evidence.reports.get(entry.owner, NodeReport()).resources.get(group.name, {})
         implied = "online"
     else:
         implied = "disabled" if entry.state == OFFLINE else "unknown"
-    return {resource.name: seen.get(resource.name, implied) for resource in group.resources}
+    return {resource.name: reported.get(resource.name, implied) for resource in group.resources}
 
 
 def _strays(entry: GroupEntry) -> list[StrayStatus]:
@@ -189,15 +199,15 @@ def _strays(entry: GroupEntry) -> list[StrayStatus]:
 
 
 def _stale_pools(entry: GroupEntry) -> GroupStalePools:
-    """Nothing unless a pool of the group has a stale device."""
+    """Return the group's pools that have a stale device, or {} if there are none."""
     pools: list[StalePool] = [
         {
-            "pool": thing.removeprefix("pool "),
+            "pool": identity_key.removeprefix("pool "),
             "since": utc(record.stale_since),
             "since_s": max(int(time.time()) - record.stale_since, 0),
             "loss_accepted": bool(record.accepted),
         }
-        for thing, record in entry.devices.items()
+        for identity_key, record in entry.devices.items()
         if record.stale_since
     ]
     return {"stale_pools": pools} if pools else {}
@@ -208,12 +218,12 @@ def utc(seconds: int) -> str:
 
 
 async def explain(daemon: Coordinator, group: str) -> GroupExplanation:
-    """Why the group is where it is, node by node, as the leader sees it. Raises UnknownGroup.
+    """Explain the placement of a group for each node, as the leader sees it. Raises UnknownGroup.
 
-    Only the leader knows who is heard and fit; while there is none, this node's own copy of the ledger must do.
+    Only the leader knows which nodes are alive and ready. Without a leader, this node's copy of the ledger is used.
     """
     if group not in daemon.settlement.cluster.groups:
-        raise UnknownGroup(f"there is no group {group}", "sundog status lists the groups")
+        raise UnknownGroup(f"there is no group {group}", "see 'sundog group list'")
     seen_by = daemon.node.leader
     verdicts = daemon.node.explain(daemon.loop.time(), group).verdicts
     if seen_by not in (None, daemon.name):
@@ -236,5 +246,5 @@ async def explain(daemon: Coordinator, group: str) -> GroupExplanation:
         "waits_for_groups": list(entry.waits_for),
         "strays": _strays(entry),
         **_stale_pools(entry),
-        "candidates": [{"node": one.node, "verdict": one.verdict} for one in candidates],
+        "candidates": [{"node": candidate.node, "verdict": candidate.verdict} for candidate in candidates],
     }

@@ -1,4 +1,4 @@
-"""What status tells of time-outs, stopped coordinators and versions, as plain values for JSON."""
+"""Builds the parts of the status on maintenance, timeouts, detached nodes and software versions."""
 
 from typing import cast
 
@@ -20,41 +20,44 @@ def suspensions(ledger: Ledger) -> list[MaintenanceEntry]:
         {
             "what": upkeep.subject(name),
             "done": upkeep.done(name),
-            "reason": one.reason,
-            "by": one.by,
-            "since": one.since,
-            "until": one.until or None,
-            "fail_over": one.fails_over,
+            "reason": maintenance.reason,
+            "by": maintenance.by,
+            "since": maintenance.since,
+            "until": maintenance.until or None,
+            "fail_over": maintenance.fails_over,
             "scope": cast(MaintenanceScope, upkeep.scope(name)),
         }
-        for name, one in sorted(ledger.upkeep.items())
+        for name, maintenance in sorted(ledger.upkeep.items())
     ]
 
 
 def stretches(ledger: Ledger) -> list[MaintenanceEntry]:
-    """As rows of `maintenance`."""
+    """Return the timeout multipliers, as rows of `maintenance`."""
     return [
         {
             "what": subject(group),
-            "done": f"stretched {one.factor:g} times",
-            "reason": one.reason,
-            "by": one.by,
-            "since": one.since,
-            "until": one.until,
+            "done": f"stretched {multiplier.factor:g} times",
+            "reason": multiplier.reason,
+            "by": multiplier.by,
+            "since": multiplier.since,
+            "until": multiplier.until,
             "fail_over": True,
-            "factor": one.factor,
+            "factor": multiplier.factor,
             "group": group,
             "scope": {"node": "", "group": group, "name": ""},
         }
-        for group, one in sorted(ledger.stretches.items())
+        for group, multiplier in sorted(ledger.stretches.items())
     ]
 
 
-def of_node(ledger: Ledger, name: str, me: str) -> NodeSoftware:
-    """`run` changes with every start of the node's coordinator that the leader has heard of."""
+def of_node(ledger: Ledger, name: str, local_node: str) -> NodeSoftware:
+    """Return a node's version, and whether it is detached.
+
+    `run` changes with every start of the node's coordinator that the leader has heard of.
+    """
     member = ledger.members.get(name)
     return {
-        "version": VERSION if name == me else ledger.releases.get(name) or None,
+        "version": VERSION if name == local_node else ledger.releases.get(name) or None,
         "run": None if member is None else member.incarnation,
         "detached": name in ledger.detached,
     }

@@ -1,6 +1,7 @@
 """Handlers of the control socket's operations (control/operations.py).
 
-A file here exports HANDLERS: operation -> `async def handler(call, **words)`. A handler refuses by raising SundogError.
+Each module here exports HANDLERS, which maps an operation to `async def handler(call, **fields)`. The parameters of a
+handler are named after the fields of its request. A handler refuses a request by raising SundogError.
 """
 
 import asyncio
@@ -25,7 +26,7 @@ Handler = Callable[..., Awaitable[Optional[Answer]]]
 
 
 class Server(Protocol):
-    """What handlers use of daemon/control.py."""
+    """The parts of the control socket's server (daemon/control.py) that handlers use."""
 
     loop: asyncio.AbstractEventLoop
     path: str
@@ -55,13 +56,16 @@ class Call:
         self.uid = uid
         self.daemon = control.daemon
         self.caller = Caller(str(uid), Rights())
-        self.request: Any = None  # the present one, as it came; `name` and `words` are as they were understood
+        self.request: Any = None  # the current request as it was received; the next two attributes hold its parsed form
         self.name = ""
         self.words: dict[str, Any] = {}
 
-    def asked(self, by: str, what: str, group: str = "") -> None:
-        """Write into the journal who asks for what."""
-        self.daemon.tell("ASKED", "notice", f"{one_line(by) or 'a program'} asks: {one_line(what)}", one_line(group))
+    def asked(self, by: str, action: str, group: str = "") -> None:
+        """Write an audit entry that says who requested what.
+
+        support/anonymous/sources.py finds user names by the wording of this entry.
+        """
+        self.daemon.tell("ASKED", "notice", f"{one_line(by) or 'a program'} asks: {one_line(action)}", one_line(group))
 
     def origin(self, by: str, comment: str) -> Origin:
         """Return the author and comment of a new configuration version. Raises BadRequest."""
@@ -69,42 +73,44 @@ class Call:
             raise BadRequest(f"the comment has {len(comment)} characters; the limit is {LONGEST_COMMENT}", "shorten it")
         return Origin(one_line(by) or self.caller.user, one_line(comment))
 
-    async def say(self, answer: Answer) -> None:
-        """Send a line, as far as the caller may see it."""
-        seen = visible(self.caller.rights, self.name, answer)
-        if seen is not None:
-            self.writer.write(json.dumps(seen, separators=(",", ":")).encode() + b"\n")
+    async def say(self, reply: Answer) -> None:
+        """Send one reply line, without the parts that the caller has no right to see."""
+        filtered = visible(self.caller.rights, self.name, reply)
+        if filtered is not None:
+            self.writer.write(json.dumps(filtered, separators=(",", ":")).encode() + b"\n")
             await self.writer.drain()
 
     async def unless_gone(self, work: Coroutine[Any, Any, Any]) -> Any:
-        """What `work` gives; raises ConnectionResetError when the client hangs up before."""
+        """Await `work` and return its result. Raises ConnectionResetError if the client disconnects first."""
         task = asyncio.ensure_future(work)
-        gone = asyncio.ensure_future(self.reader.read(1))
+        disconnect = asyncio.ensure_future(self.reader.read(1))
         try:
-            await asyncio.wait({task, gone}, return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait({task, disconnect}, return_when=asyncio.FIRST_COMPLETED)
             if not task.done():
                 raise ConnectionResetError
         finally:
             task.cancel()
-            gone.add_done_callback(lambda read: read.cancelled() or read.exception())  # unfetched, it ends the daemon
-            gone.cancel()
-        # Nothing else may read before this has ended.
-        await asyncio.wait({gone})
-        answer = task.result()
+            disconnect.add_done_callback(
+                lambda read: read.cancelled() or read.exception()
+            )  # else it would end the daemon
+            disconnect.cancel()
+        # No other read may begin until this one has ended.
+        await asyncio.wait({disconnect})
+        result = task.result()
         # The caller may have lost the right meanwhile.
         await self.control.admit(self)
-        return answer
+        return result
 
 
 def handlers() -> dict[str, Handler]:
-    """Those of all files in this folder."""
-    found: dict[str, Handler] = {}
+    """Return the handlers of all modules in this package."""
+    by_operation: dict[str, Handler] = {}
     for file in sorted(os.listdir(os.path.dirname(__file__))):
         if file.endswith(".py") and file[0].isalpha():
-            found.update(getattr(import_module(f"{__name__}.{file[:-3]}"), "HANDLERS", {}))
-    return found
+            by_operation.update(getattr(import_module(f"{__name__}.{file[:-3]}"), "HANDLERS", {}))
+    return by_operation
 
 
 def one_line(text: str) -> str:
-    """As it may stand in the journal: one line of bounded length."""
+    """Return the text as one line of limited length, for the journal."""
     return clean(text, LONGEST_NOTE)

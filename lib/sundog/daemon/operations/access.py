@@ -1,4 +1,4 @@
-"""Operations that tell and change users' rights."""
+"""Operations that show and change the rights of users."""
 
 import pwd
 
@@ -24,17 +24,18 @@ async def allow(
 ) -> Answer:
     daemon = call.daemon
     if not rbac.is_user_name(user):
-        raise BadRequest(f"{shorten(user, 80)!r} is no user's name")
+        raise BadRequest(f"{shorten(user, 80)!r} is not a valid user name")
     if set(rights) - set(AUTHORISATIONS):
-        raise BadRequest(f"rights are {', '.join(AUTHORISATIONS)}")
+        raise BadRequest(f"valid rights are {', '.join(AUTHORISATIONS)}")
     unknown = [name for name in groups if name not in daemon.settlement.cluster.groups]
     if unknown and not remove:
-        raise UnknownGroup(f"there is no group {clean(unknown[0], 80)}", "sundog status lists the groups")
-    names = [*(AUTHORISATIONS[one] for one in rights), *(f"{AUTHORISATIONS[MANAGE]}/{one}" for one in groups)]
+        raise UnknownGroup(f"there is no group {clean(unknown[0], 80)}", "see 'sundog group list'")
+    names = [*(AUTHORISATIONS[item] for item in rights), *(f"{AUTHORISATIONS[MANAGE]}/{item}" for item in groups)]
     if names:
+        # support/anonymous/sources.py finds the user's name by this wording.
         call.asked(by, f"{'take from' if remove else 'give'} {user} {', '.join(names)}")
-    own, changed = await _here(call, user, names, remove)
-    hosts = {daemon.name: own}
+    local, changed = await _here(call, user, names, remove)
+    hosts = {daemon.name: local}
     if not here:
         request = {
             "op": "allow",
@@ -45,14 +46,14 @@ async def allow(
             "here": True,
             "by": by,
         }
-        for node, answer in (await daemon.peers.ask_all(request, within_s=_PEERS_WITHIN_S)).items():
-            hosts[node] = answer["hosts"][node] if answer["ok"] else {"rights": None, "error": answer["error"]}
-            changed = changed or answer["ok"] and answer.get("changed", bool(names))  # An earlier version omits it.
+        for node, reply in (await daemon.peers.ask_all(request, within_s=_PEERS_WITHIN_S)).items():
+            hosts[node] = reply["hosts"][node] if reply["ok"] else {"rights": None, "error": reply["error"]}
+            changed = changed or reply["ok"] and reply.get("changed", bool(names))  # An earlier version omits it.
     return {"ok": True, "user": user, "hosts": dict(sorted(hosts.items())), "changed": changed}
 
 
 async def _here(call: Call, user: str, names: list[str], remove: bool) -> tuple[Answer, bool]:
-    """The user's rights on this host afterwards, and whether the authorisations were changed."""
+    """Change a user's authorisations on this host. Return the resulting rights, and whether anything changed."""
 
     def change() -> bool:
         try:

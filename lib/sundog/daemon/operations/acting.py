@@ -1,4 +1,4 @@
-"""Operations by which an operator changes the cluster."""
+"""Operations with which an operator changes the cluster."""
 
 import time
 
@@ -15,9 +15,9 @@ from sundog.daemon.operations.suspending import await_owners
 async def note(call: Call, text: str, severity: str, group: str, by: str) -> Answer:
     if not one_line(text):
         raise BadRequest("there is no text to write")
-    said = f"{one_line(by) or 'a program'}: {one_line(text)}"
-    call.daemon.tell("NOTE", severity, said, one_line(group))
-    return {"ok": True, "text": said}
+    message = f"{one_line(by) or 'a program'}: {one_line(text)}"
+    call.daemon.tell("NOTE", severity, message, one_line(group))
+    return {"ok": True, "text": message}
 
 
 async def request(call: Call, request: str, group: str, node: str, by: str) -> Answer:
@@ -28,11 +28,11 @@ async def request(call: Call, request: str, group: str, node: str, by: str) -> A
     if request != "accept":
         note = await call.daemon.check_strays_before(request, group)
         return _with_note(await call.daemon.request(parse_command(request, group, node)), note)
-    # The status does not show what a group is known by, so a client cannot tell whether there is anything to forget.
+    # The status does not show a group's resource identities, so a client cannot know whether there are any to forget.
     before = call.daemon.node.ledger.groups.get(group)
-    answer = await call.daemon.request(AcceptIdentity(group))
+    reply = await call.daemon.request(AcceptIdentity(group))
     released = await accept_everywhere(call, group)
-    return {**answer, "changed": released or bool(before and before.known)}
+    return {**reply, "changed": released or bool(before and before.known)}
 
 
 async def maintain(
@@ -45,14 +45,14 @@ async def maintain(
     note = await call.daemon.check_strays_before(request, group)
     if request == "resume":
         return _with_note(await call.daemon.request(EndMaintenance(group, node, record=entry)), note)
-    answer = await call.daemon.request(BeginMaintenance(entry, group, node))
+    reply = await call.daemon.request(BeginMaintenance(entry, group, node))
     if not node:
         await await_owners(call.daemon, group)
-    return _with_note(answer, note)
+    return _with_note(reply, note)
 
 
-def _with_note(answer: Answer, note: str) -> Answer:
-    return {**answer, "text": answer["text"] + note}
+def _with_note(reply: Answer, note: str) -> Answer:
+    return {**reply, "text": reply["text"] + note}
 
 
 async def fence(call: Call, request: str, node: str, by: str) -> Answer:

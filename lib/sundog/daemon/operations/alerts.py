@@ -1,4 +1,4 @@
-"""Operations on alerts. sundog/alertd sends them; the coordinator reads its files and asks the other hosts."""
+"""Operations on alerts. alertd sends the alerts; the coordinator reads its files and queries the other nodes."""
 
 import asyncio
 import json
@@ -19,7 +19,7 @@ _POLL_S = 0.2
 
 async def alerts(call: Call, here: bool, fresh: bool) -> Answer:
     daemon = call.daemon
-    state, answers = await asyncio.gather(
+    state, replies = await asyncio.gather(
         _sender_state(call, fresh),
         daemon.peers.ask_all(
             {"op": "alerts", "here": True, "fresh": fresh},
@@ -29,28 +29,31 @@ async def alerts(call: Call, here: bool, fresh: bool) -> Answer:
     )
     rows = await in_thread(daemon.loop, partial(queue.summary, _place(call), daemon.cluster.alerts))
     by_name = {row["alert"]: row for row in rows}
-    own = daemon.alerting.summary()
-    # The files have no lights or pings, and on a full disk no messages.
-    for channel in own["channels"] if own["state"] != SILENT else ():
+    local = daemon.alerting.summary()
+    # The files hold nothing about lights or pings, and no messages if the disk is full.
+    for channel in local["channels"] if local["state"] != SILENT else ():
         row = by_name.get(channel["alert"])
         if row is not None:
             row.update(waiting=max(row["waiting"], channel["waiting"]), trouble=channel["error"] or row["trouble"])
     senders = {daemon.name: state}
-    for node, answer in answers.items():
-        senders.update(answer.get("senders", {node: "unknown"}))
-        for other in answer.get("alerts", ()):
+    for node, reply in replies.items():
+        senders.update(reply.get("senders", {node: "unknown"}))
+        for other in reply.get("alerts", ()):
             if other["alert"] in by_name:
                 _add_row(by_name[other["alert"]], other, node)
     return {
         "ok": True,
         "alerts": rows,
         "senders": senders,
-        "missing": {node: answer["error"] for node, answer in answers.items() if not answer["ok"]},
+        "missing": {node: reply["error"] for node, reply in replies.items() if not reply["ok"]},
     }
 
 
 async def _sender_state(call: Call, fresh: bool) -> str:
-    """With `fresh`, wait for alertd's next report: it may have hung since its last."""
+    """Return the state of alertd.
+
+    With `fresh`, wait for its next report, because it may have hung since the last one.
+    """
     loop = call.daemon.loop
     began = call.daemon.loop.time()
     while True:
@@ -65,7 +68,7 @@ async def _sender_state(call: Call, fresh: bool) -> str:
 
 
 def _add_row(row: Answer, other: Answer, node: str) -> None:
-    """Every node queues a message until one has delivered it, and it is counted once."""
+    """Merge another node's row into this one. Every node queues a message until one delivers it, so count it once."""
     row["keys"] = list(dict.fromkeys([*row["keys"], *other.get("keys", ())]))
     row["waiting"] = max(len(row["keys"]), row["waiting"], other["waiting"])
     row["held"] = max(row["held"], other.get("held", 0))
@@ -91,30 +94,32 @@ async def alert_test(call: Call, alert: str, by: str) -> Answer:
 async def alert_receipts(call: Call, nodes: list[str], keys: list[str]) -> Answer:
     daemon = call.daemon
     if not nodes:
-        own = await in_thread(daemon.loop, partial(receipts.read, _place(call)))
+        local = await in_thread(daemon.loop, partial(receipts.read, _place(call)))
         wanted = set(keys)
         return {
             "ok": True,
             "reports": {daemon.name: daemon.alerting.for_peer(wanted)},
-            "receipts": {daemon.name: {name: one for name, one in own.items() if not wanted or name in wanted}},
+            "receipts": {
+                daemon.name: {name: receipt for name, receipt in local.items() if not wanted or name in wanted}
+            },
         }
-    answers = await daemon.peers.ask_all({"op": "alert-receipts", "keys": keys}, nodes, _ASK_S)
+    replies = await daemon.peers.ask_all({"op": "alert-receipts", "keys": keys}, nodes, _ASK_S)
     merged: Answer = {"ok": True, "receipts": {}, "reports": {}}
-    for answer in answers.values():
-        merged["receipts"].update(answer.get("receipts", {}))
-        merged["reports"].update(answer.get("reports", {}))
+    for reply in replies.values():
+        merged["receipts"].update(reply.get("receipts", {}))
+        merged["reports"].update(reply.get("reports", {}))
     return merged
 
 
 async def alert_report(call: Call, report: str) -> Answer:
     try:
-        found = json.loads(report)
-        channels = [*found["channels"].values(), *found.get("deliveries", {}).values()]
+        parsed = json.loads(report)
+        channels = [*parsed["channels"].values(), *parsed.get("deliveries", {}).values()]
     except (ValueError, RecursionError, TypeError, KeyError, AttributeError):
-        raise BadRequest("report is no JSON object with channels") from None
+        raise BadRequest("report is not a JSON object with channels") from None
     if not all(isinstance(channel, dict) for channel in channels):
-        raise BadRequest("a channel of the report is no JSON object")
-    call.daemon.alerting.receive(found)
+        raise BadRequest("a channel of the report is not a JSON object")
+    call.daemon.alerting.receive(parsed)
     return {"ok": True}
 
 

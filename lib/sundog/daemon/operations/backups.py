@@ -9,21 +9,25 @@ from sundog.resource.parts import restored
 
 
 async def backup_written(call: Call, file: str, by: str) -> Answer:
+    # support/anonymous/sources.py finds the user's name by this wording.
     call.daemon.tell("BACKUP-WRITTEN", "notice", one_line(f"{by or 'a program'} has written a backup to {file}"))
     return {"ok": True}
 
 
 async def accept_everywhere(call: Call, group: str) -> bool:
-    """Returns whether a node had a pending pool. One that does not answer goes on refusing it, which is safe."""
-    own = await accept_here(call, group)
+    """Accept the group's restored pools on all nodes. Return whether any node had a pending pool.
+
+    A node that does not respond continues to refuse the pool, which is safe.
+    """
+    local = await accept_here(call, group)
     peers = call.daemon.peers
-    answers = await peers.ask_all({"op": "accept-restored", "group": group}, peers.up())
-    return any(answer.get("changed") for answer in (own, *answers.values()))
+    replies = await peers.ask_all({"op": "accept-restored", "group": group}, peers.up())
+    return any(reply.get("changed") for reply in (local, *replies.values()))
 
 
 async def accept_here(call: Call, group: str) -> Answer:
-    found = call.daemon.settlement.cluster.groups.get(group)
-    pools = found.pools if found else ()
+    configured = call.daemon.settlement.cluster.groups.get(group)
+    pools = configured.pools if configured else ()
     try:
         return {"ok": True, "changed": await in_thread(call.daemon.loop, partial(restored.release, pools))}
     except OSError as error:

@@ -41,17 +41,17 @@ async def foretell(
     call: Call, source: str, files: dict[str, str], version: int, base_version: Optional[int], check: bool
 ) -> Answer:
     daemon = call.daemon
-    settlement = call.daemon.settlement
+    rollout = call.daemon.settlement
     if version:
-        kept = await past.configuration(daemon, version)
-        source = kept["source"]
-        files = kept["files"]
+        stored = await past.configuration(daemon, version)
+        source = stored["source"]
+        files = stored["files"]
     if base_version is None:
         base_version = daemon.node.ledger.config_version
-    new = await settlement.read(source, files)
-    if settlement.version is None and daemon.node.ledger.config_digest and new.digest != settlement.cluster.digest:
-        await settlement.agreed(daemon.node.ledger.config_digest)
-    plan = make_plan(settlement, settlement.cluster, new, base_version)
+    new = await rollout.read(source, files)
+    if rollout.version is None and daemon.node.ledger.config_digest and new.digest != rollout.cluster.digest:
+        await rollout.agreed(daemon.node.ledger.config_digest)
+    plan = make_plan(rollout, rollout.cluster, new, base_version)
     old = plan.old
     ledger = plan.ledger
     change = plan.diff
@@ -67,11 +67,11 @@ async def foretell(
             "same": same,
             "text": str(change),
             "lines": await in_thread(daemon.loop, partial(impact.lines, old, new)),
-            "groups": [one._asdict() for one in groups],
+            "groups": [group_impact._asdict() for group_impact in groups],
             "settings": change.live + change.fixed,
             "nodes_added": change.coming,
             "nodes_removed": change.going,
-            "interrupts": any(one.action in impact.INTERRUPTING for one in groups),
+            "interrupts": any(group_impact.action in impact.INTERRUPTING for group_impact in groups),
             "refusal": refusal or checks.refusal(hosts) or None,
             "hosts": hosts,
         },
@@ -94,9 +94,9 @@ async def apply(
     if source != call.control.applied_again:
         call.asked(by, what)
     call.control.applied_again = ""
-    answer = await _apply(call.daemon, source, files, base_version, stop, check, origin, rollback)
-    call.control.applied_again = source if answer.get("leaving") else ""
-    return answer
+    reply = await _apply(call.daemon, source, files, base_version, stop, check, origin, rollback)
+    call.control.applied_again = source if reply.get("leaving") else ""
+    return reply
 
 
 async def rollback(
@@ -104,21 +104,21 @@ async def rollback(
 ) -> Answer:
     base = call.daemon.node.ledger.config_version if base_version is None else base_version
     if not version and base < 2:
-        raise SundogError("there is no earlier configuration: the first one is in force")
-    kept = await past.configuration(call.daemon, await past.rollback_target(call.daemon, version, base))
-    answer = await apply(
+        raise SundogError("there is no earlier configuration: the first one is active")
+    stored = await past.configuration(call.daemon, await past.rollback_target(call.daemon, version, base))
+    reply = await apply(
         call,
-        kept["source"],
-        kept["files"],
+        stored["source"],
+        stored["files"],
         base,
         stop,
         check,
         by,
         comment,
         False,
-        f"roll back to configuration {kept['version']}",
+        f"roll back to configuration {stored['version']}",
     )
-    return {**answer, "restored": kept["version"]}
+    return {**reply, "restored": stored["version"]}
 
 
 async def _apply(
@@ -131,22 +131,22 @@ async def _apply(
     origin: Origin,
     undoes: bool,
 ) -> Answer:
-    settlement = daemon.settlement
+    rollout = daemon.settlement
     if base is None and daemon.node.ledger.config_version:
         base = daemon.node.ledger.config_version
-    new = await settlement.read(source, files)
+    new = await rollout.read(source, files)
     refusal = checks.refusal(await checks.on_every_host(daemon, new)) if check else ""
     if refusal:
         raise ConfigProblem(f"nothing was applied: {refusal}")
-    plan = make_plan(settlement, settlement.cluster, new, base)
+    plan = make_plan(rollout, rollout.cluster, new, base)
     deadline = RemovalDeadline(daemon, plan.diff.going)
     while True:
-        answer = await _carry_out(daemon, plan, stop, origin, undoes, deadline)
-        if not answer.get("leaving") or deadline.has_passed():
-            return answer
-        # Under a leader of an earlier version, an intermediate configuration is in force now and empties the nodes.
+        reply = await _carry_out(daemon, plan, stop, origin, undoes, deadline)
+        if not reply.get("leaving") or deadline.has_passed():
+            return reply
+        # With a leader of an earlier version, an intermediate configuration is now active and drains the nodes.
         await asyncio.sleep(_REMOVAL_POLL_S)
-        plan = make_plan(settlement, settlement.cluster, new, answer["version"])
+        plan = make_plan(rollout, rollout.cluster, new, reply["version"])
 
 
 async def _carry_out(
@@ -167,13 +167,13 @@ async def _carry_out(
         change = Change(daemon, plan, stop, removal.in_steps)
         if undoes:
             await change.protect_healthy_groups()
-        answer = await change.put_in_force(origin)
-    if answer.get("leaving"):
-        return answer
-    answer.update(await change.finish(answer["version"]), rolled_back=None)
+        reply = await change.put_in_force(origin)
+    if reply.get("leaving"):
+        return reply
+    reply.update(await change.finish(reply["version"]), rolled_back=None)
     if change.unhealthy:
-        answer.update(await undo(change, answer["version"], origin.author))
-    return answer
+        reply.update(await undo(change, reply["version"], origin.author))
+    return reply
 
 
 HANDLERS = {

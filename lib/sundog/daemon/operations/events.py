@@ -1,4 +1,4 @@
-"""Operations on the events of cluster links (daemon/linked)."""
+"""Operations on the events that are exchanged with remote clusters (daemon/linked/)."""
 
 import os
 import time
@@ -26,18 +26,20 @@ async def events(call: Call, lines: int, id: str) -> Answer:
 async def event_send(call: Call, link: str, event: str, id: str, by: str) -> Answer:
     daemon = call.daemon
     outbox = call.daemon.cluster_links.outbox
-    known = [name for name, one in daemon.cluster.cluster_links.items() if one.addresses]
-    if link not in known:
+    reachable = [name for name, remote in daemon.cluster.cluster_links.items() if remote.addresses]
+    if link not in reachable:
         raise BadRequest(
-            f"there is no cluster link {shorten(link, 40)!r} with addresses",
-            f"there are: {', '.join(known)}" if known else "add one under cluster_links",
+            f"there is no remote cluster {shorten(link, 40)!r} with addresses",
+            f"choose one of {', '.join(reachable)}" if reachable else "add one under cluster_links",
         )
     if Name.objection(event):
-        raise BadRequest(f"{shorten(event, 40)!r} is no name of an event: {Name.objection(event)}")
+        raise BadRequest(f"{shorten(event, 40)!r} is not a valid event name: {Name.objection(event)}")
     if id and not ID.fullmatch(id):
-        raise BadRequest("an id has at most 160 letters, digits and signs of _.:-")
+        raise BadRequest("an ID has at most 160 characters: letters, digits and _.:-")
     if len(outbox.waiting(link)) >= MOST_WAITING:
-        raise BadRequest(f"{MOST_WAITING} events wait for cluster {link} already", "sundog event list says why")
+        raise BadRequest(
+            f"{MOST_WAITING} events are already waiting for cluster {link}", "run 'sundog event list' to see why"
+        )
     call.asked(by, f"send event {event} to cluster {link}")
     record = Record(link, event, id or os.urandom(8).hex(), "", time.time())
     is_new = outbox.records.like(record) is None

@@ -1,6 +1,7 @@
-"""`sundog quorum force`: ask every node that answers, decide by core/lead/forcing.py, and begin the new generation.
+"""Operations behind `sundog quorum force`.
 
-Only the last step changes anything: this node stores the forced ledger. The other survivors get it as heartbeats do.
+The coordinator queries every node that responds, decides with core/lead/forcing.py, and begins a new generation. Only
+the last step changes anything: this node stores the forced ledger. The other survivors receive it with the heartbeats.
 """
 
 import base64
@@ -36,44 +37,49 @@ async def force(call: Call, dry_run: bool, lost: Optional[list[str]], by: str) -
     objection = forcing.objection(daemon.cluster, survivors)
     if objection is not None and objection.cause == forcing.LISTENING:
         return {"ok": True, "wait_s": round(objection.seconds, 3), "changed": False}
-    gone = forcing.lost_nodes(daemon.cluster, forcing.newest(survivors)[0], survivors)
+    lost_now = forcing.lost_nodes(daemon.cluster, forcing.newest(survivors)[0], survivors)
     if not dry_run:
-        call.asked(by, "quorum force" + (f" without {', '.join(gone)}" if gone and objection is None else ""))
+        call.asked(by, "quorum force" + (f" without {', '.join(lost_now)}" if lost_now and objection is None else ""))
     if objection is not None:
-        raise _refusal(objection, gone)
-    if lost is not None and sorted(lost) != list(gone):
+        raise _refusal(objection, lost_now)
+    if lost is not None and sorted(lost) != list(lost_now):
         raise NotPermitted(
-            f"the lost nodes are {_listed(gone)} now, and {_listed(lost)} were confirmed",
+            f"the lost nodes are now {_listed(lost_now)}, but you confirmed {_listed(lost)}",
             "run 'sundog quorum force' again",
         )
     operator = clean(by, _LONGEST_NAME) or "a program"
     ledger = forcing.first_ledger(daemon.cluster, survivors, time.time_ns() // 1000, operator)
-    plan = _plan(daemon, survivors, ledger, gone)
+    plan = _plan(daemon, survivors, ledger, lost_now)
     if not dry_run:
         daemon.happen(events.QuorumForced(ledger))
         if daemon.node.ledger.generation != ledger.generation:
-            raise NotPermitted(f"the coordinator of {daemon.name} is ending", "run the command again when it is back")
+            raise NotPermitted(
+                f"the coordinator of {daemon.name} is shutting down", "run the command again when it is back"
+            )
     return {"ok": True, "force": plan, "changed": not dry_run}
 
 
 async def _other_survivors(daemon: Daemon) -> list[Survivor]:
-    """Those that answer are asked twice: their first answers grow old while the lost nodes time out."""
+    """Return the reports of the other nodes that respond.
+
+    Each is queried twice, because its first report becomes outdated while the queries to the lost nodes time out.
+    """
     first = await daemon.peers.ask_all(_REPORT)
-    present = [node for node, answer in first.items() if answer.get("older") or not answer.get("unreachable")]
-    return [_unpacked(node, answer) for node, answer in (await daemon.peers.ask_all(_REPORT, present)).items()]
+    present = [node for node, reply in first.items() if reply.get("older") or not reply.get("unreachable")]
+    return [_unpacked(node, reply) for node, reply in (await daemon.peers.ask_all(_REPORT, present)).items()]
 
 
-def _unpacked(node: str, answer: Answer) -> Survivor:
-    """Raises NotPermitted if the node cannot take part."""
-    if answer.get("unreachable") and not answer.get("older"):
-        raise NotPermitted(f"{node} answered a moment ago, and now does not", "run the command again")
+def _unpacked(node: str, reply: Answer) -> Survivor:
+    """Decode a node's report. Raises NotPermitted if the node cannot take part."""
+    if reply.get("unreachable") and not reply.get("older"):
+        raise NotPermitted(f"{node} responded a moment ago, but no longer does", "run the command again")
     try:
-        report: Survivor = codec.unpack(Survivor, base64.b64decode(answer["survivor"]))
+        report: Survivor = codec.unpack(Survivor, base64.b64decode(reply["survivor"]))
     except (KeyError, ValueError, codec.FrameError):
         raise NotPermitted(
-            f"{node} answers, but cannot take part in a forced quorum: it has another version of "
-            "Sundog, another key, or no openssl",
-            f"give {node} the version and the key of this node, or switch it off",
+            f"{node} responds, but cannot take part in a forced quorum: it has a different Sundog version or cluster "
+            "key, or no openssl",
+            f"give {node} the same version and key as this node, or power it off",
         ) from None
     return report
 
@@ -83,13 +89,13 @@ def _refusal(objection: Objection, lost: Sequence[str]) -> NotPermitted:
     if objection.cause == forcing.HAS_QUORUM:
         return NotPermitted(
             f"the cluster has quorum: {node} is its leader",
-            "nothing needs forcing; 'sundog fence confirm NODE' frees groups that wait for fencing, "
-            "and 'sundog quorum remove NAME' takes out a lost vote disk",
+            "there is no need to force quorum; 'sundog fence confirm NODE' releases groups that wait for fencing, and "
+            "'sundog quorum remove NAME' removes a lost quorum disk",
         )
     if objection.cause == forcing.STILL_HEARD:
         return NotPermitted(
             f"{node} is not lost: {objection.seen_by} still hears it on link {objection.link}",
-            f"repair the network to {node}, or switch it off and run the command again",
+            f"repair the network to {node}, or power it off and run the command again",
         )
     if objection.cause == forcing.HOLDS_LEASE:
         return NotPermitted(
@@ -97,8 +103,8 @@ def _refusal(objection: Objection, lost: Sequence[str]) -> NotPermitted:
             "run the command again when the lease has ended",
         )
     return NotPermitted(
-        f"not every node was known to run a version of Sundog that knows forced quorums: on its "
-        f"return, {_listed(lost, ' or ')} could start groups beside the survivors",
+        f"not every node is known to run a Sundog version that supports forced quorum: {_listed(lost, ' or ')} could "
+        "return and start groups that also run on the survivors",
         "bring back enough votes for a majority, or begin a new cluster with a new key: "
         "docs/reference/quorum.md, 'Begin a new cluster'",
     )
@@ -109,12 +115,12 @@ def _listed(names: Sequence[str], separator: str = ", ") -> str:
 
 
 def _plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger, lost: Sequence[str]) -> Answer:
-    """What the forced ledger means, for the operator."""
+    """Describe the consequences of the forced ledger for the operator."""
     old, source = forcing.newest(survivors)
-    voted = {name for one in voters.in_force(old, voters.configured(daemon.cluster)) for name in one}
-    answering = {name for one in survivors for name in (one.node, *one.answering)}
+    voted = {name for item in voters.in_force(old, voters.configured(daemon.cluster)) for name in item}
+    answering = {name for item in survivors for name in (item.node, *item.answering)}
     return {
-        "survivors": sorted(one.node for one in survivors),
+        "survivors": sorted(item.node for item in survivors),
         "lost_nodes": list(lost),
         "lost_holders": sorted(voted - answering - set(lost)),
         "voters": sorted(ledger.voters),
@@ -124,7 +130,7 @@ def _plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger, lost: S
         "config_replaced": ledger.config_digest != old.config_digest,
         "detached": sorted(node for node in old.detached if node in lost),
         "redundant_pools": sorted(
-            thing.removeprefix("pool ") for entry in ledger.groups.values() for thing in entry.devices
+            identity_key.removeprefix("pool ") for entry in ledger.groups.values() for identity_key in entry.devices
         ),
         "wait_s": ledger.wait_s(daemon.cluster.timing),
         "groups": _groups(daemon, ledger, lost),
@@ -132,7 +138,7 @@ def _plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger, lost: S
 
 
 def _groups(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict[str, Answer]:
-    """Where each group was, and what becomes of it."""
+    """Return the previous owner of each group, and what happens to the group."""
     groups = {}
     for name, group in daemon.cluster.groups.items():
         entry = ledger.groups.get(name, NEW)

@@ -1,4 +1,4 @@
-"""Operations that look ahead and change nothing: preview, preflight, rehearse."""
+"""Operations that predict an outcome and change nothing: preview, preflight, rehearse."""
 
 import asyncio
 
@@ -13,10 +13,10 @@ REHEARSED_WITHIN_S = 50.0
 
 
 async def foretell(call: Call, group: str, request: str, node: str) -> Answer:
-    found = await preview.preview(call.daemon, _group(call, group), request, node)
+    result = await preview.preview(call.daemon, _group(call, group), request, node)
     rights = call.caller.rights
-    others = [one for one in found["others"] if rights.read or one["group"] in rights.groups]
-    return {"ok": True, "preview": {**found, "others": others}}
+    others = [other for other in result["others"] if rights.read or other["group"] in rights.groups]
+    return {"ok": True, "preview": {**result, "others": others}}
 
 
 async def obstacles(call: Call, group: str, resources: list[str]) -> Answer:
@@ -30,10 +30,10 @@ async def dry_start(call: Call, groups: list[str], node: str, here: bool) -> Ans
     if here:
         return {"ok": True, "preflight": await preflight.on_this_host(daemon, names)}
     if node and node not in cluster.nodes:
-        raise SundogError(f"there is no node {node}", "sundog node list")
+        raise SundogError(f"there is no node {node}", "see 'sundog node list'")
     wanted = [(name, host) for name in names for host in _group(call, name).nodes if node in ("", host)]
     hosts = {host for _, host in wanted}
-    own, answers = await asyncio.gather(
+    local, replies = await asyncio.gather(
         preflight.on_this_host(daemon, names if daemon.name in hosts else ()),
         daemon.peers.ask_all(
             {"op": "preflight", "groups": names, "here": True},
@@ -41,16 +41,17 @@ async def dry_start(call: Call, groups: list[str], node: str, here: bool) -> Ans
             2 * checks.WITHIN_S,
         ),
     )
-    found = {
+    results = {
         (row["group"], row["node"]): row
-        for rows in (own, *(one.get("preflight", ()) for one in answers.values()))
+        for rows in (local, *(peer_reply.get("preflight", ()) for peer_reply in replies.values()))
         for row in rows
     }
-    errors = {host: answer.get("error", "it has another configuration") for host, answer in answers.items()}
+    errors = {host: reply.get("error", "it has a different configuration") for host, reply in replies.items()}
     return {
         "ok": True,
         "preflight": [
-            found.get((name, host)) or preflight.row(name, host, preflight.UNKNOWN, [errors.get(host, "it is not up")])
+            results.get((name, host))
+            or preflight.row(name, host, preflight.UNKNOWN, [errors.get(host, "it is not up")])
             for name, host in wanted
         ],
     }
@@ -60,7 +61,7 @@ async def rehearse(call: Call, faults: int) -> Answer:
     daemon = call.daemon
     cluster = call.daemon.settlement.cluster
     if faults < 1:
-        raise BadRequest("faults is at least 1")
+        raise BadRequest("faults must be at least 1")
     return {
         "ok": True,
         "rehearsal": await daemon.children.call(
@@ -78,7 +79,7 @@ async def rehearse(call: Call, faults: int) -> Answer:
 def _group(call: Call, name: str) -> Group:
     groups = call.daemon.settlement.cluster.groups
     if name not in groups:
-        raise UnknownGroup(f"there is no group {name}", "sundog status lists the groups")
+        raise UnknownGroup(f"there is no group {name}", "see 'sundog group list'")
     return groups[name]
 
 

@@ -1,4 +1,4 @@
-"""Operations that look back: the log of all hosts, incidents, and the moves of a group."""
+"""Operations that read the past: the merged journal of all nodes, incidents, outages, and the timeline of a group."""
 
 import asyncio
 import os
@@ -14,10 +14,10 @@ from sundog.incident import clocks, entries
 from sundog.incident.entries import MOST_LINES, Choice
 from sundog.journal.writer import Entry
 
-#: Entries of all hosts together that the coordinator merges for one answer.
+#: The limit on the entries of all nodes that the coordinator merges for one reply.
 MOST_MERGED = 30000
 MOST_NAMES = 500
-#: A host that is not in the cluster is most likely off.
+#: A node that has not joined the cluster is most likely off, so it gets a shorter timeout.
 _MEMBER_S = 8.0
 _ABSENT_S = 1.0
 _ASKED_OF_OUTAGES = 3
@@ -59,10 +59,10 @@ async def journal(
     behind_s = min(clock - time.time(), clocks.LARGEST_STEP_S)
     if choice.since and behind_s > entries.OTHER_CLOCK_S:
         choice = replace(choice, since=clocks.time_of(clocks.seconds(choice.since) - behind_s))
-    answer = await _gathered(call, lines, choice, after, here, cursors)
+    reply = await _gathered(call, lines, choice, after, here, cursors)
     if advice:
-        answer["entries"] = [entries.advised(entry) for entry in answer["entries"]]
-    return answer
+        reply["entries"] = [entries.advised(entry) for entry in reply["entries"]]
+    return reply
 
 
 async def incidents(call: Call, lines: int, id: str, group: str, planned: bool) -> Answer:
@@ -86,57 +86,67 @@ async def history_fetch(call: Call, node: str) -> Answer:
 
 
 async def outages(call: Call, here: bool) -> Answer:
-    """If the history lacks an outage, take the highest figures of a few nodes, which may run an earlier version."""
-    own = await call.daemon.children.call("sundog.incident.outages:outages", folder=_folder(call))
-    sums = own["outages"]
+    """Return the outage totals of the groups.
+
+    If the history has gaps, take the highest figures of a few other nodes, which may run an earlier version.
+    """
+    local = await call.daemon.children.call("sundog.incident.outages:outages", folder=_folder(call))
+    sums = local["outages"]
     peers = call.daemon.peers
-    asked = list(peers.up())[:_ASKED_OF_OUTAGES] if own["gaps"] and not here else []
-    for answer in (await peers.ask_all({"op": "outages", "here": True}, asked, _MEMBER_S / 2)).values():
-        for window, groups in answer.get("outages", {}).items():
-            for group, theirs in groups.items():
-                mine = sums.setdefault(window, {}).setdefault(group, {})
-                mine.update({key: max(figure, mine.get(key, 0)) for key, figure in theirs.items()})
+    queried = list(peers.up())[:_ASKED_OF_OUTAGES] if local["gaps"] and not here else []
+    for reply in (await peers.ask_all({"op": "outages", "here": True}, queried, _MEMBER_S / 2)).values():
+        for window, groups in reply.get("outages", {}).items():
+            for group, peer_totals in groups.items():
+                totals = sums.setdefault(window, {}).setdefault(group, {})
+                totals.update({key: max(figure, totals.get(key, 0)) for key, figure in peer_totals.items()})
     return {"ok": True, "outages": sums}
 
 
 async def timeline(call: Call, group: str, moves: int, here: bool) -> Answer:
-    """Moves that the history lacks are taken from a few other nodes, which may run an earlier version."""
+    """Return the failovers and switchovers of a group.
+
+    If the history has gaps, the missing ones are taken from a few other nodes, which may run an earlier version.
+    """
     _bounded("moves", moves, 1, 1000)
     codes = ("GROUP-ONLINE", "GROUP-STOPPED", "GROUP-ANSWERS")
-    told, _ = await asyncio.gather(
+    merged, _ = await asyncio.gather(
         _gathered(call, 5 * moves, Choice((group,), codes=codes), {}, False), call.daemon.history.catch_up()
     )
-    found = await call.daemon.children.call(
-        f"{_QUERIES}:timeline", folder=_folder(call), group=group, count=moves, foreign=told["entries"]
+    result = await call.daemon.children.call(
+        f"{_QUERIES}:timeline", folder=_folder(call), group=group, count=moves, foreign=merged["entries"]
     )
-    known = found["moves"]
+    all_moves = result["moves"]
     peers = call.daemon.peers
-    asked = list(peers.up())[:_ASKED_OF_OUTAGES] if found["gaps"] and not here else []
+    queried = list(peers.up())[:_ASKED_OF_OUTAGES] if result["gaps"] and not here else []
     request = {"op": "timeline", "group": group, "moves": moves, "here": True}
-    for answer in (await peers.ask_all(request, asked, _MEMBER_S / 2)).values():
-        known = with_missed(known, answer.get("moves", []))
+    for reply in (await peers.ask_all(request, queried, _MEMBER_S / 2)).values():
+        all_moves = with_missed(all_moves, reply.get("moves", []))
     return {
         "ok": True,
         "group": group,
-        "moves": known[-moves:],
-        "missing": told["missing"],
-        "skipped": found["skipped"],
+        "moves": all_moves[-moves:],
+        "missing": merged["missing"],
+        "skipped": result["skipped"],
     }
 
 
-def with_missed(own: list[Answer], theirs: list[Answer]) -> list[Answer]:
-    """Moves by time. Hosts see one move begin at different times, so it is known by its target and last decision."""
+def with_missed(local: list[Answer], theirs: list[Answer]) -> list[Answer]:
+    """Merge two lists of moves, ordered by time.
 
-    def decided(move: Answer) -> float:
-        return float(move["begin"] + max(one["at_s"] for one in move["phases"] if one["kind"] != "first answer"))
+    Nodes see the same move begin at different times, so a move is identified by its target and the time of its last
+    decision.
+    """
 
-    seen = [(move["to"], decided(move)) for move in own]
+    def decided_at(move: Answer) -> float:
+        return float(move["begin"] + max(phase["at_s"] for phase in move["phases"] if phase["kind"] != "first answer"))
+
+    seen = [(move["to"], decided_at(move)) for move in local]
     missed = [
         move
-        for move, at in zip(theirs, map(decided, theirs))
-        if not any(target == move["to"] and abs(at - mine) < _SKEW_S for target, mine in seen)
+        for move, at in zip(theirs, map(decided_at, theirs))
+        if not any(target == move["to"] and abs(at - local_at) < _SKEW_S for target, local_at in seen)
     ]
-    return sorted([*own, *missed], key=lambda move: move["begin"])
+    return sorted([*local, *missed], key=lambda move: move["begin"])
 
 
 async def _gathered(
@@ -146,56 +156,66 @@ async def _gathered(
     others, up = ([], []) if here else (peers.others(), peers.up())
     each = min(lines, MOST_MERGED // (len(others) + 1))
     request = {**choice.request(each), "after": after, "cursors": dict(cursors), "clock": time.time(), "here": True}
-    own, members, absent = await asyncio.gather(
+    local, members, absent = await asyncio.gather(
         _own(call, each, choice, after, cursors),
         peers.ask_all(request, up, _MEMBER_S),
         peers.ask_all(request, [node for node in others if node not in up], _ABSENT_S),
     )
-    return own if here else entries.of_cluster({peers.name: own, **members, **absent}, lines, each)
+    return local if here else entries.of_cluster({peers.name: local, **members, **absent}, lines, each)
 
 
 async def _own(call: Call, lines: int, choice: Choice, after: dict[str, str], cursors: Mapping[str, str]) -> Answer:
-    """This host's entries, and the last words of others. The files are read only if memory does not reach back."""
+    """Return this node's entries, and the final log lines that it has received from other nodes.
+
+    The files are read only if the entries in memory do not reach back far enough.
+    """
     daemon = call.daemon
     journal = call.daemon.journal
     recent = journal.last(entries.RECENT)
-    kept = daemon.last_words.kept()
+    final_lines = daemon.last_words.kept()
     cursor = journal.cursor()
     is_following = bool(after or cursors)
     if daemon.name in cursors:
-        seen = journal.seq_at(cursors[daemon.name])
-        recent, kept = ([entry for entry in found if clocks.seq_of(entry) > seen] for found in (recent, kept))
+        last_seq = journal.seq_at(cursors[daemon.name])
+        recent, final_lines = (
+            [entry for entry in selected if clocks.seq_of(entry) > last_seq] for selected in (recent, final_lines)
+        )
         choice = replace(choice, since="")
     else:
         recent = [entry for entry in recent if entry["time"] >= after.get(daemon.name, "")]
-        kept = [entry for entry in kept if entry["time"] >= after.get(entry["host"], "")]
-    found: list[entries.Entry] = []
+        final_lines = [entry for entry in final_lines if entry["time"] >= after.get(entry["host"], "")]
+    selected: list[entries.Entry] = []
     if not choice.hosts or daemon.name in choice.hosts:
-        own = replace(choice, hosts=())
-        found = own.last(recent, lines)
-        # A follower asks every second, so memory has all that is new to it.
-        if len(found) < lines and not is_following and journal.has_older() and not _begins_before(recent, own.since):
+        local = replace(choice, hosts=())
+        selected = local.last(recent, lines)
+        # A follower asks every second, so all entries that are new to it are in memory.
+        if (
+            len(selected) < lines
+            and not is_following
+            and journal.has_older()
+            and not _begins_before(recent, local.since)
+        ):
             try:
-                found = (
+                selected = (
                     await daemon.children.call(
-                        f"{_QUERIES}:journal", path=journal.path, lines=lines, choice=asdict(own)
+                        f"{_QUERIES}:journal", path=journal.path, lines=lines, choice=asdict(local)
                     )
                 )["entries"]
             except SundogError as error:
                 return error.answer()
-    both = [*choice.last(kept, lines), *({"host": daemon.name, **entry} for entry in found)]
+    both = [*choice.last(final_lines, lines), *({"host": daemon.name, **entry} for entry in selected)]
     both = list(filter(replace(choice, since="").fits, both))
-    answer = {"ok": True, "entries": both, "clock": time.time(), "at": time.monotonic()}
+    reply = {"ok": True, "entries": both, "clock": time.time(), "at": time.monotonic()}
     return {
-        **answer,
-        "entries": entries.of_cluster({daemon.name: answer}, lines, lines)["entries"],
+        **reply,
+        "entries": entries.of_cluster({daemon.name: reply}, lines, lines)["entries"],
         "missing": {},
         "cursors": {daemon.name: cursor},
     }
 
 
 def _begins_before(recent: list[Entry], since: str) -> bool:
-    """Is nothing older than these entries wanted? Before them the clock may have been a day ahead."""
+    """Return whether these entries reach back beyond `since`. The clock may have been a day ahead before them."""
     return bool(recent) and clocks.seconds(recent[0]["time"]) + clocks.LARGEST_STEP_S < clocks.seconds(since)
 
 
@@ -205,9 +225,9 @@ def _names(text: str) -> list[str]:
     return [name.strip() for name in text.split(",") if name.strip()]
 
 
-def _bounded(word: str, number: int, least: int, most: int) -> None:
-    if not least <= number <= most:
-        raise BadRequest(f"{word} is from {least} to {most}")
+def _bounded(name: str, number: int, minimum: int, maximum: int) -> None:
+    if not minimum <= number <= maximum:
+        raise BadRequest(f"{name} must be from {minimum} to {maximum}")
 
 
 def _folder(call: Call) -> str:

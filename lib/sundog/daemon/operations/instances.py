@@ -1,4 +1,4 @@
-"""A group's SMF instances on each of its hosts, with what `svcs -x` says of them."""
+"""The operation that lists a group's SMF instances on each of its nodes, with the explanation of `svcs -x`."""
 
 from functools import partial
 
@@ -11,32 +11,32 @@ from sundog.solaris.smf import DISABLED
 
 async def instances(call: Call, group: str, here: bool) -> Answer:
     daemon = call.daemon
-    found = daemon.settlement.cluster.groups.get(group)
-    if found is None:
-        raise UnknownGroup(f"there is no group {group}", "sundog status lists the groups")
+    configured = daemon.settlement.cluster.groups.get(group)
+    if configured is None:
+        raise UnknownGroup(f"there is no group {group}", "see 'sundog group list'")
     entry = daemon.node.ledger.groups.get(group)
-    hosts = [daemon.name] if here else [*found.nodes, *([entry.owner] if entry and entry.owner else [])]
+    hosts = [daemon.name] if here else [*configured.nodes, *([entry.owner] if entry and entry.owner else [])]
     states = daemon.execution.states(group)
-    ill = {name: one["said"] for name, one in daemon.watched.told(found).items() if one["state"] == "bad"}
-    # A standby's instances are all disabled, so an open page costs it no process.
-    fmris = [one.instance(group) for one in found.resources if states.get(one.name, DISABLED) != DISABLED]
+    unhealthy = {name: item["said"] for name, item in daemon.watched.told(configured).items() if item["state"] == "bad"}
+    # All instances on a standby are disabled, so an open console page starts no process there.
+    fmris = [item.instance(group) for item in configured.resources if states.get(item.name, DISABLED) != DISABLED]
     try:
         explanation = await in_thread(daemon.loop, partial(daemon.execution.smf.explanation, fmris)) if fmris else ""
     except SundogError as error:
         explanation = str(error)
-    told = {daemon.name: {"resources": states, "ill": ill, "explanation": explanation}}
-    answers = await daemon.peers.ask_all(
+    by_node = {daemon.name: {"resources": states, "ill": unhealthy, "explanation": explanation}}
+    replies = await daemon.peers.ask_all(
         {"op": "instances", "group": group, "here": True}, nodes=[node for node in daemon.peers.up() if node in hosts]
     )
-    for answer in answers.values():
-        told.update(answer.get("instances", {}))
+    for reply in replies.values():
+        by_node.update(reply.get("instances", {}))
     return {
         "ok": True,
-        "instances": {node: told[node] for node in hosts if node in told},
+        "instances": {node: by_node[node] for node in hosts if node in by_node},
         "missing": {
-            node: answers.get(node, {}).get("error", "it is not in the cluster now")
+            node: replies.get(node, {}).get("error", "it is not in the cluster now")
             for node in hosts
-            if node not in told
+            if node not in by_node
         },
     }
 

@@ -1,4 +1,4 @@
-"""Operations that show the cluster and change nothing."""
+"""Operations that show the state of the cluster and change nothing."""
 
 import json
 from contextlib import nullcontext
@@ -30,16 +30,16 @@ async def standbys(call: Call) -> Answer:
 
 
 async def watch(call: Call) -> None:
-    """A status line now and at every change that is more than the passing of time."""
+    """Send the status now, and again at every change other than the passing of time."""
     last: Optional[str] = None
     with call.control.watching(call) as changed:
         while True:
             with call.control.looking():
-                now = call.daemon.status()
-                essence = _essence(now)
-            if essence != last:
-                last = essence
-                await call.say({"ok": True, "status": now})
+                current = call.daemon.status()
+                comparable = _essence(current)
+            if comparable != last:
+                last = comparable
+                await call.say({"ok": True, "status": current})
             await call.unless_gone(changed.wait())
             await call.control.pace(call)
             changed.clear()
@@ -62,25 +62,25 @@ async def log(call: Call, lines: int, follow: bool) -> Answer:
 
 
 def _essence(status: ClusterStatus) -> str:
-    """The status without what changes by the mere passing of time."""
-    kept = {key: value for key, value in status.items() if key not in ("lease_s", "counters", "reports")}
-    kept["problems"] = [_ageless(one) for one in status.get("problems", ())]
-    kept["nodes"] = _without("since_s", status["nodes"])
-    kept["groups"] = _ageless(status["groups"])
-    kept["monitors"] = _ageless(status.get("monitors"))
-    kept["arbiter"] = {**status["arbiter"], "targets": _without("answered_s", status["arbiter"].get("targets", {}))}
-    return json.dumps(kept, sort_keys=True)
+    """Return the status as JSON, without the fields that change only because time passes."""
+    stable = {key: value for key, value in status.items() if key not in ("lease_s", "counters", "reports")}
+    stable["problems"] = [_ageless(problem) for problem in status.get("problems", ())]
+    stable["nodes"] = _without("since_s", status["nodes"])
+    stable["groups"] = _ageless(status["groups"])
+    stable["monitors"] = _ageless(status.get("monitors"))
+    stable["arbiter"] = {**status["arbiter"], "targets": _without("answered_s", status["arbiter"].get("targets", {}))}
+    return json.dumps(stable, sort_keys=True)
 
 
-def _ageless(told: Any) -> Any:
-    """All of it but the ages, however deep they stand."""
-    if not isinstance(told, dict):
-        return told
-    return {key: _ageless(value) for key, value in told.items() if key not in ("since_s", "for_s", "age_s")}
+def _ageless(data: Any) -> Any:
+    """Return the value without its age fields, at any depth."""
+    if not isinstance(data, dict):
+        return data
+    return {key: _ageless(value) for key, value in data.items() if key not in ("since_s", "for_s", "age_s")}
 
 
-def _without(age: str, rows: Mapping[str, Mapping[str, Any]]) -> dict[str, Answer]:
-    return {name: {key: value for key, value in row.items() if key != age} for name, row in rows.items()}
+def _without(field: str, rows: Mapping[str, Mapping[str, Any]]) -> dict[str, Answer]:
+    return {name: {key: value for key, value in row.items() if key != field} for name, row in rows.items()}
 
 
 HANDLERS = {

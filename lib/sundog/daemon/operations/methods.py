@@ -1,4 +1,4 @@
-"""Operations of SMF methods and of the monitor."""
+"""Operations that SMF methods and monitord use."""
 
 import asyncio
 from typing import Any
@@ -33,12 +33,14 @@ async def outcome(
         call.daemon.identified(group, known)
     if ok and method == "start":
         await call.daemon.record_devices(group, fmri)
-    again = call.daemon.outcome(fmri, group, method, ok, f"{error}; {remedy}" if error and remedy else error, refused)
-    return {"ok": True, **({"again": False} if again is False else {})}
+    may_retry = call.daemon.outcome(
+        fmri, group, method, ok, f"{error}; {remedy}" if error and remedy else error, refused
+    )
+    return {"ok": True, **({"again": False} if may_retry is False else {})}
 
 
 async def watched(call: Call) -> None:
-    """What the monitor is to look at, now and at every change."""
+    """Send monitord the health checks that it must run, now and at every change."""
     changed = asyncio.Event()
     with call.daemon.watched.by(changed):
         while True:
@@ -54,7 +56,7 @@ async def found(call: Call, group: str, epoch: int, resource: str, failing_s: fl
 
 
 async def network(call: Call) -> Answer:
-    """The monitor has heard of an address that has gone, or of a link that has changed."""
+    """Handle monitord's report that an address has gone or that a datalink has changed."""
     call.daemon.network_changed()
     return {"ok": True}
 

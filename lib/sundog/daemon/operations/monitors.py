@@ -1,4 +1,7 @@
-"""Operations on monitors: their verdicts, their stored answers, a test, and freezing. A host's own have no group."""
+"""Operations on monitors: their health states, their stored results, tests and suspension.
+
+A host monitor has "" as its group.
+"""
 
 import asyncio
 import math
@@ -30,62 +33,64 @@ LISTED_WITHIN_S = 5.0
 def _configured(call: Call, group: str) -> Sequence[Monitor]:
     cluster = call.daemon.settlement.cluster
     if group and group not in cluster.groups:
-        raise UnknownGroup(f"there is no group {quoted(group)}", "sundog status lists the groups")
+        raise UnknownGroup(f"there is no group {quoted(group)}", "see 'sundog group list'")
     return cluster.groups[group].monitors if group else cluster.monitors
 
 
 def _monitor(call: Call, group: str, name: str) -> Monitor:
-    found = next((one for one in _configured(call, group) if one.name == name), None)
-    if found is None:
+    configured = next((monitor for monitor in _configured(call, group) if monitor.name == name), None)
+    if configured is None:
         raise BadRequest(
             f"{f'group {group}' if group else 'the host'} has no monitor {quoted(name)}",
-            "sundog monitor list shows all",
+            "see 'sundog monitor list'",
         )
-    return found
+    return configured
 
 
-def _bounded(name: str, value: float, least: float, most: float) -> None:
-    if not least <= value <= most:
-        raise BadRequest(f"{name} is out of bounds", f"give {least:.0f} to {most:.0f}")
+def _bounded(name: str, value: float, minimum: float, maximum: float) -> None:
+    if not minimum <= value <= maximum:
+        raise BadRequest(f"{name} is out of range", f"use a value from {minimum:.0f} to {maximum:.0f}")
 
 
 async def _gathered(
-    call: Call, own: Awaitable[Answer], nodes: Iterable[str], wait_s: float, **request: Any
+    call: Call, local: Awaitable[Answer], nodes: Iterable[str], wait_s: float, **request: Any
 ) -> tuple[dict[str, Answer], dict[str, str]]:
-    """This host's answer and those of `nodes`, by host; and why some gave none."""
+    """Return the replies of this node and of `nodes`, and the error of each node that gave none."""
     daemon = call.daemon
-    others = [one for one in nodes if one != daemon.name]
+    others = [item for item in nodes if item != daemon.name]
     up = daemon.peers.up()
-    mine, theirs = await asyncio.gather(
-        own,
-        daemon.peers.ask_all({**request, "here": True}, nodes=[one for one in others if one in up], within_s=wait_s),
+    local_reply, peer_replies = await asyncio.gather(
+        local,
+        daemon.peers.ask_all({**request, "here": True}, nodes=[item for item in others if item in up], within_s=wait_s),
     )
-    answers = {daemon.name: mine, **{node: one for node, one in theirs.items() if one.get("ok")}}
-    return answers, {
-        node: str(theirs.get(node, {}).get("error", "it is down")) for node in others if node not in answers
+    replies = {daemon.name: local_reply, **{node: item for node, item in peer_replies.items() if item.get("ok")}}
+    return replies, {
+        node: str(peer_replies.get(node, {}).get("error", "it is down")) for node in others if node not in replies
     }
 
 
 async def _rows(call: Call, only: str) -> Answer:
-    """Every monitor as this host knows it."""
+    """Return a row for every monitor, as this node knows it."""
     daemon = call.daemon
     rows = []
     groups = daemon.settlement.cluster.groups
     for group in [only] if only else [*groups, ""]:
-        told = daemon.watched.answers(groups[group]) if group else daemon.watched.of_host()
-        frozen = upkeep.parts(daemon.node.ledger.upkeep, group)
-        for one in (one for one in _configured(call, group) if one.name in told):
-            runs = told[one.name]["state"] != OFF
-            took_s, slowest_s = (daemon.watched.timings if runs else {}).get(f"{group}.{one.name}", (None, None))
+        states = daemon.watched.answers(groups[group]) if group else daemon.watched.of_host()
+        suspended = upkeep.parts(daemon.node.ledger.upkeep, group)
+        for monitor in (monitor for monitor in _configured(call, group) if monitor.name in states):
+            is_running = states[monitor.name]["state"] != OFF
+            took_s, slowest_s = (daemon.watched.timings if is_running else {}).get(
+                f"{group}.{monitor.name}", (None, None)
+            )
             rows.append(
                 {
                     "group": group,
-                    "monitor": one.name,
+                    "monitor": monitor.name,
                     "resource": "",
-                    **told[one.name],
-                    "node": daemon.name if runs else None,
-                    "frozen": one.name in frozen,
-                    "within_s": one.watch.within_s,
+                    **states[monitor.name],
+                    "node": daemon.name if is_running else None,
+                    "frozen": monitor.name in suspended,
+                    "within_s": monitor.watch.within_s,
                     "took_s": took_s,
                     "slowest_s": slowest_s,
                 }
@@ -104,16 +109,16 @@ async def monitors(call: Call, group: str, here: bool) -> Answer:
         if entry.owner and group in ("", name) and name in cluster.groups and cluster.groups[name].monitors
     }
     nodes = cluster.nodes if cluster.monitors and not group else set(owners.values())
-    answers, unreached = await _gathered(call, _rows(call, group), nodes, LISTED_WITHIN_S, op="monitors", group=group)
+    replies, unreached = await _gathered(call, _rows(call, group), nodes, LISTED_WITHIN_S, op="monitors", group=group)
     rows = {
         (row["group"] or node, bool(row["group"]), row["monitor"]): row
-        for node, answer in answers.items()
-        for row in answer["monitors"]
+        for node, reply in replies.items()
+        for row in reply["monitors"]
     }
     for row in (row for row in rows.values() if row["node"] is None):
         owner = owners.get(row["group"])
         row.update(
-            {"state": UNKNOWN, "said": f"{owner} does not answer"}
+            {"state": UNKNOWN, "said": f"{owner} does not respond"}
             if owner in unreached
             else {"said": f"{row['group']} is not online"}
         )
@@ -121,11 +126,11 @@ async def monitors(call: Call, group: str, here: bool) -> Answer:
 
 
 def _stored(call: Call, group: str, monitor: Monitor, since_s: int) -> dict[str, Any]:
-    """Where its answers are, as monitord/query.py takes it."""
+    """Return the location of the monitor's stored results, as arguments for monitord/query.py."""
     _bounded("since_s", since_s, 1, YEAR_S)
     if monitor.members:
         raise BadRequest(
-            f"{monitor.name} only combines other monitors, and has no answers of its own",
+            f"{monitor.name} only combines other monitors, and has no check results of its own",
             f"ask for {' or '.join(monitor.members)}",
         )
     return {
@@ -141,11 +146,11 @@ def _hosts(call: Call, group: str) -> tuple[str, ...]:
 
 
 async def monitor_answers(call: Call, group: str, monitor: str, since_s: int, points: int, here: bool) -> Answer:
-    found = _monitor(call, group, monitor)
-    stored = _stored(call, group, found, since_s)
+    configured = _monitor(call, group, monitor)
+    stored = _stored(call, group, configured, since_s)
     _bounded("points", points, 1, MOST_POINTS)
     step_s = math.ceil(since_s / points)
-    answers, unreached = await _gathered(
+    replies, unreached = await _gathered(
         call,
         call.daemon.queries.run("answers", **stored, step_s=step_s),
         () if here else _hosts(call, group),
@@ -156,37 +161,37 @@ async def monitor_answers(call: Call, group: str, monitor: str, since_s: int, po
         since_s=since_s,
         points=points,
     )
-    every = [{**one, "node": node} for node, answer in answers.items() for one in answer["points"]]
+    all_points = [{**point, "node": node} for node, reply in replies.items() for point in reply["points"]]
     return {
         "ok": True,
-        "within_s": found.watch.within_s,
+        "within_s": configured.watch.within_s,
         "step_s": step_s,
         "unreached": unreached,
-        "points": sorted(every, key=lambda one: one["time"]),
+        "points": sorted(all_points, key=lambda point: point["time"]),
     }
 
 
 async def monitor_replay(
     call: Call, group: str, monitor: str, within_s: float, tries: int, since_s: int, here: bool
 ) -> Answer:
-    found = _monitor(call, group, monitor)
+    configured = _monitor(call, group, monitor)
     hosts = _hosts(call, group)
     steps_window_s = call.daemon.settlement.cluster.recovery.window_s
-    within_s = within_s or found.watch.within_s
-    tries = tries or found.tries
+    within_s = within_s or configured.watch.within_s
+    tries = tries or configured.tries
     _bounded("within_s", within_s, Within.least_s, Within.most_s)
     _bounded("tries", tries, 1, MOST_TRIES)
-    settings = [(found.watch.within_s, found.tries), (within_s, tries)]
-    own = call.daemon.queries.run("replayed", **_stored(call, group, found, since_s), settings=settings)
+    settings = [(configured.watch.within_s, configured.tries), (within_s, tries)]
+    local = call.daemon.queries.run("replayed", **_stored(call, group, configured, since_s), settings=settings)
     if here:
-        return {"ok": True, **await own}
-    acting, alone = replay.acting(found, _configured(call, group))
+        return {"ok": True, **await local}
+    acting, alone = replay.acting(configured, _configured(call, group))
     steps = acting.steps if group and len(hosts) > 1 else replace(acting.steps, moves=0)
     if not group and not steps.script:
         steps = replace(steps, restarts=0)
-    answers, unreached = await _gathered(
+    replies, unreached = await _gathered(
         call,
-        own,
+        local,
         hosts,
         SPARE_S,
         op="monitor-replay",
@@ -202,23 +207,23 @@ async def monitor_replay(
             "tries": count,
             "failures": replay.actions(
                 (
-                    replay.Failure(*one)._replace(node=node)
-                    for node, answer in answers.items()
-                    for one in answer["failures"][at]
+                    replay.Failure(*item)._replace(node=node)
+                    for node, reply in replies.items()
+                    for item in reply["failures"][index]
                 ),
                 steps,
                 steps_window_s,
                 "" if alone else acting.name,
             ),
         }
-        for at, (limit_s, count) in enumerate(settings)
+        for index, (limit_s, count) in enumerate(settings)
     )
     return {
         "ok": True,
-        "answers": sum(one["answers"] for one in answers.values()),
+        "answers": sum(item["answers"] for item in replies.values()),
         "unreached": unreached,
-        "first": min((one["first"] for one in answers.values() if one["first"]), default=None),
-        "slowest_s": max(one["slowest_s"] for one in answers.values()),
+        "first": min((item["first"] for item in replies.values() if item["first"]), default=None),
+        "slowest_s": max(item["slowest_s"] for item in replies.values()),
         "present": present,
         "proposed": proposed,
     }
@@ -226,12 +231,12 @@ async def monitor_replay(
 
 async def monitor_test(call: Call, group: str, monitor: str, node: str, standby: bool) -> Answer:
     daemon = call.daemon
-    found = _monitor(call, group, monitor)
+    configured = _monitor(call, group, monitor)
     if standby:
-        if not found.compared:
-            raise BadRequest(f"a monitor of type {found.type} is not compared with standbys")
-        return {"ok": True, **await daemon.queries.test(replace(found, zone=""))}
-    asked = [_monitor(call, group, name) for name in found.members] or [found]
+        if not configured.compared:
+            raise BadRequest(f"a monitor of type {configured.type} is not compared with standbys")
+        return {"ok": True, **await daemon.queries.test(replace(configured, zone=""))}
+    members = [_monitor(call, group, name) for name in configured.members] or [configured]
     if node and node not in _hosts(call, group):
         raise BadRequest(f"{monitor} does not run on {quoted(node)}", f"name one of {', '.join(_hosts(call, group))}")
     entry = daemon.node.ledger.groups.get(group)
@@ -240,10 +245,16 @@ async def monitor_test(call: Call, group: str, monitor: str, node: str, standby:
         return await daemon.peers.ask(
             node,
             {"op": "monitor-test", "group": group, "monitor": monitor, "node": node},
-            within_s=max(one.watch.within_s for one in asked) + SPARE_S,
+            within_s=max(member.watch.within_s for member in members) + SPARE_S,
         )
-    answers = await asyncio.gather(*(daemon.queries.test(one, daemon.watched.is_verified(group, one)) for one in asked))
-    return {"ok": True, "node": node, **trial.outcome(found, {one.name: said for one, said in zip(asked, answers)})}
+    replies = await asyncio.gather(
+        *(daemon.queries.test(member, daemon.watched.is_verified(group, member)) for member in members)
+    )
+    return {
+        "ok": True,
+        "node": node,
+        **trial.outcome(configured, {member.name: result for member, result in zip(members, replies)}),
+    }
 
 
 async def freeze(call: Call, request: str, group: str, name: str, reason: str, for_s: int, by: str) -> Answer:
@@ -252,7 +263,7 @@ async def freeze(call: Call, request: str, group: str, name: str, reason: str, f
         raise BadRequest(f"{f'group {group}' if group else 'the host'} has no resource or monitor {quoted(name)}")
     _bounded("for_s", for_s, request == "suspend", YEAR_S)
     if request == "suspend" and not one_line(reason):
-        raise BadRequest("the reason is missing", "say why, for those who read the status meanwhile")
+        raise BadRequest("the reason is missing", "give a reason, which the status shows during the suspension")
     call.asked(by, f"{request} {upkeep.subject(upkeep.key(f'{group}.{name}'))}", group)
     now = int(time.time())
     entry = upkeep.Upkeep(one_line(reason), one_line(by) or "a program", now, now + for_s)
@@ -260,10 +271,10 @@ async def freeze(call: Call, request: str, group: str, name: str, reason: str, f
         await call.daemon.check_strays_before(request, group)
     if request == "resume":
         return await call.daemon.request(EndMaintenance(f"{group}.{name}", record=entry))
-    answer = await call.daemon.request(BeginMaintenance(entry, f"{group}.{name}"))
+    reply = await call.daemon.request(BeginMaintenance(entry, f"{group}.{name}"))
     if group:
         await await_owners(call.daemon, f"{group}.{name}")
-    return answer
+    return reply
 
 
 async def timings(call: Call, took: dict[str, str]) -> Answer:
@@ -271,7 +282,7 @@ async def timings(call: Call, took: dict[str, str]) -> Answer:
         pairs = {name: text.split() for name, text in took.items()}
         call.daemon.watched.timings = {name: (float(last), float(slowest)) for name, (last, slowest) in pairs.items()}
     except ValueError:
-        raise BadRequest("took has two numbers for each monitor") from None
+        raise BadRequest("took must have two numbers for each monitor") from None
     return {"ok": True}
 
 

@@ -1,4 +1,4 @@
-"""The replacement of a node by a reinstalled host."""
+"""The operation that replaces a node with a reinstalled host."""
 
 import asyncio
 
@@ -27,19 +27,19 @@ async def replace_node(call: Call, node: str, dry_run: bool, by: str, comment: s
                 f"the leader, {daemon.node.leader}, runs an earlier version of Sundog, which cannot replace a node",
                 "upgrade it first",
             )
-        answer = await daemon.request(ReplaceNode(node, version, dry_run))
+        reply = await daemon.request(ReplaceNode(node, version, dry_run))
     except SundogError as error:
         if daemon.node.leader is None:
             error.remedy = "a replacement needs quorum; if the other votes are lost too, see 'sundog quorum force'"
         raise
     if dry_run:
-        return {**answer, "version": version}
-    until = daemon.loop.time() + _LEARNS_WITHIN_S
-    while daemon.node.ledger.config_version == version and daemon.loop.time() < until:
+        return {**reply, "version": version}
+    deadline = daemon.loop.time() + _LEARNS_WITHIN_S
+    while daemon.node.ledger.config_version == version and daemon.loop.time() < deadline:
         await asyncio.sleep(_LOOK_S)
     await versions.record(daemon, version + 1, daemon.settlement.cluster.digest, f"node replaced: {node}", origin)
     await daemon.settlement.remember()
-    return {**answer, "version": version + 1}
+    return {**reply, "version": version + 1}
 
 
 HANDLERS = {"node-replace": replace_node}

@@ -1,4 +1,7 @@
-"""Forecasts of placement. The leader says which nodes could take a group; the rest is worked out on this host."""
+"""Operations that forecast placement.
+
+The leader reports which nodes can run each group, and this node computes the rest.
+"""
 
 import asyncio
 
@@ -45,34 +48,34 @@ async def _nodes(call: Call) -> Nodes:
     daemon = call.daemon
     if daemon.node.leader is None:
         raise NotPermitted(
-            "no leader is known here, and only a leader knows which hosts could take a group",
+            "there is no leader, and only the leader knows which nodes can run a group",
             "see 'sundog status'; 'sundog simulate --config FILE' works without a cluster",
         )
     if daemon.node.ledger.format < formats.SECOND:
         raise NotPermitted(
-            "not every host has shown yet that its version of Sundog knows of forecasts", upkeep.TOO_EARLY[1]
+            "not every node is known to run a Sundog version that supports forecasts", upkeep.TOO_EARLY[1]
         )
-    found = await daemon.request(QueryFitness())
-    return Nodes(found["verdicts"], found["unfit"], held=upkeep.keeps(daemon.node.ledger, daemon.cluster.groups))
+    reply = await daemon.request(QueryFitness())
+    return Nodes(reply["verdicts"], reply["unfit"], held=upkeep.keeps(daemon.node.ledger, daemon.cluster.groups))
 
 
 async def _present(call: Call) -> outage.Present:
     daemon = call.daemon
-    holders = (await daemon.request(QueryQuorum()))["holders"]
+    responses = (await daemon.request(QueryQuorum()))["holders"]
     silent = (await daemon.request(QueryLinks()))["silent"]
-    named = daemon.node.ledger.voters
+    store_ids = daemon.node.ledger.voters
     answering = {
         name
-        for name, (age_s, life) in holders.items()
-        if age_s <= daemon.cluster.timing.timeout_s and named.get(name) == life
+        for name, (age_s, store_id) in responses.items()
+        if age_s <= daemon.cluster.timing.timeout_s and store_ids.get(name) == store_id
     }
-    if voters.ARBITER in named and daemon.pinger.state().get("reached"):
+    if voters.ARBITER in store_ids and daemon.pinger.state().get("reached"):
         answering.add(voters.ARBITER)
-    ways = ((node, *way.partition("/")) for node, ways in silent.items() for way in ways)
+    peer_links = ((node, *peer_link.partition("/")) for node, peer_links in silent.items() for peer_link in peer_links)
     return outage.Present(
         daemon.node.leader,
-        frozenset(named.keys() - answering),
-        frozenset((node, peer, link) for node, peer, _, link in ways),
+        frozenset(store_ids.keys() - answering),
+        frozenset((node, peer, link) for node, peer, _, link in peer_links),
     )
 
 

@@ -1,4 +1,4 @@
-"""Operations that bring evidence for the health model: from monitord, and from other nodes."""
+"""Operations that deliver evidence for the health model, from monitord and from other nodes."""
 
 from sundog.daemon.operations import Answer, Call
 

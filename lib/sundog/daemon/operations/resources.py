@@ -1,4 +1,4 @@
-"""Operations on single resources: their states as their owners see them, and a restart that an operator asks for."""
+"""Operations on single resources: list their states as their owners see them, and restart one for an operator."""
 
 import asyncio
 from dataclasses import replace
@@ -20,7 +20,7 @@ from sundog.daemon.loop import Daemon
 from sundog.daemon.operations import Answer, Call
 from sundog.errors import NotPermitted
 
-#: What the owner's answer may take beyond the wait itself.
+#: The time that the owner's reply may take in addition to the requested wait.
 _FORWARDING_S = 25.0
 _STOPPED = ("disabled", "offline", "maintenance")
 
@@ -29,28 +29,37 @@ async def resources(call: Call, group: str) -> Answer:
     daemon = call.daemon
     groups = [_group(daemon, group)] if group else list(daemon.settlement.cluster.groups.values())
     local = daemon.status()["groups"]
-    owners = {one.name: local[one.name]["owner"] for one in groups if local[one.name]["state"] != OFFLINE}
+    owners = {
+        configured.name: local[configured.name]["owner"]
+        for configured in groups
+        if local[configured.name]["state"] != OFFLINE
+    }
     others = {owner for owner in owners.values() if owner is not None} - {daemon.name}
-    answers = await daemon.peers.ask_all({"op": "status"}, nodes=others.intersection(daemon.peers.up()))
-    reported = {node: answer["status"]["groups"] for node, answer in answers.items() if answer.get("ok")}
-    unreached = {node: answers.get(node, {}).get("error", "it is down") for node in sorted(others - set(reported))}
+    replies = await daemon.peers.ask_all({"op": "status"}, nodes=others.intersection(daemon.peers.up()))
+    reported = {node: reply["status"]["groups"] for node, reply in replies.items() if reply.get("ok")}
+    unreached = {node: replies.get(node, {}).get("error", "it is down") for node in sorted(others - set(reported))}
     rows: list[Answer] = []
-    for one in groups:
-        owner = owners.get(one.name)
-        seen = reported.get(owner, {}).get(one.name, {}) if owner and owner in others else local[one.name]
-        rows += _rows(daemon, one, owner, seen)
+    for configured in groups:
+        owner = owners.get(configured.name)
+        group_status = (
+            reported.get(owner, {}).get(configured.name, {}) if owner and owner in others else local[configured.name]
+        )
+        rows += _rows(daemon, configured, owner, group_status)
     return {"ok": True, "resources": rows, "unreached": unreached}
 
 
-def _rows(daemon: Daemon, group: Group, owner: Optional[str], seen: Mapping[str, Any]) -> list[Answer]:
-    """`seen` is the group in its owner's status, and empty if the owner did not answer."""
+def _rows(daemon: Daemon, group: Group, owner: Optional[str], group_status: Mapping[str, Any]) -> list[Answer]:
+    """Return a row for each resource of the group, from its owner's status.
+
+    That is empty if the owner did not respond.
+    """
     entries = daemon.node.ledger.upkeep
     rows = []
     group_is_suspended = upkeep.suspended(entries, group.name) is not None
     suspended = upkeep.parts(entries, group.name)
     for resource in group.resources:
-        check = seen.get("watch", {}).get(resource.name, {}) if owner else {}
-        state = seen.get("resources", {}).get(resource.name, "unknown")
+        check = group_status.get("watch", {}).get(resource.name, {}) if owner else {}
+        state = group_status.get("resources", {}).get(resource.name, "unknown")
         if state in _STOPPED and check.get("state") == GOOD:
             check = {}  # That result is from before the stop.
         rows.append(
@@ -72,7 +81,7 @@ def _rows(daemon: Daemon, group: Group, owner: Optional[str], seen: Mapping[str,
 async def restart(call: Call, group: str, resource: str, wait_s: int, here: bool, by: str) -> Answer:
     daemon = call.daemon
     if not 0 <= wait_s <= LONGEST_RESTART_WAIT_S:
-        raise BadRequest(f"wait_s is from 0 to {LONGEST_RESTART_WAIT_S}")
+        raise BadRequest(f"wait_s must be from 0 to {LONGEST_RESTART_WAIT_S}")
     owner = _owner_for_restart(daemon, group, resource)
     if owner != daemon.name and not here:
         return await _forward(
@@ -82,24 +91,29 @@ async def restart(call: Call, group: str, resource: str, wait_s: int, here: bool
         )
     _must_be_idle_here(daemon, group, resource)
     affected = _affected(_group(daemon, group), resource)
-    obstacles = await preview.obstacles(daemon, affected)
-    if obstacles:
+    blockers = await preview.obstacles(daemon, affected)
+    if blockers:
         raise NotPermitted(
-            f"{group}.{resource} is in use, and was not restarted: {'; '.join(obstacles)}",
-            "end that use, then repeat the command",
+            f"{group}.{resource} is in use, and was not restarted: {'; '.join(blockers)}",
+            "end the blocking processes, then repeat the command",
         )
-    _must_be_idle_here(daemon, group, resource)  # The search for users has taken time.
+    _must_be_idle_here(daemon, group, resource)  # The search for blocking processes has taken time.
     call.asked(by, f"restart resource {group}.{resource}", group)
     epoch = daemon.node.ledger.groups[group].epoch
-    ended = daemon.asked_restarts.begin(group, epoch, resource, "an operator asked for it")
+    ended = daemon.asked_restarts.begin(group, epoch, resource, "requested by an operator")
     if wait_s:
         await asyncio.wait([ended], timeout=wait_s)
     failure = ended.result() if ended.done() else ""
-    result = "running" if not ended.done() else "failed" if failure else "done"
+    if not ended.done():
+        result = "running"
+    elif failure:
+        result = "failed"
+    else:
+        result = "done"
     return {
         "ok": True,
         "node": daemon.name,
-        "resources": [one.name for one in affected.resources],
+        "resources": [member.name for member in affected.resources],
         "result": result,
         "reason": failure,
     }
@@ -113,16 +127,16 @@ def _group(daemon: Daemon, name: str) -> Group:
 
 
 def _affected(group: Group, resource: str) -> Group:
-    """The group with only that resource and its dependents."""
+    """Return the group with only this resource and its dependents."""
     names = needing(group, resource)
-    return replace(group, resources=tuple(one for one in group.resources if one.name in names))
+    return replace(group, resources=tuple(member for member in group.resources if member.name in names))
 
 
 def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
-    """The node that runs the resource. Raises SundogError where the ledger forbids a restart."""
-    found = _group(daemon, group)
+    """Return the node that runs the resource. Raises SundogError if the ledger forbids a restart."""
+    configured = _group(daemon, group)
     ledger = daemon.node.ledger
-    if all(one.name != resource for one in found.resources):
+    if all(member.name != resource for member in configured.resources):
         raise BadRequest(f"group {group} has no resource {quoted(resource)}", f"see 'sundog resource list {group}'")
     if not daemon.node.leader:
         raise NotPermitted(
@@ -133,7 +147,7 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
         raise NotPermitted(f"group {group} is {entry.state}, not online", f"see 'sundog explain {group}'")
     if upkeep.suspended(ledger.upkeep, group) is not None:
         raise NotPermitted(f"group {group} is suspended", f"see 'sundog status {group}', and resume it first")
-    suspended = sorted(needing(found, resource).intersection(upkeep.parts(ledger.upkeep, group)))
+    suspended = sorted(needing(configured, resource).intersection(upkeep.parts(ledger.upkeep, group)))
     if suspended:
         raise NotPermitted(
             f"the restart would stop {group}.{suspended[0]}, which is suspended",
@@ -143,13 +157,13 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
 
 
 def _must_be_idle_here(daemon: Daemon, group: str, resource: str) -> None:
-    """Raises SundogError unless the group is online on this node with no start or stop under way."""
-    again = f"see 'sundog status {group}', then repeat the command"
+    """Raise SundogError unless the group is online on this node, with no start or stop in progress."""
+    remedy = f"see 'sundog status {group}', then repeat the command"
     if _owner_for_restart(daemon, group, resource) != daemon.name or daemon.leaving:
-        raise NotPermitted(f"group {group} is leaving {daemon.name}", again)
+        raise NotPermitted(f"group {group} is leaving {daemon.name}", remedy)
     track = daemon.execution.tracks.get(group)
     if track is None or track.phase != ACTIVE or daemon.asked_restarts.is_restarting(group):
-        raise NotPermitted(f"a resource of group {group} is starting or stopping", again)
+        raise NotPermitted(f"a resource of group {group} is starting or stopping", remedy)
 
 
 async def _forward(daemon: Daemon, owner: str, request: Answer) -> Answer:

@@ -1,4 +1,4 @@
-"""Operations on secrets. A value is in no answer and no journal entry."""
+"""Operations on secrets. No reply and no journal entry contains the value of a secret."""
 
 import json
 import time
@@ -9,7 +9,7 @@ from sundog.daemon.operations import Answer, Call, one_line
 from sundog.secret import named, values
 from sundog.secret.store import MISSING, REMOVED, Version, parse_updates, parse_versions
 
-#: The state of a secret on a node that has an older version, and on one that does not answer.
+#: The state of a secret on a node that has an older version of it, and on a node that does not respond.
 OUTDATED = "outdated"
 UNKNOWN = "unknown"
 
@@ -36,7 +36,7 @@ async def _change(call: Call, name: str, value: Optional[str], force: bool, dry_
     changed = False
     if not dry_run:
         call.asked(by, f"{'remove' if value is None else 'set'} secret {name}")
-        newest = max((own[name][0] for own in states.values() if name in own), default=None)
+        newest = max((node_states[name][0] for node_states in states.values() if name in node_states), default=None)
         changed = await secrets.call(secrets.store.change, name, value, one_line(by) or "a program", newest)
         errors = await secrets.send_to_all()
     up = daemon.members()
@@ -52,16 +52,16 @@ async def _change(call: Call, name: str, value: Optional[str], force: bool, dry_
 
 
 async def _states_of_all(call: Call) -> tuple[dict[str, States], dict[str, str]]:
-    """The secrets of each node that answers, and why the others do not."""
+    """Return the secrets of each node that responds, and the error of each other node."""
     daemon = call.daemon
     states = {daemon.name: await daemon.secrets.call(daemon.secrets.store.states)}
     unreached = {}
-    for node, answer in (await daemon.peers.ask_all({"op": "secret-offer", "versions": "{}"})).items():
-        if answer["ok"]:
-            versions = parse_versions({name: pair[0] for name, pair in answer["states"].items()})
-            states[node] = {name: (version, answer["states"][name][1]) for name, version in versions.items()}
+    for node, reply in (await daemon.peers.ask_all({"op": "secret-offer", "versions": "{}"})).items():
+        if reply["ok"]:
+            versions = parse_versions({name: pair[0] for name, pair in reply["states"].items()})
+            states[node] = {name: (version, reply["states"][name][1]) for name, version in versions.items()}
         else:
-            unreached[node] = answer["error"]
+            unreached[node] = reply["error"]
     return states, unreached
 
 
@@ -71,8 +71,8 @@ async def list_secrets(call: Call) -> Answer:
     store = call.daemon.secrets.store
     in_use = named.credential_files(cluster)
     rows = []
-    for name in sorted({name for own in states.values() for name in own}):
-        newest = max(own[name][0] for own in states.values() if name in own)
+    for name in sorted({name for node_states in states.values() for name in node_states}):
+        newest = max(node_states[name][0] for node_states in states.values() if name in node_states)
         if newest.digest:
             rows.append(
                 {
@@ -87,10 +87,10 @@ async def list_secrets(call: Call) -> Answer:
     return {"ok": True, "secrets": rows, "unreached": unreached}
 
 
-def _state(own: Optional[States], name: str, newest: Version) -> str:
-    if own is None:
+def _state(node_states: Optional[States], name: str, newest: Version) -> str:
+    if node_states is None:
         return UNKNOWN
-    version, state = own.get(name, (newest, MISSING))
+    version, state = node_states.get(name, (newest, MISSING))
     if state == REMOVED:
         return MISSING
     return state if version == newest else OUTDATED

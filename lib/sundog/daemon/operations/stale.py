@@ -28,24 +28,27 @@ async def stale_devices(call: Call, group: str) -> Answer:
     _group(daemon, group)
     entry = _entry(daemon, group)
     run = daemon.pools.run
-    found = {} if run is None else await in_thread(daemon.loop, partial(_survey, once(run), entry))
-    return {"ok": True, "stale": [], "usable": False, **found}
+    survey = {} if run is None else await in_thread(daemon.loop, partial(_survey, once(run), entry))
+    return {"ok": True, "stale": [], "usable": False, **survey}
 
 
 def _survey(run: Run, entry: GroupEntry) -> Answer:
-    """`usable`: this host sees devices of every recorded pool, stale or not."""
+    """Return the stale pools of a group.
+
+    `usable` says whether this host sees devices of every recorded pool, stale or not.
+    """
     verdicts = {
-        thing: poolcheck.PoolCheck(run, thing.removeprefix("pool "), mirrors.known(entry)).survey()
-        for thing in entry.devices
+        identity_key: poolcheck.PoolCheck(run, identity_key.removeprefix("pool "), mirrors.known(entry)).survey()
+        for identity_key in entry.devices
     }
     stale = [
         {
-            "pool": thing.removeprefix("pool "),
+            "pool": identity_key.removeprefix("pool "),
             "devices": poolcheck.disk_names(verdict.stale),
             "last_written": utc(poolcheck.written_at(verdict.stale)),
-            "tags": staleness.accepting(entry.devices[thing].current, verdict),
+            "tags": staleness.accepting(entry.devices[identity_key].current, verdict),
         }
-        for thing, verdict in verdicts.items()
+        for identity_key, verdict in verdicts.items()
         if verdict.stale
     ]
     return {"stale": stale, "usable": all(verdict.usable for verdict in verdicts.values())}
@@ -64,55 +67,62 @@ async def accept_loss(call: Call, group: str, node: str, dry_run: bool, by: str)
         return {"ok": True, "node": None, "stale": []}
     node, stale = _least_loss(await _ask_nodes(call, group, (node,) if node else nodes))
     if stale and not dry_run:
-        tags = {f"pool {one['pool']}": tuple(one["tags"]) for one in stale}
+        tags = {f"pool {pool['pool']}": tuple(pool["tags"]) for pool in stale}
         await daemon.request(AcceptDataLoss(group, node, entry.epoch, tags))
-        for one in stale:
+        # support/anonymous/sources.py finds the user's name by the wording of this entry.
+        for pool in stale:
             daemon.tell(
                 "LOSS-ACCEPTED",
                 "warning",
                 f"{one_line(by) or 'a program'} accepts the loss of data: group "
-                f"{group} starts on {node} with pool {one['pool']} on stale {', '.join(one['devices'])}, last "
-                f"written {one['last_written']}",
+                f"{group} starts on {node} with pool {pool['pool']} on stale {', '.join(pool['devices'])}, last "
+                f"written {pool['last_written']}",
                 group,
             )
         await _until(daemon, lambda: _entry(daemon, group).epoch != entry.epoch)
     return {
         "ok": True,
         "node": node or None,
-        "stale": [{key: value for key, value in one.items() if key != "tags"} for one in stale],
+        "stale": [{key: value for key, value in pool.items() if key != "tags"} for pool in stale],
     }
 
 
 async def _ask_nodes(call: Call, group: str, nodes: tuple[str, ...]) -> dict[str, Answer]:
-    """What each node sees that is up. Raises SundogError if one does not answer: it might see a current device."""
+    """Return the devices that each running node sees.
+
+    Raises SundogError if a node does not respond, because that node might see a current device.
+    """
     daemon = call.daemon
-    answers = await daemon.peers.ask_all(
+    replies = await daemon.peers.ask_all(
         {"op": "stale-devices", "group": group},
         [node for node in daemon.peers.up() if node in nodes],
         poollabels.ALL_DISKS_S + _SETTLED_WITHIN_S,
     )
     if daemon.name in nodes:
-        answers[daemon.name] = await stale_devices(call, group)
-    for node, answer in answers.items():
-        if not answer.get("ok"):
+        replies[daemon.name] = await stale_devices(call, group)
+    for node, reply in replies.items():
+        if not reply.get("ok"):
             raise SundogError(
-                f"no loss was accepted, because {node} cannot tell which devices it sees: {answer.get('error')}",
+                f"no data loss was accepted, because {node} did not report which devices it sees: {reply.get('error')}",
                 "repeat the command, or choose another node with --node",
             )
-    return {node: answers[node] for node in nodes if node in answers}
+    return {node: replies[node] for node in nodes if node in replies}
 
 
-def _least_loss(answers: Mapping[str, Answer]) -> tuple[str, list[Finding]]:
-    """The node with the newest stale devices. There is none to choose if a node sees current devices."""
-    usable = {node: answer["stale"] for node, answer in answers.items() if answer["usable"]}
+def _least_loss(replies: Mapping[str, Answer]) -> tuple[str, list[Finding]]:
+    """Return the node with the newest stale devices, and its stale pools.
+
+    Return no node if any node sees current devices.
+    """
+    usable = {node: reply["stale"] for node, reply in replies.items() if reply["usable"]}
     if not usable or not all(usable.values()):
         return "", []
-    return max(usable.items(), key=lambda item: min(one["last_written"] for one in item[1]))
+    return max(usable.items(), key=lambda item: min(pool["last_written"] for pool in item[1]))
 
 
 def _group(daemon: Daemon, name: str) -> Group:
     if name not in daemon.settlement.cluster.groups:
-        raise UnknownGroup(f"there is no group {name}", "sundog status lists the groups")
+        raise UnknownGroup(f"there is no group {name}", "see 'sundog group list'")
     return daemon.settlement.cluster.groups[name]
 
 
@@ -120,10 +130,10 @@ def _entry(daemon: Daemon, group: str) -> GroupEntry:
     return daemon.node.ledger.groups.get(group, NEW)
 
 
-async def _until(daemon: Daemon, claim: Callable[[], bool]) -> None:
-    """Wait for it, but not for long."""
+async def _until(daemon: Daemon, condition: Callable[[], bool]) -> None:
+    """Wait until the condition holds, or until a short timeout expires."""
     deadline = daemon.loop.time() + _SETTLED_WITHIN_S
-    while not claim() and daemon.loop.time() < deadline:
+    while not condition() and daemon.loop.time() < deadline:
         await asyncio.sleep(_POLL_S)
 
 

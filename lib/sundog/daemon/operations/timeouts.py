@@ -1,4 +1,4 @@
-"""The operation that stretches time-outs."""
+"""The operation that sets or resets a timeout multiplier."""
 
 import time
 
@@ -16,20 +16,22 @@ _LONGEST_S = 366 * 86400
 
 async def stretch(call: Call, factor: float, for_s: int, group: str, reason: str, by: str) -> Answer:
     if not 1 <= factor <= MOST_STRETCH:
-        raise BadRequest(f"factor is from 1 to {MOST_STRETCH}")
+        raise BadRequest(f"factor must be from 1 to {MOST_STRETCH}")
     if factor > 1 and not 1 <= for_s <= _LONGEST_S:
-        raise BadRequest("for_s is from one second to a year")
+        raise BadRequest("for_s must be from one second to one year")
     if group and group not in call.daemon.cluster.groups:
-        raise UnknownGroup(f"there is no group {one_line(group)}", "sundog status lists the groups")
+        raise UnknownGroup(f"there is no group {one_line(group)}", "see 'sundog group list'")
     if call.daemon.node.ledger.format < formats.SECOND:
         raise NotPermitted(*TOO_EARLY)
-    what = f"time-outs of {group}" if group else "time-outs"
-    call.asked(by, f"reset {what}" if factor == 1 else f"stretch {what} {factor:g} times", group)
+    subject = f"timeouts of {group}" if group else "timeouts"
+    call.asked(by, f"reset {subject}" if factor == 1 else f"stretch {subject} {factor:g} times", group)
     if factor == 1:
         return await call.daemon.request(ResetTimeouts(group))
     now = int(time.time())
-    order = Stretch(float(factor), one_line(reason) or "no reason given", one_line(by) or "a program", now, now + for_s)
-    return await call.daemon.request(StretchTimeouts(order, group))
+    multiplier = Stretch(
+        float(factor), one_line(reason) or "no reason given", one_line(by) or "a program", now, now + for_s
+    )
+    return await call.daemon.request(StretchTimeouts(multiplier, group))
 
 
 HANDLERS = {"stretch": stretch}

@@ -1,0 +1,1 @@
+"""Carries requests to the leader, from other nodes, and to child processes."""
