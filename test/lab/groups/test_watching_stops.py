@@ -105,7 +105,7 @@ def test_a_process_that_outlives_a_stop_is_named_with_the_end_of_the_wait(site: 
 
     def named() -> str:
         waits: str = site.entry("deaf", here).get("waits_for", "")
-        return waits if "of server not ended yet: killed at" in waits else ""
+        return waits if "of server still running, to be killed at" in waits else ""
 
     assert "(sh)" in site.until("the process is reported", named)
     site.until("the group has moved", lambda: site.places("deaf")[0] == other, 60)

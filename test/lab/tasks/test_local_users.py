@@ -159,7 +159,7 @@ def test_a_user_with_many_connections_keeps_out_no_command_method_or_monitor(sit
                 "a new monitor finds the group good", lambda: site.owner("n1") and monitor_is_good(site), PATIENCE_S
             )
             refused = site.lab.exec("n1", [*AS_ANN, "/usr/sbin/sundog", "status"], check=False, timeout=PATIENCE_S)
-            assert "too many commands" in refused.stderr, "the connections were held all the time"
+            assert "too many user commands" in refused.stderr, "the connections were held all the time"
         finally:
             holder.kill()
 
@@ -192,4 +192,4 @@ def test_a_non_global_zone_is_refused_before_anything_is_written(zone, command, 
 
 def test_root_of_a_zone_is_not_root_at_the_control_socket(zone):
     done = zone("sundog", "--control", "/mnt/run/control", "status")
-    assert done.returncode != 0 and "only users of its own zone" in done.stderr, done
+    assert done.returncode != 0 and "only from its own zone" in done.stderr, done

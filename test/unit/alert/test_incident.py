@@ -231,8 +231,8 @@ def test_a_host_that_hears_no_leader_says_so_after_a_while_and_once(tmp_path: Pa
     for at, leader in ((0, ""), (29, ""), (31, ""), (99, ""), (100, "n1"), (125, ""), (129, ""), (130, "n1")):
         told.look(at, leader, 7, lambda: "2 of 3 votes must agree")
     assert [(line[0], line[2]) for line in said] == [
-        ("NO-LEADER", f"n2 has heard no leader for {chronicle.LEADERLESS_S:g} s: 2 of 3 votes must agree"),
-        ("LEADER-BACK", "n1 leads the cluster"),
+        ("NO-LEADER", f"n2 has had no leader for {chronicle.LEADERLESS_S:g} s: 2 of 3 votes must agree"),
+        ("LEADER-BACK", "n1 is the leader"),
     ]
 
 

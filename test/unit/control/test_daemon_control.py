@@ -205,7 +205,7 @@ def test_a_line_that_is_too_long_is_refused_and_nobody_need_wait_for_the_answer(
             hasty.sendall(b"x" * 2000)
         assert await call.ask(b"x" * 2000) == {
             "ok": False,
-            "error": "a line longer than 1000 bytes",
+            "error": "the line is longer than 1000 bytes",
             "remedy": "",
             "code": "bad-request",
         }
@@ -388,7 +388,7 @@ def test_who_follows_the_journal_and_does_not_read_is_told_how_much_is_left_out(
         backlog.add({"text": "later"})
         told = [(await backlog.next())["text"] for _ in range(MOST_WAITING)]
         assert (told[-3], told[-1]) == (str(MOST_WAITING - 1), "later")
-        assert told[-2].startswith("7 entries are left out here, as nobody read them in time")
+        assert told[-2].startswith("7 entries were skipped because they were not read in time")
 
     serve(tmp_path, scene)
 
@@ -402,7 +402,7 @@ def test_so_many_may_follow_and_others_are_still_answered(tmp_path, monkeypatch)
             journal.add("X", "notice", "text")
             assert (await two.ask({"op": "log", "follow": True}))["entry"]["code"] == "X"
             for request in ({"op": "watch"}, {"op": "log", "follow": True}):
-                assert "2 clients follow" in (await three.ask(request))["error"]
+                assert "2 clients already follow" in (await three.ask(request))["error"]
             assert (await three.ask({"op": "status"}))["ok"]
         while control._followers:
             await asyncio.sleep(0.01)

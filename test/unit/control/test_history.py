@@ -106,7 +106,7 @@ def test_the_others_keep_the_last_words_of_a_host_and_tell_how_long_its_group_wa
         )
         _, out, _ = await sundog(three, "log", "--host", owner.name, "--advice")
         assert out.count("the last line") == out.count("resets itself: root_disk: no answer") == 1 and "to do:" in out
-        assert "was away" in (await sundog(three, "log", "--code", "GROUP-BACK"))[1]
+        assert "; downtime " in (await sundog(three, "log", "--code", "GROUP-BACK"))[1]
         incident = (await three.ask(op="incidents", group="web"))["incidents"][-1]
         assert f"its last log line: {owner.name} resets itself: root_disk" in incident["cause"]
         assert "no incident" in (await three.ask(op="incidents", id="x"))["error"]

@@ -20,7 +20,7 @@ def test_a_coordinator_asks_the_others_and_is_told_why_one_does_not_answer(tmp_p
         with pytest.raises(Refused, match="n2: there is no group"):
             await own.ask("n2", {"op": "explain", "group": "x"}, 30)
         for local in ("permit", "watch"):
-            with pytest.raises(Refused, match="on the host itself"):
+            with pytest.raises(Refused, match="only for local clients"):
                 await own.ask("n2", {"op": local, "group": "web"}, 30)
         with pytest.raises(peers.Unreachable, match="another key"):
             await peers.Peers(own.cluster, "n1", bytes(32)).ask("n2", STATUS, 30)

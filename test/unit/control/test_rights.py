@@ -172,7 +172,7 @@ def test_only_the_console_is_believed_when_it_names_a_user(shop):
         ("sundogui", {**move, "as_user": ""}),
         ("sundogui", {"op": "permit", "group": "web", "as_user": "root"}),
     ):
-        with pytest.raises(client.Refused, match="may not|no user's name"):
+        with pytest.raises(client.Refused, match="may not|not a valid user name"):
             shop.called_by(user).ask(**request)
     assert (len(shop.requests), shop.said()[0]) == (1, "ann from 10.0.0.7 asks: move web")
 

@@ -22,5 +22,5 @@ def test_a_start_that_was_cut_short_keeps_no_later_one_out(tmp_path: Path, monke
 
 def test_what_is_no_boot_id_is_named(tmp_path: Path) -> None:
     (tmp_path / "boot_id").write_text("x")
-    with pytest.raises(ConfigProblem, match="not a boot id; remove"):
+    with pytest.raises(ConfigProblem, match="not a valid boot ID; remove"):
         boot.boot_id(str(tmp_path / "boot_id"))

@@ -97,7 +97,7 @@ def test_a_need_that_is_over_ends_it_before_the_next_level() -> None:
         fencer = world.fencer()
         fencer.fence(Fence("n1", "b", "x"))
         done = await world.done.get()
-        assert not done.ok and done.reason.endswith("it is not needed any more") and world.asked == ["10.0.0.1"]
+        assert not done.ok and done.reason.endswith("fencing is no longer needed") and world.asked == ["10.0.0.1"]
         fencer.close()
 
     run(scenario)
@@ -255,7 +255,7 @@ def test_a_device_that_cannot_be_used_any_more_leaves_a_node_off_and_says_so() -
         fencer.fence(Fence("n1", "b", "x"))
         assert (await world.done.get()).ok
         await asyncio.gather(*world.tasks)
-        assert world.power["n1"] == OFF and world.journal[-1].startswith("FENCE-STAYS-OFF n1 n1 could not be switched")
+        assert world.power["n1"] == OFF and world.journal[-1].startswith("FENCE-STAYS-OFF n1 n1 could not be powered")
         fencer.close()
 
     run(scenario)

@@ -26,7 +26,7 @@ def test_a_fence_that_was_held_up_until_the_node_leads_no_longer_is_not_begun(le
     )
     Effects(stub, stub, stub).by_kind[effects.Fence](order)
     assert fenced == ([order] if leads_until == 11.0 else [])
-    assert happened == ([] if fenced else [events.FenceDone("n3", "b1", False, "n1 leads no longer")])
+    assert happened == ([] if fenced else [events.FenceDone("n3", "b1", False, "n1 is no longer the leader")])
 
 
 def test_a_permit_is_asked_for_again_when_the_host_was_paused_while_failfast_answered() -> None:

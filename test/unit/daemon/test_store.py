@@ -194,7 +194,7 @@ def test_a_copy_of_the_vote_file_made_during_the_same_start_is_not_trusted(host)
     host.ledger.write_bytes(copy)
     host.lasting.write_text(str(first.incarnation))  # however the starts are counted
     host.this_boot.unlink()
-    assert "an older copy: 2 records came after it" in host.start().distrust
+    assert "an older copy: the last 2 records are missing" in host.start().distrust
     assert "an older copy" in host.start().distrust
     host.ledger.unlink()
     assert not host.start().distrust

@@ -107,7 +107,9 @@ def test_a_device_that_fails_is_told_each_hour_and_once_when_it_works_again() ->
         assert world.journal == [silent] * 2
         world.dead = []
         await until(LATE + 1 + 3 * TEST_EACH_S)
-        assert world.journal == [silent] * 2 + ["FENCE-REACHABLE n1 fence device ipmi 10.0.0.1 of n1 answers again"]
+        assert world.journal == [silent] * 2 + [
+            "FENCE-REACHABLE n1 fence device ipmi 10.0.0.1 of n1 is reachable again"
+        ]
         assert fencer.told()["n1"][0]["error"] == ""
         fencer.close()
 
@@ -153,7 +155,7 @@ def test_a_need_that_ends_within_the_delay_has_no_device_asked() -> None:
         assert world.done.empty()
         world.needed = False
         done = await world.done.get()
-        assert (done.ok, done.reason, world.asked) == (False, "it is not needed any more", [])
+        assert (done.ok, done.reason, world.asked) == (False, "fencing is no longer needed", [])
         assert asyncio.get_running_loop().time() == pytest.approx(30.0)
 
     run(scenario)
@@ -176,7 +178,7 @@ def test_a_device_that_says_off_of_a_node_that_speaks_on_fails_its_test(
         fencer.heard = lambda node: {"lan": min(last_word_at, asyncio.get_running_loop().time())}
         await until(1.0)
         (device,) = (await fencer.test("n1"))["n1"]
-        assert ("says 'off' of n1, which is heard" in device["error"]) == wrong
+        assert ("reports n1 as 'off', but n1 still sends heartbeats" in device["error"]) == wrong
         assert [line.split()[0] for line in world.journal] == ["FENCE-UNREACHABLE"] * wrong
         fencer.fence(Fence("n1", "b", "x"))
         assert (await world.done.get()).ok != wrong, "and frees no groups by that word"

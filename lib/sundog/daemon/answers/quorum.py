@@ -97,7 +97,10 @@ def _outvoted(daemon: Coordinator) -> str:
     ]
     if not silent:
         return ""
-    return f"no quorum: {voters.majority(votes)} of {len(votes)} votes needed, no heartbeat from {', '.join(silent)}"
+    return (
+        f"a leader needs {voters.majority(votes)} of {len(votes)} votes, but there is no heartbeat from "
+        f"{', '.join(silent)}"
+    )
 
 
 def _holder(daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]) -> VoterStatus:

@@ -42,7 +42,7 @@ def test_one_node_goes_on_and_the_majority_returns_with_a_newer_ledger(play):  #
         assert {name: one["outcome"] for name, one in plan["groups"].items()} == {"web": "starts", "web2": "offline"}
         status, said = await ann.types("quorum", "force")
         assert status == 1 and "--yes" in said
-        assert "were confirmed" in (await n3.ask(op="quorum-force", lost=["n1"]))["error"]
+        assert "but you confirmed" in (await n3.ask(op="quorum-force", lost=["n1"]))["error"]
         assert n3.run.node.ledger is before
 
         done = await ann.reads("quorum", "force", "--yes")
@@ -110,7 +110,7 @@ def test_it_is_typed_once_for_several_survivors_and_a_lost_node_can_be_removed(p
     ],
 )
 def test_a_survivor_of_another_version_is_a_reason_to_refuse(answer):
-    with pytest.raises(NotPermitted, match="n2 answers, but cannot take part"):
+    with pytest.raises(NotPermitted, match="n2 responds, but cannot take part"):
         forcing._unpacked("n2", answer)
 
 

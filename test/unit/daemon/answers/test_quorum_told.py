@@ -50,15 +50,15 @@ def answer(
 
 def test_what_a_new_cluster_waits_for_is_said() -> None:
     assert (
-        answer(silent="disk1")["waits"] == "a new cluster begins when every vote holder has answered; not heard "
-        "yet: disk1: bring it up, or take it out of cluster.yaml on every node"
+        answer(silent="disk1")["waits"] == "a new cluster starts when all voters have responded; no response "
+        "yet from disk1; bring each one up, or remove it from cluster.yaml on every node"
     )
     assert answer(version=3, silent="disk1")["waits"] == ""
 
 
 def test_one_that_has_lost_its_majority_says_who_is_not_there() -> None:
     waits = answer(version=3, silent="n2")["waits"]
-    assert waits == "nobody leads: 4 of 7 votes must agree, and nothing is heard of n2"
+    assert waits == "a leader needs 4 of 7 votes, but there is no heartbeat from n2"
 
 
 def test_a_host_that_was_taken_out_does_not_say_that_the_others_are_down() -> None:
@@ -98,6 +98,6 @@ def test_each_holder_has_its_kind_also_one_that_left_the_configuration() -> None
 )
 def test_a_holder_that_is_distrusted_comes_with_the_remedy_of_its_kind(name: str, remedy: str) -> None:
     state = told(distrusted=True)[name]["state"]
-    assert state.startswith("never votes again: what it kept is older than what it acknowledged; " + remedy)
+    assert state.startswith("cannot vote: its stored data is older than the data that it acknowledged; " + remedy)
     assert name == "disk1" or "init-disk" not in state
     assert ("sundog node replace" in state) == (name == "n2")

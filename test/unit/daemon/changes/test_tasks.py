@@ -90,7 +90,7 @@ async def rules_change(cluster, ann):
 
 async def the_log_tells(cluster, ann):
     asked = (await done(ann, "Look back at a move"))[1]
-    assert all(f"asks: {what}" in asked for what in ("drain node n1", "suspend the cluster", "reset time-outs of web"))
+    assert all(f"asks: {what}" in asked for what in ("drain node n1", "suspend the cluster", "reset timeouts of web"))
     assert "the last 20 matching entries" in await typed(ann, "log", "--code", "ASKED") and "the last" not in asked
     assert "did you mean GROUP-BACK?" in await typed(ann, "log", "--code", "GROUP-BAK")
     assert "written into the journal" in await typed(ann, "log", "web")

@@ -215,7 +215,7 @@ def test_what_a_stop_waits_for_is_known_while_it_lasts() -> None:
         while not under_way(stage.execution, "web").get("waits_for", "").startswith("data is being exported"):
             await execute.asyncio.sleep(0.01)
         while (
-            "; process 313 (httpd) of ip not ended yet: killed at "
+            "; process 313 (httpd) of ip still running, to be killed at "
             not in under_way(stage.execution, "web")["waits_for"]
         ):
             await execute.asyncio.sleep(0.01)
