@@ -162,10 +162,10 @@ class Run:
         self.crash: Optional[BaseException] = None
         self._refused_at = float("-inf")
 
-    async def live(self, keeps_reserve: bool = False) -> int:
+    async def serve(self, keeps_reserve: bool = False) -> int:
         """Run the coordinator until it ends, and return the exit status."""
         self.loop = asyncio.get_running_loop()
-        self.over = asyncio.Event()
+        self.ended = asyncio.Event()
         self.begun = asyncio.Event()
         self.loop.set_exception_handler(self._crashed)
         self.daemon = self._put_together()
@@ -174,13 +174,13 @@ class Run:
         try:
             await self._begin()
         except Exception:
-            self.over.set()
+            self.ended.set()
             await self.shutdown.take_back()
             raise
         self.begun.set()
         if keeps_reserve:
             self.daemon.begin(self.store.reserve.keep_filled())
-        await self.over.wait()
+        await self.ended.wait()
         await self.shutdown.take_back()
         await self.daemon.close()
         self.host.look_no_more()
@@ -479,7 +479,7 @@ class Run:
 
     def _end(self, reason: Optional[SundogError]) -> None:
         self.reason = reason
-        self.over.set()
+        self.ended.set()
 
     def _crashed(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
         """End the daemon after an unexpected error, so that it does not continue half working.
@@ -496,7 +496,7 @@ class Run:
             )
             return
         self.crash = self.crash or error or SundogError(str(context.get("message")))
-        self.over.set()
+        self.ended.set()
 
     def _say_refused(self, error: Any) -> None:
         """Log that connections cannot be accepted, at most once a minute.
@@ -514,7 +514,7 @@ class Run:
 
     def _asked_to_end(self) -> None:
         """Handle SIGTERM: stop the groups if the coordinator is disabled, and leave them running if it is restarted."""
-        if not self.over.is_set():
+        if not self.ended.is_set():
             self.shutdown.begin()
 
 
@@ -538,7 +538,7 @@ def life() -> int:
         require_global_zone()
         run = Run(Paths(), ThisHost(), resource.parameters())
         run.journal.follow(Syslog().take)
-        return asyncio.run(run.live(keeps_reserve=True))
+        return asyncio.run(run.serve(keeps_reserve=True))
     except ConfigProblem as error:
         say(str(error))
         return MISCONFIGURED

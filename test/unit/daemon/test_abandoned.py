@@ -1,4 +1,4 @@
-"""An expected error of work that nobody waits for any more does not end the coordinator. A defect does."""
+"""An expected error of work that no caller waits for does not end the coordinator, but a bug does."""
 
 import asyncio
 import gc
@@ -25,12 +25,12 @@ def crash_after(scene):
     """Run the scene under the coordinator's exception handler. Return the error that ends the coordinator, if any."""
 
     async def run():
-        coordinator = SimpleNamespace(crash=None, over=asyncio.Event())
+        coordinator = SimpleNamespace(crash=None, ended=asyncio.Event())
         asyncio.get_running_loop().set_exception_handler(partial(main.Run._crashed, coordinator))
         await scene()
         await asyncio.sleep(0)
         gc.collect()
-        assert coordinator.over.is_set() == (coordinator.crash is not None)
+        assert coordinator.ended.is_set() == (coordinator.crash is not None)
         return coordinator.crash
 
     return asyncio.run(run())

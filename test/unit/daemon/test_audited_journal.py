@@ -1,4 +1,4 @@
-"""Nothing that users do pushes the cluster's lines out of the journal, and the reverse; and no clock hides a line."""
+"""The entries of users and of the cluster cannot push each other out of the journal, and clock steps hide no entry."""
 
 import json
 import tracemalloc
@@ -18,7 +18,7 @@ HOURS_3 = 3 * 3600
 
 @pytest.fixture
 def opened(tmp_path):
-    """Ends the run of the last journal, if any, and begins another on the same files."""
+    """Return a function that closes the previous journal, if any, and opens a new one on the same files."""
     made = []
 
     def again():

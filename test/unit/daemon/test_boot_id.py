@@ -1,4 +1,4 @@
-"""The id of a boot is made once, whole, by whoever asks first."""
+"""The first caller creates the boot ID, atomically."""
 
 import os
 from pathlib import Path

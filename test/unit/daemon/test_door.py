@@ -1,4 +1,4 @@
-"""Connections and descriptors: what strangers may cost, and that their lack ends nobody."""
+"""Limits on unauthenticated connections, and survival when descriptors run out."""
 
 import asyncio
 import os
@@ -65,11 +65,11 @@ def test_one_address_cannot_keep_all_others_out() -> None:
 
 
 def test_what_the_event_loop_tells_of_an_accept_without_descriptors_is_known_by_its_look() -> None:
-    told: list[dict[str, Any]] = []
+    contexts: list[dict[str, Any]] = []
 
     async def scene() -> None:
         loop = asyncio.get_running_loop()
-        loop.set_exception_handler(lambda loop, context: told.append(context))
+        loop.set_exception_handler(lambda loop, context: contexts.append(context))
         server = await asyncio.start_server(lambda reader, writer: writer.close(), "127.0.3.9", 0)
         clients = [socket.socket() for _ in range(3)]
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -79,20 +79,20 @@ def test_what_the_event_loop_tells_of_an_accept_without_descriptors_is_known_by_
         try:
             for client in clients:
                 client.connect(server.sockets[0].getsockname())
-            while not told:
+            while not contexts:
                 await asyncio.sleep(0.01)
         finally:
             resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
         for client in clients:
             client.settimeout(10)
-            assert await loop.run_in_executor(None, client.recv, 1) == b"", "it is accepted after all"
+            assert await loop.run_in_executor(None, client.recv, 1) == b"", "the connection is accepted later"
             client.close()
-        # asyncio has a timer for each refusal, which takes a server for open.
+        # asyncio sets a retry timer for each failure, and the timer assumes that the server is still open.
         await asyncio.sleep(0.3)
         server.close()
 
     asyncio.run(asyncio.wait_for(scene(), 20))
-    assert [one for one in told if not could_not_accept(one)] == []
+    assert [one for one in contexts if not could_not_accept(one)] == []
 
 
 @pytest.mark.parametrize(

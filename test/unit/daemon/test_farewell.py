@@ -1,4 +1,4 @@
-"""Who may end when all are shut down, or one alone is."""
+"""The order in which voters may shut down, when one or all of them are stopped."""
 
 from sundog.daemon.leaving.farewell import Around, is_needed, turn
 

@@ -1,4 +1,4 @@
-"""The daemon's way with fence devices: in their order, never stalled by one that hangs, one answer for one order."""
+"""The coordinator tries fence devices in order, is not stalled by one that hangs, and reports one result per order."""
 
 import asyncio
 import errno
@@ -82,7 +82,7 @@ def test_a_device_that_hangs_delays_no_other_and_ends_by_its_deadline(monkeypatc
         first = await world.done.get()
         second = await world.done.get()
         assert (first.node, first.ok) == ("n2", True)
-        assert (second.node, second.ok) == ("n1", False) and "hangs" in second.reason
+        assert (second.node, second.ok) == ("n1", False) and "did not respond within" in second.reason
         world.go.set()
         fencer.close()
 
@@ -104,7 +104,7 @@ def test_a_need_that_is_over_ends_it_before_the_next_level() -> None:
 
 
 def test_a_node_that_came_back_while_its_device_was_read_is_not_switched_off() -> None:
-    """A board may take its whole time for a reading."""
+    """A management board may take its whole timeout to report the power state."""
 
     async def scenario() -> None:
         world = World(n1=(level("10.0.0.1"),))
@@ -127,9 +127,9 @@ def test_a_test_reads_and_changes_nothing_and_remembers() -> None:
         world = World(n1=(level("10.0.0.1"),), n2=(level("10.0.0.2"),), n9=(level("10.0.0.9"),))
         world.dead = ["10.0.0.2"]
         fencer = world.fencer()
-        told = await fencer.test()
-        assert told["n1"][0]["state"] == ON and told["n2"][0]["error"] == "10.0.0.2 does not answer"
-        assert told["n9"][0]["state"] == "untested", "its own controller is for the others to test"
+        states = await fencer.test()
+        assert states["n1"][0]["state"] == ON and states["n2"][0]["error"] == "10.0.0.2 does not answer"
+        assert states["n9"][0]["state"] == "untested", "a node's own controller is tested by the other nodes"
         assert world.power == {} and [line.split()[0] for line in world.journal] == ["FENCE-UNREACHABLE"]
         world.dead = []
         assert (await fencer.test("n2"))["n2"][0]["error"] == ""
@@ -157,7 +157,7 @@ def test_a_device_that_does_not_tell_on_from_off_fails_its_test() -> None:
 
 
 def test_an_agent_that_cannot_be_started_is_passed_over(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its interpreter is not there: the file is, so it is found out only when it is to be run."""
+    """The agent's file exists but its interpreter does not, which shows only when the agent is run."""
     monkeypatch.setattr(agent, "PLACES", (str(tmp_path),))
     (tmp_path / "fence_x").write_text("#!/usr/bin/python9\n")
     (tmp_path / "fence_x").chmod(0o755)
@@ -167,7 +167,9 @@ def test_an_agent_that_cannot_be_started_is_passed_over(tmp_path: Path, monkeypa
         world = World(n1=(broken, level("10.0.0.2", after="stay-off")))
         fencer = world.fencer()
         boards = fencer.open_device
-        fencer.open_device = lambda one, node: agent.AgentDevice(one, node) if one is broken else boards(one, node)
+        fencer.open_device = lambda fence_level, node: (
+            agent.AgentDevice(fence_level, node) if fence_level is broken else boards(fence_level, node)
+        )
         fencer.fence(Fence("n1", "b", "x"))
         assert (await world.done.get()).ok and world.power["n1"] == OFF
         await asyncio.gather(*world.tasks)
@@ -215,7 +217,7 @@ def test_a_device_that_cannot_be_opened_or_has_no_thread_fails_with_what_to_do(m
         def no_thread(thread: threading.Thread) -> None:
             raise RuntimeError("can't start new thread")
 
-        def no_module(one: FenceLevel, node: str) -> Device:
+        def no_module(fence_level: FenceLevel, node: str) -> Device:
             raise OSError(errno.EMFILE, "Too many open files")
 
         with monkeypatch.context() as patch:
@@ -266,9 +268,9 @@ def test_a_test_that_cannot_be_made_is_told_like_a_device_that_is_silent() -> No
         world = World(n1=(level("10.0.0.1"),), n2=(level("10.0.0.2"),))
         world.broken = {"10.0.0.1": FULL}
         fencer = world.fencer()
-        told = await fencer.test()
-        assert (told["n1"][0]["state"], told["n2"][0]["state"]) == ("unknown", ON)
-        assert "Resource temporarily unavailable" in told["n1"][0]["error"]
+        states = await fencer.test()
+        assert (states["n1"][0]["state"], states["n2"][0]["state"]) == ("unknown", ON)
+        assert "Resource temporarily unavailable" in states["n1"][0]["error"]
         assert [line.split()[:2] for line in world.journal] == [["FENCE-UNREACHABLE", "n1"]]
         world.broken = {}
         assert (await fencer.test("n1"))["n1"][0]["state"] == ON

@@ -1,4 +1,4 @@
-"""A full disk below /var: what guards and moves groups goes on, whether or not it can say anything."""
+"""The daemons continue to protect and move groups when /var is full and they cannot write their logs."""
 
 import errno
 import json
@@ -25,7 +25,7 @@ SAYING = [
 
 
 def on_a_full_log(program: str) -> "subprocess.Popen[bytes]":
-    """A Python whose standard error is a file on a full disk, as SMF's log may be."""
+    """Start Python with its standard error on a full disk, as SMF's log may be."""
     with open("/dev/full", "wb") as full:
         return subprocess.Popen([sys.executable, "-c", program], stderr=full, env={**os.environ, "PYTHONPATH": LIBRARY})
 
@@ -68,12 +68,12 @@ def test_a_failfast_that_cannot_complain_holds_its_deadline_all_the_same(tmp_pat
 
 
 class Kept:
-    """A journal of small files, and what is said of it."""
+    """A journal with small files, and its log messages."""
 
     def __init__(self, place: Path) -> None:
         self.path = place / "journal"
-        self.said = []
-        self.journal = Journal(str(self.path), self.said.append, largest=600)
+        self.logged = []
+        self.journal = Journal(str(self.path), self.logged.append, largest=600)
 
     def add(self, text: str) -> None:
         self.journal.add("C", "notice", text)
@@ -104,7 +104,7 @@ def test_a_journal_that_cannot_be_turned_grows_on_and_says_so_once(kept, monkeyp
         for number in range(12):
             kept.add(f"{number:03}" + "t" * 100)
     assert kept.texts() == [f"{number:03}" for number in range(12)]
-    assert kept.journal.lost == 0 and len(kept.said) == 1 and "No space left" in kept.said[0]
+    assert kept.journal.lost == 0 and len(kept.logged) == 1 and "No space left" in kept.logged[0]
     kept.add("012")
     assert kept.path.with_name("journal.1").exists() and kept.path.stat().st_size == 0
     assert kept.texts()[-1] == "012"
@@ -117,7 +117,7 @@ def test_a_journal_that_cannot_be_opened_anew_is_tried_again_at_the_next_line(ke
         full.setattr(journal, "open", refuse, raising=False)
         kept.add("002" + "t" * 100)
         kept.add("003")
-    assert kept.journal.lost == 1 and any("lost: C 003" in text for text in kept.said)
+    assert kept.journal.lost == 1 and any("lost: C 003" in text for text in kept.logged)
     kept.add("004")
     assert kept.texts() == ["000", "001", "002", "004"]
 
@@ -144,15 +144,15 @@ def test_a_line_that_was_cut_short_costs_no_other_line(tmp_path, monkeypatch):
     kept.add("002")
     kept.journal._file.room = 1 << 20
     kept.add("003")
-    assert kept.journal.lost == 1 and "lost: C 002" in kept.said[0]
+    assert kept.journal.lost == 1 and "lost: C 002" in kept.logged[0]
     kept.journal.close()
-    again = Journal(str(kept.path), kept.said.append)
+    again = Journal(str(kept.path), kept.logged.append)
     assert [entry["text"] for entry in again.last(5)] == ["001", "003"]
     again.close()
 
 
 class Half:
-    """An open file on a disk that has room for 20 bytes more."""
+    """An open file on a disk that has space for 20 more bytes."""
 
     def __init__(self, path: Path) -> None:
         self.file, self.room = open(path, "ab", buffering=0), 20  # noqa: SIM115 (closed by the journal)

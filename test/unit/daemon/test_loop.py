@@ -1,4 +1,4 @@
-"""What the daemon itself looks at once more before it acts on what the core wanted some time ago."""
+"""The daemon checks again before it carries out an effect that was delayed."""
 
 import asyncio
 from types import SimpleNamespace
@@ -14,7 +14,7 @@ from sundog.daemon.methods.permits import Permits
 
 @pytest.mark.parametrize("leads_until", [9.0, 11.0])
 def test_a_fence_that_was_held_up_until_the_node_leads_no_longer_is_not_begun(leads_until: float) -> None:
-    """Its step hung in a write to the disk: another leads by now, and may have the node back."""
+    """The step hung in a disk write. Another node is the leader by now, and may have readmitted the target."""
     order, happened, fenced = effects.Fence("n3", "b1", "silent"), [], []  # type: ignore[var-annotated]
     stub: Any = SimpleNamespace(
         loop=SimpleNamespace(time=lambda: 10.0),

@@ -1,4 +1,4 @@
-"""Maintenance asked of whole daemons: what one host is told all of them keep to, and it ends by itself."""
+"""Maintenance on complete daemons: all nodes obey a request to any one of them, and maintenance expires by itself."""
 
 import asyncio
 import time
@@ -25,8 +25,8 @@ def test_a_node_is_drained_until_the_time_that_was_said_is_over(tmp_path: Any, m
         await cluster.until(lambda: three.run.node.ledger.format > 1)
         assert (await three.ask(op="maintain", request="suspend", node="n1", for_s=300, **WHY))["ok"]
         await cluster.until(lambda: cluster.owner() == "n2")
-        told = (await cluster["n1"].ask(op="status"))["status"]["maintenance"]
-        assert [(one["what"], one["done"], one["by"]) for one in told] == [("node n1", "drained", "ann")]
+        rows = (await cluster["n1"].ask(op="status"))["status"]["maintenance"]
+        assert [(row["what"], row["done"], row["by"]) for row in rows] == [("node n1", "drained", "ann")]
         monkeypatch.setattr("sundog.daemon.ends.time", SimpleNamespace(time=lambda: time.time() + 300))
         await cluster.until(lambda: not three.run.node.ledger.upkeep)
         assert cluster.owner() == "n2"
@@ -81,7 +81,8 @@ def test_a_coordinator_that_has_not_yet_heard_of_a_suspension_does_not_stop_the_
 
         delivers = asyncio.Event()
         monkeypatch.setattr(Lan, "send", lose_ledgers)
-        monkeypatch.setattr("sundog.daemon.operations.suspending._BEATS", 0)  # as if the wait for it had run out
+        # as if the wait for the owner had timed out
+        monkeypatch.setattr("sundog.daemon.operations.suspending._BEATS", 0)
         assert (await leader.ask(op="maintain", request="suspend", for_s=300, **WHY))["ok"]
         assert not owner.run.node.ledger.upkeep
         delivers.set()

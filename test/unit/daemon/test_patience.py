@@ -1,4 +1,4 @@
-"""What is away for a moment costs no group its place: failfast that is restarted, instances that cannot be made."""
+"""Groups keep running through a restart of failfast, and through a failure to create SMF instances."""
 
 import asyncio
 import contextlib
@@ -19,7 +19,7 @@ GROUP = "  {name}:\n    nodes: [{nodes}]\n    resources:\n      app: {{type: tas
 
 @pytest.fixture
 def away(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Nodes whose failfast takes requests and does not answer them."""
+    """Return the list of nodes whose failfast receives requests without replying."""
     found: list[str] = []
     answer = test_daemon_three.Machine._answer
 
@@ -61,7 +61,7 @@ def test_a_group_that_starts_while_failfast_is_restarted_comes_online(tmp_path: 
 def test_a_group_whose_instances_cannot_be_made_goes_elsewhere(
     tmp_path: Any, away: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The coordinator was restarted in the middle of an apply, while another group runs, and svccfg goes on failing."""
+    """The coordinator restarts in the middle of an apply while another group runs, and svccfg keeps failing."""
     monkeypatch.setattr(settle, "_HELD_FOR_S", 1.0)
 
     def fails(_: Any) -> None:

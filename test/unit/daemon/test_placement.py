@@ -1,4 +1,4 @@
-"""Balance, forecast and failback window on three whole daemons, with the commands of docs/tasks.md."""
+"""Balancing, forecasts and failback windows on three complete daemons, with the commands of docs/tasks.md."""
 
 import asyncio
 import re
@@ -22,7 +22,7 @@ GROUPS = ("web", "a", "b", "c", "d")
 
 
 async def typed(cluster, heading):
-    """The exit status of each command of a task."""
+    """Run the commands under a heading of docs/tasks.md, and return their exit statuses."""
     block = re.search(f"## {heading}\n\n```\n(.*?)```", (TOP / "docs/tasks.md").read_text(encoding="utf-8"), re.DOTALL)
     return [
         await asyncio.to_thread(run, ["--control", cluster["n3"].smf.control, *shlex.split(line, True)[1:]])
@@ -51,8 +51,8 @@ def test_five_groups_on_one_host_are_balanced_and_failures_are_forecast(tmp_path
         assert await typed(cluster, "Even out the load") == [0, 0], capsys.readouterr()
         assert sorted(Counter(map(cluster.owner, GROUPS)).values()) == [1, 2, 2] and cluster.owner() != "n1"
         assert await typed(cluster, "See what a failure would do") == [0, 1], capsys.readouterr()
-        said = capsys.readouterr().out
-        assert "Nothing was moved" in said and "Votes: 1 of 3, 2 needed" in said
+        output = capsys.readouterr().out
+        assert "Nothing was moved" in output and "Votes: 1 of 3, 2 needed" in output
         assert not (await cluster["n3"].ask(op="simulate", fail="n9"))["ok"]
 
     play(tmp_path, 250, scene)
@@ -60,10 +60,10 @@ def test_five_groups_on_one_host_are_balanced_and_failures_are_forecast(tmp_path
 
 def test_a_group_goes_home_when_the_clock_reaches_its_window(tmp_path, monkeypatch):
     hours = [1]
-    looks = []
+    checks = []
 
     def localtime():
-        looks.append(hours[-1])
+        checks.append(hours[-1])
         return time.gmtime(3600 * hours[-1])
 
     monkeypatch.setattr(windows, "time", SimpleNamespace(localtime=localtime))
@@ -74,8 +74,8 @@ def test_a_group_goes_home_when_the_clock_reaches_its_window(tmp_path, monkeypat
         await cluster["n3"].ask(op="maintain", request="suspend", node="n1", reason="patching")
         await cluster.until(lambda: cluster.owner() in ("n2", "n3"))
         await cluster["n3"].ask(op="maintain", request="resume", node="n1")
-        looks.clear()
-        await cluster.until(lambda: len(looks) > 1)
+        checks.clear()
+        await cluster.until(lambda: len(checks) > 1)
         assert cluster.owner() != "n1"
         hours.append(2)
         await cluster.until(lambda: cluster.owner() == "n1")

@@ -1,8 +1,8 @@
-"""What a host of the first release has on its disks is opened whole: it was upgraded, and began again.
+"""The files of a host that ran the first release can be read in full after an upgrade.
 
 test/data/released has /etc/sundog and /var/sundog of a lab host n1 that ran commit 686187b, and the first 160 KiB of
-its vote disk: n1 led, its group had been moved, taken offline and online again, and went to n2 when the coordinator of
-n1 was disabled.
+its quorum disk. n1 was the leader. Its group had been switched over, taken offline and online again, and went to n2
+when the coordinator of n1 was disabled.
 """
 
 import tarfile

@@ -1,4 +1,4 @@
-"""The reserve on ZFS, where removing a file frees nothing that a snapshot still has."""
+"""The disk reserve on ZFS, where removing a file frees no space that a snapshot holds."""
 
 import asyncio
 import errno

@@ -1,14 +1,20 @@
-"""What `sundogd` does with what it is called with, before it is anything."""
+"""The arguments of `sundogd`, and the start and exit of its process."""
 
 import subprocess
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from unittest.mock import MagicMock
 
 import pytest
+
+from sundog.daemon import main
 
 pytestmark = pytest.mark.slow
 
 LIB = str(Path(__file__).parents[3] / "lib")
+HANGING_STATUS = 7
 
 
 def sundogd(*arguments: str) -> "subprocess.CompletedProcess[str]":
@@ -24,9 +30,9 @@ def sundogd(*arguments: str) -> "subprocess.CompletedProcess[str]":
 
 @pytest.mark.parametrize("word", ["-h", "--help"])
 def test_help_has_examples_and_the_exit_statuses(word: str) -> None:
-    said = sundogd(word)
-    assert (said.returncode, said.stderr) == (0, "")
-    assert all(text in said.stdout for text in ("usage: sundogd", "examples:", "exit status:", "  96  ", "--witness"))
+    result = sundogd(word)
+    assert (result.returncode, result.stderr) == (0, "")
+    assert all(text in result.stdout for text in ("usage: sundogd", "examples:", "exit status:", "  96  ", "--witness"))
 
 
 def test_help_of_a_witness_is_its_own() -> None:
@@ -34,35 +40,26 @@ def test_help_of_a_witness_is_its_own() -> None:
 
 
 def test_other_arguments_are_refused_with_where_to_read() -> None:
-    said = sundogd("/etc/sundog/other.yaml")
-    assert (said.returncode, said.stdout) == (2, "") and "sundogd --help" in said.stderr
+    result = sundogd("/etc/sundog/other.yaml")
+    assert (result.returncode, result.stdout) == (2, "") and "sundogd --help" in result.stderr
 
 
-HANGS = """
-import threading
-from concurrent.futures import ThreadPoolExecutor
-from sundog.daemon import main
+def run_with_hanging_thread() -> None:
+    """Run the daemon's `main`, in a process of its own, with a coordinator that leaves a thread hanging."""
 
-class Run:
-    def __init__(self, *parts):
-        self.journal = self
-
-    def follow(self, take):
-        pass
-
-    async def live(self):
+    async def serve(keeps_reserve: bool) -> int:
         ThreadPoolExecutor(1).submit(threading.Event().wait)
-        return 1
+        return HANGING_STATUS
 
-main.Run, main.be_urgent = Run, str
-main.main()
-"""
+    main.Run = lambda *parts: MagicMock(serve=serve)
+    main.be_urgent = main.require_global_zone = str
+    main.main()
 
 
 def test_a_command_that_hangs_in_a_thread_does_not_keep_the_daemon_from_ending() -> None:
-    """SMF starts the next one when this one is gone, and failfast resets the host at the end of the lease."""
-    done = subprocess.run([sys.executable, "-c", HANGS], env={"PYTHONPATH": LIB}, timeout=60, check=False)
-    assert done.returncode == 1
+    """SMF starts the next daemon only when this one is gone, and failfast resets the host when the lease expires."""
+    done = subprocess.run([sys.executable, __file__], env={"PYTHONPATH": LIB}, timeout=60, check=False)
+    assert done.returncode == HANGING_STATUS
 
 
 RESTARTS = """
@@ -75,5 +72,9 @@ start.main(["refused"])
 
 
 def test_a_coordinator_that_restarts_is_urgent_before_it_imports_the_rest() -> None:
-    said = subprocess.run([sys.executable, "-c", RESTARTS], capture_output=True, text=True, timeout=60, check=True)
-    assert said.stdout == "False\n"
+    result = subprocess.run([sys.executable, "-c", RESTARTS], capture_output=True, text=True, timeout=60, check=True)
+    assert result.stdout == "False\n"
+
+
+if __name__ == "__main__":
+    run_with_hanging_thread()

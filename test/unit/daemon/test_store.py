@@ -1,4 +1,4 @@
-"""What the daemon keeps: the record, the incarnation, the boot id, the journal."""
+"""The daemon's stored state: vote file, incarnation, boot ID and journal."""
 
 import errno
 import json
@@ -112,7 +112,7 @@ def test_a_whole_record_that_cannot_be_read_is_of_another_version(path):
 
 @pytest.fixture
 def room():
-    """Let files grow to that size only, as on a file system that is full: a longer write is cut short, then refused."""
+    """Limit the file size, as on a full file system: a longer write is first cut short, and then refused."""
     before = resource.getrlimit(resource.RLIMIT_FSIZE)
     yield lambda size: resource.setrlimit(resource.RLIMIT_FSIZE, (size, before[1]))
     resource.setrlimit(resource.RLIMIT_FSIZE, before)
@@ -134,7 +134,7 @@ def test_a_record_that_does_not_get_onto_a_full_disk_whole_is_not_acknowledged(p
 
 
 class Host:
-    """The three places where a host counts the runs of its daemon."""
+    """The three files in which a host counts the starts of its daemon."""
 
     def __init__(self, place):
         self.ledger, self.lasting, self.this_boot = (place / name for name in ("ledger", "incarnation", "run"))
@@ -192,7 +192,7 @@ def test_a_copy_of_the_vote_file_made_during_the_same_start_is_not_trusted(host)
     store.close()
     assert not host.start().distrust
     host.ledger.write_bytes(copy)
-    host.lasting.write_text(str(first.incarnation))  # however the starts are counted
+    host.lasting.write_text(str(first.incarnation))  # so that the incarnation does not reveal the copy
     host.this_boot.unlink()
     assert "an older copy: the last 2 records are missing" in host.start().distrust
     assert "an older copy" in host.start().distrust
@@ -264,10 +264,10 @@ def test_a_follower_gets_every_new_entry_until_it_stops(tmp_path):
 def test_a_vote_file_whose_file_system_is_a_clone_is_set_aside_once(tmp_path):
     ledger = tmp_path / "ledger"
     ledger.write_bytes(b"votes")
-    assert set_copy_aside(str(tmp_path), "") == ""  # not of ZFS
+    assert set_copy_aside(str(tmp_path), "") == ""  # not on ZFS
     assert set_copy_aside(str(tmp_path), "1700000000") == ""  # the first start that sees it
     assert set_copy_aside(str(tmp_path), "1700000000") == ""
-    with pytest.raises(SundogError, match="zfs"):  # it did not answer: this may be a clone
+    with pytest.raises(SundogError, match="zfs"):  # zfs did not respond, so this may be a clone
         set_copy_aside(str(tmp_path), "")
     assert set_copy_aside(str(tmp_path), "1800000000") == f"{ledger}.copied"
     assert not ledger.exists() and (tmp_path / "ledger.copied").read_bytes() == b"votes"
@@ -276,7 +276,7 @@ def test_a_vote_file_whose_file_system_is_a_clone_is_set_aside_once(tmp_path):
 
 
 def test_a_start_on_a_full_disk_gives_up_reserved_space_and_counts_itself(tmp_path, monkeypatch):
-    """The disk takes the record once two pieces of the reserve are gone, and no new file at all."""
+    """The disk accepts the record once two pieces of the reserve are gone, but accepts no new file."""
     counts = [str(tmp_path / name) for name in ("incarnation", "this_boot")]
     first = Store(str(tmp_path / "ledger"))
     before = recall(first, *counts).incarnation

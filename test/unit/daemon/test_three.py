@@ -1,6 +1,6 @@
-"""Three whole daemons on loopback addresses, each with an SMF in memory that does what it is told.
+"""Three complete daemons on loopback addresses, each with an in-memory SMF that carries out every request.
 
-The sockets, the core, the ledger's files and failfast's protocol are real; lab tests have the rest.
+The sockets, the core, the ledger's files and failfast's protocol are real. Lab tests cover the rest.
 """
 
 import asyncio
@@ -51,7 +51,7 @@ class Task(NamedTuple):
 
 
 class Obedient(Surroundings):
-    """A host whose methods ask the daemon for the permit and report to it, as sundog.method does."""
+    """A host whose methods request their permit from the daemon and report to it, as sundog.method does."""
 
     def __init__(self, control: str, hostid: str) -> None:
         self.control = control
@@ -59,7 +59,7 @@ class Obedient(Surroundings):
         self.now: dict[str, Seen] = {}
         self.problems: dict[str, str] = {}
         self.network: dict[str, str] = {}
-        self.disabled: "list[Union[bool, SundogError]]" = [False]  # what SMF says when it is asked; the last stays
+        self.disabled: "list[Union[bool, SundogError]]" = [False]  # SMF's successive replies; the last one repeats
         self.pools_answer = threading.Event()
         self.pools_answer.set()
 
@@ -98,13 +98,16 @@ class Obedient(Surroundings):
             self.now[fmri] = Seen("disabled", False)
 
     def coordinator_disabled(self) -> bool:
-        said = self.disabled.pop(0) if len(self.disabled) > 1 else self.disabled[0]
-        if isinstance(said, SundogError):
-            raise said
-        return said
+        reply = self.disabled.pop(0) if len(self.disabled) > 1 else self.disabled[0]
+        if isinstance(reply, SundogError):
+            raise reply
+        return reply
 
     def _ask(self, request: dict[str, Any]) -> Any:
-        """As a method asks: a daemon that dies meanwhile answers nothing, which is no failure of svcadm."""
+        """Send a request as a method does.
+
+        A daemon that dies meanwhile sends no reply, which is not a failure of svcadm.
+        """
         with socket.socket(socket.AF_UNIX) as sock:
             try:
                 sock.connect(self.control)
@@ -115,7 +118,7 @@ class Obedient(Surroundings):
 
 
 class Machine:
-    """One node: its directory stays, its daemon comes and goes."""
+    """One node. Its directory persists while its daemon is started and stopped."""
 
     def __init__(self, top: str, name: str, text: str, hostid: Optional[str] = None) -> None:
         self.name = name
@@ -138,17 +141,17 @@ class Machine:
         self.reply(*self.failfast.recvfrom(256))
 
     def reply(self, datagram: bytes, sender: str) -> None:
-        with suppress(ConnectionRefusedError):  # the daemon that asked may be gone
+        with suppress(ConnectionRefusedError):  # the daemon that sent the request may be gone
             self.failfast.sendto(self.deadline.answer(datagram), sender)
 
     def start(self) -> None:
         run = Run(self.paths, self.smf, {"task": Task}, self.name)
         run.signals = ()
         self.run = run
-        self.task = asyncio.get_running_loop().create_task(run.live())
+        self.task = asyncio.get_running_loop().create_task(run.serve())
 
     async def kill(self) -> None:
-        """The daemon is gone without a word, perhaps before it has begun; what runs goes on."""
+        """End the daemon abruptly, perhaps before it has started. Its groups keep running."""
         if hasattr(self.run, "daemon"):
             await self.run.daemon.close()
         assert self.task is not None
@@ -187,16 +190,16 @@ class Three:
         return next(one for one in self.machines if one.name == name)
 
     async def until(self, claim: Callable[[], bool], within_s: float = 20.0) -> float:
-        """Wait until it is so, checked whenever a journal is written; how long it took."""
+        """Wait until the condition holds, and return how long that took."""
         loop = asyncio.get_running_loop()
         began_at = loop.time()
         while not claim():
-            assert loop.time() - began_at < within_s, "it did not come to that"
+            assert loop.time() - began_at < within_s, "the condition was not met in time"
             await asyncio.sleep(0.005)
         return loop.time() - began_at
 
     def entry(self, machine: str) -> GroupEntry:
-        """What the ledger of that machine has of the group, which may be nothing yet."""
+        """Return the group's entry in that machine's ledger, which is empty if there is none yet."""
         return self[machine].run.node.ledger.groups.get("web", GroupEntry())
 
     def owner(self, group: str = "web") -> str:
@@ -227,7 +230,7 @@ async def three(tmp_path: Any, net: int, timeout: str = "2s") -> AsyncIterator[T
 
 
 def play(tmp_path: Any, net: int, scene: Callable[[Three], Any], timeout: str = "2s") -> None:
-    """A scene that keeps this process busy needs a longer timeout: all three nodes wait for it."""
+    """Run a scene on three nodes. A scene that keeps this process busy delays all three, and needs a longer timeout."""
 
     async def run() -> None:
         async with three(tmp_path, net, timeout) as cluster:
@@ -261,14 +264,14 @@ def test_every_node_explains_what_only_the_leader_has_heard(tmp_path):
         loop = asyncio.get_running_loop()
         await cluster.until(lambda: node.explain(loop.time(), "web").candidates[1].verdict != "fits")
         for machine in cluster.machines:
-            told = (await machine.ask(op="explain", group="web"))["explain"]
-            assert (told["seen_by"], told["candidates"][:2]) == (leader, wanted)
+            explanation = (await machine.ask(op="explain", group="web"))["explain"]
+            assert (explanation["seen_by"], explanation["candidates"][:2]) == (leader, wanted)
 
     play(tmp_path, 80, scene)
 
 
 def test_a_link_that_is_lost_is_known_before_the_next_preflight(tmp_path):
-    """Which may read all disks of the host meanwhile."""
+    """The preflight may be busy reading all disks of the host."""
 
     async def scene(cluster: Three) -> None:
         two = cluster["n2"]
@@ -368,7 +371,7 @@ def test_wall_clocks_that_are_set_on_all_nodes_move_nothing(tmp_path, monkeypatc
 
 
 def test_a_pause_of_the_test_process_costs_no_lease(tmp_path):
-    """All scenes rely on that on a loaded machine."""
+    """All scenes rely on this on a loaded machine."""
 
     async def scene(cluster: Three) -> None:
         one = cluster["n1"].run
@@ -407,8 +410,8 @@ def test_a_new_configuration_is_in_force_on_every_node(tmp_path):
         refused = await cluster["n2"].ask(op="apply", source=cluster.text("/bin/false"), files={})
         assert (refused["ok"], "offline" in refused["remedy"]) == (False, True)
         new = cluster.text() + "  db:\n    nodes: [n2, n3]\n    resources:\n      app: {type: task, start: /bin/true}\n"
-        said = await cluster["n2"].ask(op="apply", source=new, files={})
-        assert said["ok"], said
+        reply = await cluster["n2"].ask(op="apply", source=new, files={})
+        assert reply["ok"], reply
         await cluster.until(lambda: cluster.owner("db") == "n2")
         for machine in cluster.machines:
             await cluster.until(lambda machine=machine: machine.run.daemon.settlement.cluster.source == new)
@@ -421,9 +424,9 @@ def test_a_new_configuration_is_in_force_on_every_node(tmp_path):
 
 def test_nonsense_in_an_applied_configuration_is_refused_with_its_place(tmp_path):
     async def scene(cluster: Three) -> None:
-        said = await cluster["n2"].ask(op="apply", source=cluster.text().replace("groups:", "gruops:"), files={})
-        assert not said["ok"]
-        assert "cluster.yaml:" in said["error"]
+        reply = await cluster["n2"].ask(op="apply", source=cluster.text().replace("groups:", "gruops:"), files={})
+        assert not reply["ok"]
+        assert "cluster.yaml:" in reply["error"]
 
     play(tmp_path, 70, scene)
 
@@ -442,7 +445,7 @@ def test_connections_that_cannot_be_accepted_are_told_of_and_end_nothing(tmp_pat
                     "exception": OSError(24, "Too many open files"),
                 },
             )
-        assert not one.run.over.is_set()
+        assert not one.run.ended.is_set()
         assert [entry["code"] for entry in one.run.journal.last(1000)].count("ACCEPT-FAILED") == 1
         one.run._crashed(loop, {"message": "a task of the daemon", "exception": OSError(24, "Too many open files")})
         await cluster.until(lambda: one.task.done())

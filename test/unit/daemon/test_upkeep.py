@@ -1,4 +1,4 @@
-"""Whole daemons whose time-outs, links and package change, by the commands of docs/tasks.md."""
+"""Changes of timeouts, links and the package on complete daemons, with the commands of docs/tasks.md."""
 
 import asyncio
 import json
@@ -67,7 +67,7 @@ def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_
         moved = cluster.text().replace("127.0.173.", "127.0.174.").replace("public", "other").replace("2s", "3s")
         refused = await one.ask(op="apply", source=moved.replace("127.0.172.", "127.0.175."))
         assert "no heartbeat link between n1 and n2 stays" in refused["error"]
-        assert (await one.ask(op="stretch", factor=20, for_s=600))["ok"]  # a busy machine resets nobody
+        assert (await one.ask(op="stretch", factor=20, for_s=600))["ok"]  # so that a busy test machine resets no node
         await three.kill()
         assert (await one.ask(op="apply", source=moved))["ok"]
         await cluster.until(lambda: one.run.daemon.cluster.timing.timeout_s == 3, WITHIN_S)
@@ -89,7 +89,7 @@ def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_
 
 
 def test_an_upgrade_waits_for_each_new_coordinator_and_stops_at_the_first_failure(tmp_path, monkeypatch):
-    """The package is new for n3, n1 has it already, and on n2 pkg fails."""
+    """n3 gets a new package, n1 has it already, and pkg fails on n2."""
     (tmp_path / "via").write_text('echo "$2" > "$1.ran"; case $1 in n1) exit 4;; n2) exit 1;; esac\n')
     dry, real = task("Upgrade Sundog, host by host")
 
@@ -106,10 +106,10 @@ def test_an_upgrade_waits_for_each_new_coordinator_and_stops_at_the_first_failur
             patch.setitem(formats.SHOWN, formats.RELEASE, "9.9")
             cluster["n3"].start()
             done = await upgrade
-        said = json.loads(done.stdout)
-        assert done.returncode == 1 and said["remedy"].endswith("sundog upgrade n2")
-        assert [(host["node"], host["upgraded"]) for host in said["hosts"]] == [("n3", True), ("n1", False)]
-        assert said["hosts"][0]["version"] == "9.9" and (tmp_path / "n3.ran").read_text().startswith("pkg install")
+        reply = json.loads(done.stdout)
+        assert done.returncode == 1 and reply["remedy"].endswith("sundog upgrade n2")
+        assert [(host["node"], host["upgraded"]) for host in reply["hosts"]] == [("n3", True), ("n1", False)]
+        assert reply["hosts"][0]["version"] == "9.9" and (tmp_path / "n3.ran").read_text().startswith("pkg install")
         await cluster.until(lambda: not here.run.node.ledger.stretches)
 
     play(tmp_path, 176, scene)

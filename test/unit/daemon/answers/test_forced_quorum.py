@@ -1,4 +1,4 @@
-"""`sundog quorum force`, typed against three whole daemons."""
+"""`sundog quorum force` on three complete daemons."""
 
 import re
 
@@ -24,14 +24,14 @@ async def boot(machine):
 def test_one_node_goes_on_and_the_majority_returns_with_a_newer_ledger(play):  # noqa: F811
     async def scene(cluster, ann):
         n3 = cluster["n3"]
-        status, said = await ann.types("quorum", "force", "--yes")
-        assert status == 1 and "the cluster has quorum" in said
+        status, output = await ann.types("quorum", "force", "--yes")
+        assert status == 1 and "the cluster has quorum" in output
         assert (await ann.types("group", "offline", "web2"))[0] == 0
         await n3.power_off()
         assert (await ann.types("apply", ann.file(cluster.text() + "# newer\n"), on="n1"))[0] == 0
         for request in ("offline", "online") * 2:
-            status, said = await ann.types("group", request, "web", on="n1")
-            assert status == 0, said
+            status, output = await ann.types("group", request, "web", on="n1")
+            assert status == 0, output
         for name in ("n1", "n2"):
             await cluster[name].power_off()
         await boot(n3)
@@ -40,8 +40,8 @@ def test_one_node_goes_on_and_the_majority_returns_with_a_newer_ledger(play):  #
         plan = await ann.reads("quorum", "force", "--dry-run")
         assert (plan["changed"], plan["survivors"], plan["lost_nodes"]) == (False, ["n3"], ["n1", "n2"])
         assert {name: one["outcome"] for name, one in plan["groups"].items()} == {"web": "starts", "web2": "offline"}
-        status, said = await ann.types("quorum", "force")
-        assert status == 1 and "--yes" in said
+        status, output = await ann.types("quorum", "force")
+        assert status == 1 and "--yes" in output
         assert "but you confirmed" in (await n3.ask(op="quorum-force", lost=["n1"]))["error"]
         assert n3.run.node.ledger is before
 
@@ -94,8 +94,8 @@ def test_it_is_typed_once_for_several_survivors_and_a_lost_node_can_be_removed(p
         await cluster.until(lambda: cluster.owner() and cluster.owner("web2"), 60)
         assert all("QUORUM-FORCED" in codes(cluster[name]) for name in ("n2", "n3"))
         without = re.sub(r"  n1: .*\n|n1, |, n1", "", cluster.text())
-        status, said = await ann.types("apply", ann.file(without), "--yes")
-        assert status == 0, said
+        status, output = await ann.types("apply", ann.file(without), "--yes")
+        assert status == 0, output
         await cluster.until(lambda: "n1" not in cluster["n3"].run.node.ledger.members, 60)
 
     play(224, scene)

@@ -1,4 +1,4 @@
-"""What `sundog quorum status` is told of each kind of holder, and what it says to do about one that is distrusted."""
+"""The reply of `sundog quorum status` for each kind of voter, and the remedy for a distrusted voter."""
 
 import asyncio
 from types import SimpleNamespace

@@ -1,4 +1,4 @@
-"""What the status tells of links, and of ill groups."""
+"""Links and unhealthy groups in the status."""
 
 from unittest.mock import MagicMock
 
