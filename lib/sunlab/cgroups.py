@@ -1,4 +1,7 @@
-"""Control groups, version 2 (the kernel's cgroup-v2.rst): a node is frozen and killed by them, a contract is one."""
+"""Control groups, version 2 (the kernel's cgroup-v2.rst).
+
+The lab freezes and kills a node through its control group. Each process contract is also a control group.
+"""
 
 import errno
 import os
@@ -11,11 +14,11 @@ _OWN_MOUNT = Path("/run/sunlab-cgroup")
 
 
 def top() -> Path:
-    """Where the version 2 hierarchy is mounted; mounts it when it is mounted nowhere."""
+    """Return the mount point of the version 2 hierarchy. Mount the hierarchy first if necessary."""
     for line in Path("/proc/mounts").read_text().splitlines():
-        _, where, kind = line.split(" ")[:3]
+        _, mount_point, kind = line.split(" ")[:3]
         if kind == "cgroup2":
-            return Path(where)
+            return Path(mount_point)
     _OWN_MOUNT.mkdir(exist_ok=True)
     mount("none", str(_OWN_MOUNT), "cgroup2")
     return _OWN_MOUNT
@@ -32,9 +35,10 @@ def enter(group: Path, pid: int = 0) -> None:
 
 
 def freeze(group: Path, frozen: bool, within_s: float = 1.0) -> None:
-    """Freeze or thaw; returns when the kernel says so.
+    """Freeze or thaw the group, and wait up to `within_s` for the kernel to confirm the change.
 
-    A process that waits for a frozen one, as for its file system, is never counted as frozen: hence the bound.
+    The wait is limited because a process that waits for a frozen one, such as its file system server, never counts as
+    frozen.
     """
     (group / "cgroup.freeze").write_text("1" if frozen else "0")
     wanted = f"frozen {int(frozen)}"
@@ -44,27 +48,30 @@ def freeze(group: Path, frozen: bool, within_s: float = 1.0) -> None:
 
 
 def frozen(group: Path) -> bool:
-    """Has it been told to freeze?"""
+    """Return whether a freeze of the group has been requested."""
     return (group / "cgroup.freeze").read_text().strip() == "1"
 
 
 def kill(group: Path) -> None:
-    """SIGKILL to everything in the group and below it."""
+    """Send SIGKILL to every process in the group and its descendants."""
     if group.exists():
         (group / "cgroup.kill").write_text("1")
 
 
 def remove(group: Path, within_s: float = 5.0) -> None:
-    """Remove the group and all below it. Its processes must be dying already. Raises OSError when they do not."""
+    """Remove the group and its descendants, whose processes must already be exiting.
+
+    Raises OSError if processes remain after `within_s`.
+    """
     deadline = time.monotonic() + within_s
-    for folder, _, _ in sorted(os.walk(group), key=lambda entry: len(entry[0]), reverse=True):
+    for directory, _, _ in sorted(os.walk(group), key=lambda entry: len(entry[0]), reverse=True):
         while True:
             try:
-                os.rmdir(folder)
+                os.rmdir(directory)
                 break
             except FileNotFoundError:
                 break
-            except OSError as problem:
-                if problem.errno != errno.EBUSY or time.monotonic() > deadline:
+            except OSError as error:
+                if error.errno != errno.EBUSY or time.monotonic() > deadline:
                     raise
                 time.sleep(0.005)

@@ -1,6 +1,7 @@
-"""`sunlab`: a cluster of Solaris-like hosts on this machine, and faults for it.
+"""Run a cluster of Solaris-like hosts on this machine, and inject faults.
 
-Exit status: 0 done; 1 failed; 2 usage or a wrong lab file; `exec` passes on the command's own.
+This module is the `sunlab` command. Exit status: 0 success; 1 failure; 2 usage error or invalid lab file. `exec`
+returns the exit status of the command that it runs.
 """
 
 import argparse
@@ -23,9 +24,9 @@ EXAMPLE = """example:
   sunlab cut n1 --network private ; sunlab heal
   sunlab kill n1 ; sunlab boot n1
   sunlab down
-With several labs, name one: sunlab --lab NAME …, or SUNLAB=NAME."""
+If several labs are running, select one with --lab NAME or SUNLAB=NAME."""
 
-SCENARIO = """a scenario (lab files: see docs/developer/lab.md); steps are up, kill, boot,
+SCENARIO = """example scenario (format: docs/developer/lab.md); the steps are up, kill, boot,
 freeze, thaw, wait-booted, cut, heal, disk, exec, expect, sleep
   lab: lab.yaml
   steps:
@@ -39,28 +40,29 @@ freeze, thaw, wait-booted, cut, heal, disk, exec, expect, sleep
 
 
 def the_lab(options: argparse.Namespace) -> Lab:
+    """Return the lab that --lab or SUNLAB names, or else the only running lab. Raises LabError."""
     name = options.lab or os.environ.get("SUNLAB")
     if name is None:
         names = labs()
         if len(names) != 1:
             raise LabError(
-                "there is no lab; `sunlab up FILE` makes one"
+                "there is no lab; to create one, run `sunlab up FILE`"
                 if not names
-                else f"there are several labs ({', '.join(names)}): say which with --lab NAME"
+                else f"there are several labs ({', '.join(names)}); select one with --lab NAME"
             )
         name = names[0]
     return Lab(name)
 
 
 def install_packages() -> None:
-    """The Debian packages that a lab needs, if some are absent. Raises LabError."""
+    """Install the Debian packages that a lab needs, if any are missing. Raises LabError."""
     if subprocess.run(["/bin/bash", str(Path(__file__).with_name("packages"))], check=False).returncode:
-        raise LabError("not all packages that a lab needs could be installed")
+        raise LabError("could not install all the packages that a lab needs")
 
 
 def demo(options: argparse.Namespace) -> int:
     if os.geteuid() != 0:
-        raise LabError("the demo must run as root: it makes namespaces and mounts of its own")
+        raise LabError("the demo must run as root, because it creates namespaces and mounts")
     install_packages()
     from sunlab.demo.main import play
 
@@ -85,27 +87,29 @@ def down(options: argparse.Namespace) -> int:
 
 
 def status(options: argparse.Namespace) -> int:
-    facts = the_lab(options).status()
+    lab_status = the_lab(options).status()
     if options.json:
-        print(json.dumps(facts))
+        print(json.dumps(lab_status))
         return 0
     print(f"{'NODE':<12}{'POWER':<8}{'PID':<8}ADDRESSES")
-    for name, node in facts["nodes"].items():
+    for name, node in lab_status["nodes"].items():
         power = "frozen" if node["frozen"] else node["power"]
         print(f"{name:<12}{power:<8}{node['pid'] or '-':<8}{' '.join(node['addresses'].values())}")
     return 0
 
 
 def execute(options: argparse.Namespace) -> int:
-    """Becomes the command, which so has the terminal, its signals and its exit status."""
+    """Replace this process with the command, so that the command gets the terminal and signals and sets the exit
+    status.
+    """
     lab = the_lab(options)
-    words = options.command[1:] if options.command[:1] == ["--"] else options.command
-    argv = lab.argv(options.node, words or ["/bin/bash"])
+    args = options.command[1:] if options.command[:1] == ["--"] else options.command
+    argv = lab.argv(options.node, args or ["/bin/bash"])
     os.execvpe(argv[0], argv, lab.environment(options.node))
 
 
 def shell(options: argparse.Namespace) -> int:
-    """A login shell whose prompt names the node; becomes it, as execute does."""
+    """Replace this process with an interactive shell whose prompt shows the node's name."""
     lab = the_lab(options)
     argv = lab.argv(options.node, ["/bin/bash", "--noprofile", "--norc", "-i"])
     prompt = {"PS1": f"root@{options.node}:\\w# ", "SHELL": "/bin/bash", "LOGNAME": "root", "USER": "root"}
@@ -113,13 +117,13 @@ def shell(options: argparse.Namespace) -> int:
 
 
 def zones_of(lab: Lab) -> dict[str, list[str]]:
-    """Node -> `NAME STATE` of its zones; a node that is off or frozen tells none."""
-    found = {}
-    for node, facts in lab.status()["nodes"].items():
-        if facts["power"] == "on" and not facts["frozen"]:
+    """Return `NAME STATE` for each zone, by node. Nodes that are off or frozen are omitted."""
+    zones = {}
+    for node, node_status in lab.status()["nodes"].items():
+        if node_status["power"] == "on" and not node_status["frozen"]:
             listed = lab.exec(node, ["zoneadm", "list", "-cp"], check=False).stdout.splitlines()
-            found[node] = [" ".join(line.split(":")[1:3]) for line in listed if line.split(":")[1:2] != ["global"]]
-    return found
+            zones[node] = [" ".join(line.split(":")[1:3]) for line in listed if line.split(":")[1:2] != ["global"]]
+    return zones
 
 
 def draw(options: argparse.Namespace) -> int:
@@ -139,12 +143,12 @@ def run(options: argparse.Namespace) -> int:
 
     plan = scenario.load(Path(options.file))
 
-    def tell(outcome: "rehearse.Outcome") -> None:
+    def print_outcome(outcome: "rehearse.Outcome") -> None:
         print(f"{'FAILED' if outcome.wrong else 'ok':<7}{outcome.seconds:7.2f} s  {outcome.step.name}", flush=True)
         if outcome.wrong:
             print(f"{options.file}:{outcome.step.line}: {outcome.wrong}", file=sys.stderr)
 
-    outcomes = rehearse.carry_out(plan, keep=options.keep, tell=tell)
+    outcomes = rehearse.carry_out(plan, keep=options.keep, tell=print_outcome)
     if options.report:
         Path(options.report).write_text(rehearse.report(plan, outcomes), encoding="utf-8")
     return 1 if any(outcome.wrong is not None for outcome in outcomes) else 0
@@ -188,7 +192,7 @@ def arguments() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="sunlab", description=(__doc__ or "").splitlines()[0], epilog=EXAMPLE, formatter_class=form
     )
-    parser.add_argument("--lab", help="which lab, when there are several")
+    parser.add_argument("--lab", help="the lab to use, if several are running")
     commands = parser.add_subparsers(dest="name_of_command", required=True, metavar="COMMAND")
 
     def command(
@@ -201,44 +205,44 @@ def arguments() -> argparse.ArgumentParser:
     add_options(command("demo", demo, TEXT, "sunlab demo --json out.json"))
     sub = command("up", up, "build a lab and boot its nodes", "sunlab up lab.yaml")
     sub.add_argument("file")
-    sub.add_argument("--no-wait", action="store_true", help="do not wait until the nodes have booted")
+    sub.add_argument("--no-wait", action="store_true", help="do not wait for the nodes to boot")
     sub = command("down", down, "remove a lab and everything in it", "sunlab down demo")
     sub.add_argument("name", nargs="?")
-    sub = command("status", status, "say which nodes are on", "sunlab status --json")
+    sub = command("status", status, "show the power state of each node", "sunlab status --json")
     sub.add_argument("--json", action="store_true")
-    sub = command("exec", execute, "run a command in a node or as a client", "sunlab exec n1 -- svcs -a")
+    sub = command("exec", execute, "run a command on a node or client", "sunlab exec n1 -- svcs -a")
     sub.add_argument("node")
     sub.add_argument("command", nargs=argparse.REMAINDER)
-    command("shell", shell, "a login shell in a node", "sunlab shell n1").add_argument("node")
+    command("shell", shell, "open a shell on a node", "sunlab shell n1").add_argument("node")
     sub = command("draw", draw, "print the topology: networks, nodes, disks, zones", "sunlab draw --json")
     sub.add_argument("--json", action="store_true")
     sub = command(
         "run",
         run,
-        "carry out a scenario file, in a lab of its own",
+        "run a scenario file in a new lab",
         "sunlab run test/lab/scenario.yaml --report report.xml\n\n" + SCENARIO,
     )
     sub.add_argument("file")
-    sub.add_argument("--report", metavar="FILE", help="write JUnit's XML, a test case for each step")
-    sub.add_argument("--keep", action="store_true", help="leave the lab up at the end")
+    sub.add_argument("--report", metavar="FILE", help="write a JUnit XML report with one test case per step")
+    sub.add_argument("--keep", action="store_true", help="leave the lab running afterwards")
     sub = command("kill", kill, "cut a node's power", "sunlab kill n1")
     sub.add_argument("node")
-    sub.add_argument("--plug", action="store_true", help="and its controller's, until the node is booted again")
+    sub.add_argument("--plug", action="store_true", help="also cut the power of its BMC, until the node boots again")
     texts: dict[str, str] = {
-        "boot": "switch a node on",
-        "thaw": "let a frozen node go on",
-        "freeze": "stop a node as a paused virtual machine is stopped",
+        "boot": "power on a node",
+        "thaw": "resume a frozen node",
+        "freeze": "pause a node, as a hypervisor pauses a virtual machine",
     }
     for name, text in texts.items():
         command(name, on_node(name), text, f"sunlab {name} n1").add_argument("node")
-    sub = command("cut", cut, "lose a node's frames", "sunlab cut n1 --network private --from n2")
+    sub = command("cut", cut, "drop a node's network traffic", "sunlab cut n1 --network private --from n2")
     sub.add_argument("node")
-    sub.add_argument("--network", help="on this network only")
-    sub.add_argument("--from", dest="peer", help="to and from this node only")
-    sub.add_argument("--one-way", action="store_true", help="lose only what the node sends")
+    sub.add_argument("--network", help="drop traffic on this network only")
+    sub.add_argument("--from", dest="peer", help="drop traffic to and from this node only")
+    sub.add_argument("--one-way", action="store_true", help="drop only the traffic that the node sends")
     for name, text in (
-        ("unplug", "pull the cable out of a node's interface: its link goes down (bmc: controller)"),
-        ("plug", "put the cable back"),
+        ("unplug", "unplug the cable of a node's interface (or of its bmc), so the link goes down"),
+        ("plug", "plug the cable back in"),
     ):
         sub = command(name, unplug, text, f"sunlab {name} n1 net0")
         sub.add_argument("node")
@@ -246,18 +250,18 @@ def arguments() -> argparse.ArgumentParser:
     sub = command(
         "disk",
         disk,
-        "make a shared disk slow, hang or fail for one node, or ok again",
+        "make a shared disk slow, hang or fail on one node, or repair it",
         "sunlab disk n1 c0t1d0s0 slow 200\n         sunlab disk n1 c0t1d0s0 ok",
     )
     sub.add_argument("node")
     sub.add_argument("disk")
     sub.add_argument("fault", nargs="+", metavar="FAULT", help=FORM)
-    command("heal", heal, "undo every cut", "sunlab heal")
+    command("heal", heal, "undo all network cuts", "sunlab heal")
     return parser
 
 
-def main(words: Optional[list[str]] = None) -> int:
-    options = arguments().parse_args(words)
+def main(argv: Optional[list[str]] = None) -> int:
+    options = arguments().parse_args(argv)
     try:
         return int(options.does(options))
     except SpecError as error:

@@ -1,4 +1,4 @@
-"""The end of a boot: what halt(8), reboot(8), uadmin(8) and init(8) do to a node's processes and file systems."""
+"""The effect of halt(8), reboot(8), uadmin(8) and init(8) on a node's processes and file systems."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from sunlab import linux
 from sunlab.smf import client
 from sunlab.storage.mounts import Served
 
-KERNEL = ("zfs-fuse", "sunlab-disks", "sunlab-nfs")  # stands for what is in the kernel on Solaris
-TERM_S = 5.0  # halt.c gives processes so long after SIGTERM
-WRITE_S = 2.0  # and a disk that hangs does not keep the host from its end for longer
-RESETTING = "/etc/svc/volatile/resetting"  # there from before anybody is killed (halt.c, uadmin.c)
-ATTACHING = "/run/sunlab-attaching"  # while it is there a driver's attach(9E) is under way
-FREEZES_WITHIN = 3  # seconds that mdboot() waits for that (devcfg.c, devtree_freeze)
-NOSYNC = "/run/sunlab-nosync"  # uadmin(A_DUMP, AD_NOSYNC) has been called since the boot
+KERNEL = ("zfs-fuse", "sunlab-disks", "sunlab-nfs")  # These processes stand in for parts of the Solaris kernel.
+TERM_S = 5.0  # The time that halt.c gives processes after SIGTERM.
+WRITE_S = 2.0  # A hung disk delays the halt by at most this long.
+RESETTING = "/etc/svc/volatile/resetting"  # Created before any process is killed (halt.c, uadmin.c).
+ATTACHING = "/run/sunlab-attaching"  # Exists while a driver's attach(9E) is in progress.
+FREEZES_WITHIN = 3  # Seconds that mdboot() waits for an attach (devcfg.c, devtree_freeze).
+NOSYNC = "/run/sunlab-nosync"  # Exists if uadmin(A_DUMP, AD_NOSYNC) was called since the boot.
 
 
 def others() -> list[int]:
-    """Every process but init, this one and what stands for the kernel."""
-    found = []
+    """Return the pids of all processes except init, this process and the stand-ins for the kernel."""
+    pids = []
     for name in os.listdir("/proc"):
         if name.isdigit() and int(name) not in (1, os.getpid()):
             try:
@@ -33,17 +33,17 @@ def others() -> list[int]:
             comm = text[text.index("(") + 1 : text.rindex(")")]
             state = text[text.rindex(")") + 2]
             if comm not in KERNEL and state != "Z":
-                found.append(int(name))
-    return found
+                pids.append(int(name))
+    return pids
 
 
 def kill_all(asked: bool = True) -> None:
-    """SIGTERM to everybody if they are `asked`, SIGKILL to who is left 5 s later.
+    """Kill all processes. If `asked` is true, send SIGTERM first, and SIGKILL to those that remain 5 s later.
 
-    Nobody's stop method runs, and nothing starts again.
+    No stop method runs, and no service is restarted.
     """
     client.call("ending", [])
-    with contextlib.suppress(OSError):  # a zone has no such folder
+    with contextlib.suppress(OSError):  # A zone does not have this directory.
         os.close(os.open(RESETTING, os.O_WRONLY | os.O_CREAT, 0o755))
     for number, wait_s in ((signal.SIGTERM, TERM_S), (signal.SIGKILL, 1.0))[0 if asked else 1 :]:
         for pid in others():
@@ -57,25 +57,28 @@ def kill_all(asked: bool = True) -> None:
 
 
 def flush() -> None:
-    """Write everything that file systems still hold, by unmounting those of ZFS and UFS; a zone's are its host's."""
+    """Write out all cached data by unmounting the ZFS and UFS file systems. In a zone, leave unmounting to the host."""
     disks = ufs()
-    for place in disks:  # sync(2) would write those of every other node and lab too
+    for mount_point in disks:  # sync(2) would also flush the file systems of all other nodes and labs.
         with contextlib.suppress(OSError):
-            linux.syncfs(place)
+            linux.syncfs(mount_point)
     if os.path.exists("/run/zonename"):
         return
     with open("/proc/mounts", encoding="utf-8") as file:
         mounts = [line.split() for line in file]
-    places = [place for _, place, kind, *_ in mounts if kind == "fuse.zfs"]
+    mount_points = [mount_point for _, mount_point, kind, *_ in mounts if kind == "fuse.zfs"]
     served = Served()
-    for place in reversed([place for _, place, *_ in mounts if place in places + disks]):
-        if os.spawnv(os.P_WAIT, "/bin/umount", ["umount", place]):
-            os.spawnv(os.P_WAIT, "/bin/umount", ["umount", "-l", place])
-    served.await_fewer(len(places), WRITE_S)
+    for mount_point in reversed([mount_point for _, mount_point, *_ in mounts if mount_point in mount_points + disks]):
+        if os.spawnv(os.P_WAIT, "/bin/umount", ["umount", mount_point]):
+            os.spawnv(os.P_WAIT, "/bin/umount", ["umount", "-l", mount_point])
+    served.await_fewer(len(mount_points), WRITE_S)
 
 
 def freeze_devices() -> None:
-    """What A_REBOOT does before it stops the other processors: the node goes on meanwhile."""
+    """Wait for a device attach to finish, as A_REBOOT does before it stops the other processors.
+
+    The node keeps running meanwhile.
+    """
     for _ in range(FREEZES_WITHIN):
         if not os.path.exists(ATTACHING):
             return
@@ -83,26 +86,32 @@ def freeze_devices() -> None:
 
 
 def panic() -> None:
-    """A_DUMP: nobody runs any more, but UFS is written unless AD_NOSYNC came first; ZFS is not (panic.c)."""
-    places = [] if os.path.exists(NOSYNC) else ufs()
-    # Who called waits anyway, and who waits outside for one that is stopped would not see its end.
-    for pid in set(others()) - {os.getppid()} if places else ():
+    """Imitate A_DUMP (panic.c): stop all processes, flush UFS unless AD_NOSYNC came first, and reset.
+
+    ZFS is not flushed.
+    """
+    mount_points = [] if os.path.exists(NOSYNC) else ufs()
+    # Leave the parent running: it is waiting anyway, and if it were stopped, a caller outside the node would not see it
+    # exit.
+    for pid in set(others()) - {os.getppid()} if mount_points else ():
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGSTOP)
-    for place in places:
-        linux.syncfs(place)
+    for mount_point in mount_points:
+        linux.syncfs(mount_point)
     linux.restart()
 
 
 def ufs() -> list[str]:
-    """Where file systems of type ufs are mounted."""
+    """Return the mount points of all UFS file systems."""
     with open("/proc/mounts", encoding="utf-8") as file:
         mounts = [line.split() for line in file]
-    return [place for source, place, kind, *_ in mounts if kind == "ext4" and source.startswith("/dev/dsk/")]
+    return [
+        mount_point for source, mount_point, kind, *_ in mounts if kind == "ext4" and source.startswith("/dev/dsk/")
+    ]
 
 
-def act(what: str) -> None:
-    """reboot, halt or power off; does not return."""
-    if what == "reboot":
+def act(action: str) -> None:
+    """Reboot, halt or power off the node. Does not return."""
+    if action == "reboot":
         linux.restart()
     linux.power_off()

@@ -1,8 +1,11 @@
-"""Options as getopt(3C) reads them. Python's own module imports gettext and re, which doubles a command's start."""
+"""Option parsing like getopt(3C).
+
+Python's own module imports gettext and re, which doubles a command's startup time.
+"""
 
 
 class GetoptError(Exception):
-    """`opt`: the letter that is unknown, or lacks its value."""
+    """The option letter `opt` is unknown, or its value is missing."""
 
     def __init__(self, opt: str) -> None:
         super().__init__(opt)
@@ -10,22 +13,25 @@ class GetoptError(Exception):
 
 
 def getopt(argv: list[str], letters: str) -> tuple[list[tuple[str, str]], list[str]]:
-    """("-x", value) of each option, and the operands. A letter with a colon behind it takes a value."""
-    found = []
+    """Parse `argv`. Return a ("-x", value) pair for each option, and the operands.
+
+    In `letters`, a letter that is followed by a colon takes a value.
+    """
+    options = []
     rest = list(argv)
     while rest and rest[0].startswith("-") and rest[0] != "-":
-        word = rest.pop(0)[1:]
-        if word == "-":
+        arg = rest.pop(0)[1:]
+        if arg == "-":
             break
-        while word:
-            letter = word[0]
-            word = word[1:]
+        while arg:
+            letter = arg[0]
+            arg = arg[1:]
             value = ""
-            valued = f"{letter}:" in letters
-            if letter == ":" or letter not in letters or valued and not (word or rest):
+            takes_value = f"{letter}:" in letters
+            if letter == ":" or letter not in letters or takes_value and not (arg or rest):
                 raise GetoptError(letter)
-            if valued:
-                value = word or rest.pop(0)
-                word = ""
-            found.append((f"-{letter}", value))
-    return found, rest
+            if takes_value:
+                value = arg or rest.pop(0)
+                arg = ""
+            options.append((f"-{letter}", value))
+    return options, rest

@@ -1,4 +1,4 @@
-"""Gives lab hosts the fork of illumos, which waits for threads in disk I/O: see holdlwps.c."""
+"""Gives lab hosts the fork behaviour of illumos, which waits for threads in disk I/O. See holdlwps.c."""
 
 import os
 import shutil
@@ -10,7 +10,7 @@ LIBRARY = "usr/lib/sunlab/holdlwps.so"
 
 
 def add_fork_model(image: Path) -> None:
-    """Build the library and have every process of a node load it. Without a compiler nodes keep the fork of Linux."""
+    """Build the library and preload it into every process of a node. Without a compiler, nodes keep Linux's fork."""
     if not shutil.which("gcc") or not os.path.exists("/usr/include/stdio.h"):
         return
     subprocess.run(

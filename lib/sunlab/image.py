@@ -1,6 +1,7 @@
-"""The layer that turns this host's root into a Solaris-like one: launchers for the commands, the product as packaged.
+"""Builds the overlay layer that makes this host's root look like Solaris: command launchers and the packaged product.
 
-The product is what pkg/build lays out, so a file or library that the package forgets is missing in the lab too.
+The product is installed as pkg/build lays it out, so a file or library that the package omits is also missing in the
+lab.
 """
 
 import contextlib
@@ -29,20 +30,20 @@ from sunlab.platform import PLATFORMS
 from sunlab.standin import build as standin
 
 HERE = Path(__file__).parent
-#: What the package has besides the library: an installation has a copy, see setup.py.
+#: The package needs files from outside the library. An installation by pip has a copy of them (see setup.py).
 INSTALLED = (HERE / "product").is_dir()
 PARTS = HERE / "product" if INSTALLED else HERE.parents[1]
 PACKAGE = PARTS / "pkg/sundog.p5m"
 SYSTEM_PYTHON = "/usr/bin/python3"
 TOOLS = PARTS / "pkg"
-#: The carried wheels and the proto area, kept from one lab to the next.
+#: Cache of the bundled wheels and the proto area, shared by all labs.
 CACHE = Path(sys.prefix, "var/cache/sunlab") if INSTALLED else PARTS / ".cache"
 PROTO = CACHE / "proto"
-#: Debian's own Python libraries, which a Solaris or illumos host has not.
+#: Debian's own Python libraries, which a Solaris or illumos host does not have.
 DEBIAN_PACKAGES = "usr/lib/python3/dist-packages"
 SITE_PACKAGES = "usr/local/lib/python{}.{}/dist-packages".format(*sys.version_info)
 
-#: Where each command of the lab is found in a node, and the module of sunlab.commands that is it.
+#: Path of each lab command on a node -> the module of sunlab.commands that implements it.
 COMMANDS = {
     f"usr/sbin/{name}": name
     for name in (
@@ -107,7 +108,7 @@ COMMANDS["usr/lib/sunlab/credentials"] = "credentials"
 #: Commands that only nodes of one platform have.
 PLATFORM_COMMANDS = {"solaris": {"usr/sbin/svcbundle": "svcbundle", "usr/sbin/netadm": "netadm"}}
 
-#: A fifth of a command's time would go to collecting garbage and to taking Python apart.
+#: The launcher skips garbage collection and interpreter shutdown, which would take a fifth of a command's time.
 LAUNCHER = """#!{python} -IS
 import gc, posix, sys
 gc.disable()
@@ -126,27 +127,27 @@ posix._exit(status)
 
 
 class ImageError(Exception):
-    """The image cannot be built; the text says what is missing."""
+    """The image cannot be built. The message says what is missing."""
 
 
 def build(image: Path, preinstalled: bool = True) -> None:
-    """Fill `image` with everything a node has that this host has not."""
+    """Fill `image` with all files that a node has and this host does not."""
     image.mkdir(parents=True, exist_ok=True)
     archive = _archive(install_product if preinstalled else None)
     subprocess.run(["tar", "-xp", "-C", str(image)], input=archive, check=True)
     (image / DEBIAN_PACKAGES).parent.mkdir(parents=True, exist_ok=True)
-    os.mknod(image / DEBIAN_PACKAGES, stat.S_IFCHR, os.makedev(0, 0))  # a whiteout of the overlay
+    os.mknod(image / DEBIAN_PACKAGES, stat.S_IFCHR, os.makedev(0, 0))  # An overlayfs whiteout.
 
 
 @functools.lru_cache(maxsize=None)
 def _archive(install: Optional[Callable[[Path], None]]) -> bytes:
-    """Made once for all labs of a process: unpacking costs a tenth of building."""
-    with tempfile.TemporaryDirectory() as folder:
-        os.chmod(folder, 0o755)
-        _install_lab(Path(folder))
+    """Return the image as a tar archive. It is built once per process, because unpacking takes a tenth of the time."""
+    with tempfile.TemporaryDirectory() as directory:
+        os.chmod(directory, 0o755)
+        _install_lab(Path(directory))
         if install:
-            install(Path(folder))
-        return subprocess.run(["tar", "-c", "-C", folder, "."], stdout=subprocess.PIPE, check=True).stdout
+            install(Path(directory))
+        return subprocess.run(["tar", "-c", "-C", directory, "."], stdout=subprocess.PIPE, check=True).stdout
 
 
 def _install_lab(image: Path) -> None:
@@ -176,7 +177,10 @@ def _install_lab(image: Path) -> None:
 
 
 def _add_door_client(image: Path) -> None:
-    """Where there is a compiler, the most frequent commands start no Python: see smf/client.c."""
+    """Install a C client for the most frequent commands, so that they do not start Python (smf/client.c).
+
+    Needs a compiler.
+    """
     client = image / "usr/lib/sunlab/door-client"
     if not shutil.which("gcc") or not os.path.exists("/usr/include/stdio.h"):
         return
@@ -189,20 +193,22 @@ def _add_door_client(image: Path) -> None:
 
 
 def add_platform(platform: str, layer: Path) -> None:
-    """What only nodes of that platform have goes into the node's own layer."""
+    """Add the files that are specific to `platform` to a node's own layer."""
     (layer / "etc/sunlab-platform").write_text(f"{platform}\n")
     family = platform.rstrip("0123456789.")
     for path, name in PLATFORM_COMMANDS.get(family, {}).items():
         script(layer / path, LAUNCHER.format(python=SYSTEM_PYTHON, name=name))
     for brand in PLATFORMS[platform].brands:
         (layer / "usr/lib/brand" / brand).mkdir(parents=True, exist_ok=True)
-    own = HERE / family
-    if own.is_dir():
-        shutil.copytree(own / "lib", layer / "usr/lib", dirs_exist_ok=True)
+    platform_files = HERE / family
+    if platform_files.is_dir():
+        shutil.copytree(platform_files / "lib", layer / "usr/lib", dirs_exist_ok=True)
 
 
 def add_sgio(image: Path) -> None:
-    """sg_persist and sg_raw of the host (sg3-utils), with their commands going to the node's disk driver."""
+    """Add wrappers for the host's sg_persist and sg_raw (sg3-utils) that send SCSI commands to the node's
+    disk driver.
+    """
     library = image / "usr/lib/sunlab/sgio.so"
     subprocess.run(
         ["gcc", "-shared", "-fPIC", "-O2", "-Wall", "-o", str(library), str(HERE / "disks/sgio.c"), "-ldl"], check=True
@@ -218,16 +224,23 @@ def script(path: Path, text: str) -> None:
 
 
 @functools.lru_cache(maxsize=None)
-def compile_source(python: str, folder: Path) -> None:
-    """Once for all labs, where that can be: what is compiled is copied along, and good by the time of its source."""
+def compile_source(python: str, directory: Path) -> None:
+    """Compile the source once for all labs, if possible.
+
+    The bytecode is copied with the source and stays valid by its timestamp.
+    """
     subprocess.run(
-        [python, "-m", "compileall", "-qq", str(folder)], check=False, env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""}
+        [python, "-m", "compileall", "-qq", str(directory)],
+        check=False,
+        env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""},
     )
 
 
-def precompile(python: str, folder: Path) -> None:
+def precompile(python: str, directory: Path) -> None:
     subprocess.run(
-        [python, "-m", "compileall", "-q", str(folder)], check=True, env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""}
+        [python, "-m", "compileall", "-q", str(directory)],
+        check=True,
+        env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""},
     )
 
 
@@ -236,8 +249,8 @@ def install_product(image: Path) -> None:
     with _build_tools() as (layout, wheels), _locked(CACHE):
         try:
             carried = wheels.fetch(CACHE / "wheels")
-        except wheels.FetchError as problem:
-            raise ImageError(str(problem)) from problem
+        except wheels.FetchError as error:
+            raise ImageError(str(error)) from error
         source = layout.Source(PARTS, HERE.parent)
         try:
             if (PARTS / "pkg/layout.py").exists():
@@ -247,8 +260,8 @@ def install_product(image: Path) -> None:
             else:  # the tree of release 0.1.0, whose package had no byte code
                 libraries = [item for wheel in carried for item in layout.from_wheel(wheel)]
                 actions = layout.write([*layout.from_tree(source), *libraries], PROTO)
-        except FileNotFoundError as problem:
-            raise ImageError(f"{PACKAGE}: {problem.filename} is not there; run pkg/generate") from problem
+        except FileNotFoundError as error:
+            raise ImageError(f"{PACKAGE}: {error.filename} is not there; run pkg/generate") from error
         manifests = [Manifest([Action(*action) for action in actions])]
         if (PARTS / "pkg/state.p5m").exists():
             manifests.append(Manifest.parse((PARTS / "pkg/state.p5m").read_text(encoding="utf-8")))
@@ -257,7 +270,7 @@ def install_product(image: Path) -> None:
 
 @contextlib.contextmanager
 def _build_tools() -> Iterator[tuple[ModuleType, ModuleType]]:
-    """pkg/layout.py and pkg/wheels.py, which are scripts beside pkg/build and no package."""
+    """Import pkg/layout.py and pkg/wheels.py, which are scripts next to pkg/build and not part of a package."""
     sys.path.insert(0, str(TOOLS))
     try:
         yield importlib.import_module("layout"), importlib.import_module("wheels")
@@ -266,19 +279,19 @@ def _build_tools() -> Iterator[tuple[ModuleType, ModuleType]]:
 
 
 @contextlib.contextmanager
-def _locked(folder: Path) -> Iterator[None]:
-    folder.mkdir(parents=True, exist_ok=True)
-    with open(folder / "lock", "w", encoding="ascii") as lock:
+def _locked(directory: Path) -> Iterator[None]:
+    directory.mkdir(parents=True, exist_ok=True)
+    with open(directory / "lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
 
 
 def add_python_packages(image: Path, names: Sequence[str]) -> None:
-    """Copy distributions of this Python environment, and what they require, to where pip puts them on a host."""
-    waiting = list(names)
+    """Copy distributions and their dependencies from this Python environment to the image's site-packages."""
+    pending = list(names)
     copied = set()
-    while waiting:
-        name = waiting.pop()
+    while pending:
+        name = pending.pop()
         try:
             distribution = importlib.metadata.distribution(name)
         except importlib.metadata.PackageNotFoundError:
@@ -286,11 +299,11 @@ def add_python_packages(image: Path, names: Sequence[str]) -> None:
                 raise ImageError(
                     f"python-packages: {name} is not installed: {sys.executable} -m pip install {name}"
                 ) from None
-            continue  # required on another platform only
+            continue  # This dependency applies only to another platform.
         if distribution.metadata["Name"] in copied:
             continue
         copied.add(distribution.metadata["Name"])
-        waiting += [re.split(r"[^\w.-]", line)[0] for line in distribution.requires or () if "extra ==" not in line]
+        pending += [re.split(r"[^\w.-]", line)[0] for line in distribution.requires or () if "extra ==" not in line]
         for file in distribution.files or ():
             if ".." not in file.parts and file.suffix != ".pyc":
                 target = image / SITE_PACKAGES / file

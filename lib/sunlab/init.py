@@ -1,6 +1,6 @@
-"""Process 1 of a node: makes the node's own view of the machine, starts its file system, becomes svc.startd.
+"""Process 1 of a node: sets up the node's mounts and devices, starts ZFS, and becomes svc.startd.
 
-`prepare` runs before the program is replaced, on the host's Python; `main` afterwards, inside the node's own root.
+`prepare` runs on the host's Python, before the exec. `main` runs after the exec, inside the node's own root.
 """
 
 import os
@@ -25,22 +25,24 @@ BOOT = "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.init 
 
 def prepare(
     node: str,
-    folder: Path,
+    directory: Path,
     image: Path,
     disks: Mapping[str, Path],
     contracts: Path,
     driver: Callable[[str], None],
     lines: Mapping[str, str],
 ) -> None:
-    """Give this process (already in its own namespaces) the node's root and devices, then boot it. Never returns.
+    """Set up the node's root and devices for this process, which is already in its namespaces, and boot. Never returns.
 
-    `driver` starts that of the disks, told where the node's root is. `lines`: port -> terminal of its serial lines.
+    `driver` is called with the node's root to start the disk driver. `lines` maps each serial port to its terminal.
     """
-    root = str(folder / "root")
+    root = str(directory / "root")
     linux.mount("none", "/", flags=MS_REC | MS_PRIVATE)
-    linux.mount("overlay", root, "overlay", options=f"lowerdir={image}:/,upperdir={folder}/upper,workdir={folder}/work")
-    for place in ("proc", "run", "tmp", "dev", "system/contract"):
-        os.makedirs(f"{root}/{place}", exist_ok=True)
+    linux.mount(
+        "overlay", root, "overlay", options=f"lowerdir={image}:/,upperdir={directory}/upper,workdir={directory}/work"
+    )
+    for mount_point in ("proc", "run", "tmp", "dev", "system/contract"):
+        os.makedirs(f"{root}/{mount_point}", exist_ok=True)
     linux.mount("proc", f"{root}/proc", "proc")
     make_devices(f"{root}/dev")
     linux.mount("tmpfs", f"{root}/run", "tmpfs", options="mode=755")
@@ -63,14 +65,14 @@ def prepare(
 
 
 def make_devices(dev: str) -> None:
-    """A /dev of the node's own: the host's has no dsk and rdsk, and is none of a node's business."""
+    """Create the node's own /dev. The host's /dev has no dsk and rdsk, and a node must not see its devices."""
     linux.mount("tmpfs", dev, "tmpfs", options="mode=755")
     for name in DEVICES:
         if os.path.exists(f"/dev/{name}"):
             Path(f"{dev}/{name}").touch()
             linux.mount(f"/dev/{name}", f"{dev}/{name}", flags=MS_BIND)
-    for folder in ("pts", "shm", "dsk", "rdsk"):
-        os.mkdir(f"{dev}/{folder}")
+    for directory in ("pts", "shm", "dsk", "rdsk"):
+        os.mkdir(f"{dev}/{directory}")
     linux.mount("devpts", f"{dev}/pts", "devpts", options="newinstance,ptmxmode=0666")
     linux.mount("tmpfs", f"{dev}/shm", "tmpfs")
     for name, target in (
@@ -84,7 +86,7 @@ def make_devices(dev: str) -> None:
 
 
 def add_disks(root: str, disks: Mapping[str, Path]) -> None:
-    """The shared disks under the names that Solaris gives them; the raw device is the same image."""
+    """Add the shared disks under their Solaris names. The block and raw devices are the same image file."""
     for name, image in disks.items():
         for kind in ("dsk", "rdsk"):
             Path(f"{root}/dev/{kind}/{name}").touch()
@@ -92,26 +94,27 @@ def add_disks(root: str, disks: Mapping[str, Path]) -> None:
 
 
 def add_lines(dev: str, lines: Mapping[str, str]) -> None:
-    """The ends of its serial lines, with nothing in the receivers yet."""
+    """Add the node's serial ports, with empty receive buffers."""
     for port, terminal in lines.items():
         end = os.open(terminal, os.O_RDWR | os.O_NOCTTY | os.O_NONBLOCK)
         tty.setraw(end)
         termios.tcflush(end, termios.TCIOFLUSH)
         os.close(end)
-        for folder in ("term", "cua"):
-            os.makedirs(f"{dev}/{folder}", exist_ok=True)
-            Path(f"{dev}/{folder}/{port}").touch()
-            linux.mount(terminal, f"{dev}/{folder}/{port}", flags=MS_BIND)
+        for directory in ("term", "cua"):
+            os.makedirs(f"{dev}/{directory}", exist_ok=True)
+            Path(f"{dev}/{directory}/{port}").touch()
+            linux.mount(terminal, f"{dev}/{directory}/{port}", flags=MS_BIND)
 
 
 def main() -> None:
-    """Boot: what the kernel does on Solaris before it starts svc.startd."""
-    for folder in ("/run/zfs", "/run/lock/zfs", "/var/lib/zfs", "/etc/zfs", "/run/svc/volatile", "/etc/svc"):
-        os.makedirs(folder, exist_ok=True)
+    """Boot the node: do the work that the Solaris kernel does before it starts svc.startd."""
+    for directory in ("/run/zfs", "/run/lock/zfs", "/var/lib/zfs", "/etc/zfs", "/run/svc/volatile", "/etc/svc"):
+        os.makedirs(directory, exist_ok=True)
     if not os.path.lexists("/etc/svc/volatile"):
-        os.symlink("/run/svc/volatile", "/etc/svc/volatile")  # a tmpfs on Solaris, too
+        os.symlink("/run/svc/volatile", "/etc/svc/volatile")  # This is a tmpfs on Solaris too.
     start_zfs()
-    if os.path.exists(CACHE):  # its pools are imported by now; svc:/system/filesystem/local mounts them on Solaris
+    # The cached pools are imported by now. On Solaris, svc:/system/filesystem/local mounts them.
+    if os.path.exists(CACHE):
         subprocess.run(["/usr/sbin/zfs", "mount", "-a"], check=False)
         subprocess.run(["/usr/sbin/zpool", "sunlab-after-boot"], check=False)
     from sunlab.smf import startd
@@ -120,7 +123,7 @@ def main() -> None:
 
 
 def start_zfs() -> None:
-    """zfs-fuse is the node's ZFS; on Solaris it is in the kernel. Returns when it takes commands."""
+    """Start zfs-fuse, which stands in for the kernel's ZFS, and wait until it accepts commands."""
     log = os.open("/var/log/zfs-fuse.log", os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
     null = os.open("/dev/null", os.O_RDONLY)
     os.posix_spawn(
@@ -137,35 +140,39 @@ def start_zfs() -> None:
             if door.connect_ex(ZFS_SOCKET) == 0:
                 return
         if time.monotonic() > deadline:
-            raise RuntimeError("zfs-fuse does not answer; see /var/log/zfs-fuse.log")
+            raise RuntimeError("zfs-fuse does not respond; see /var/log/zfs-fuse.log")
         time.sleep(0.005)
 
 
 def hostid_file(hostid: int) -> bytes:
-    """/etc/hostid as gethostid(3) of Linux reads it, and so zfs-fuse."""
+    """Return the contents of /etc/hostid in the format that Linux's gethostid(3), and therefore zfs-fuse, reads."""
     return struct.pack("<I", hostid)
 
 
 def own_addresses(addresses: Mapping[str, str]) -> str:
-    """The ipadm.conf of a node that has just been installed: its interfaces and their addresses."""
+    """Return the ipadm.conf of a newly installed node, with its interfaces and their addresses."""
     lines = []
     for number, address in enumerate(addresses.values()):
         label = "v6" if ":" in address else "v4"
-        # Without its link-local address an interface takes no other of IPv6.
+        # An interface needs a link-local address before it accepts other IPv6 addresses.
         first = [f"addr net{number}/linklocal addrconf :: up -\n"] if label == "v6" else []
         lines += [f"if net{number}\n", *first, f"addr net{number}/{label} static {address} up -\n"]
     return "".join(lines)
 
 
-def set_addresses(pid: int, addresses: Mapping[str, str], kept: str) -> None:
-    """The node's own addresses that its ipadm.conf still has, set from outside before it boots; it does the rest."""
+def set_addresses(pid: int, addresses: Mapping[str, str], ipadm_conf: str) -> None:
+    """Configure the node's addresses from outside, before it boots.
+
+    Only addresses of the lab file that are still in the node's ipadm.conf are set. The node configures all others
+    itself.
+    """
     lines = ["link set lo up"]
     for number, address in enumerate(addresses.values()):
         nodad = " nodad" if ":" in address else ""
         lines.append(f"link set net{number} up")
         if any(
             line.split()[1].startswith(f"net{number}/") and line.split()[2:] == ["static", address, "up", "-"]
-            for line in kept.splitlines()
+            for line in ipadm_conf.splitlines()
         ):
             lines.append(f"address add {address} dev net{number}{nodad}")
     subprocess.run(

@@ -1,6 +1,6 @@
-"""A lab from Python: bring it up, run commands in its nodes, cut their power and their wires, take it down.
+"""The lab's Python API: create a lab, run commands on its nodes, inject faults, and remove the lab.
 
-Every call works on the lab as it stands on the host, so that `sunlab` and several programs can use the same lab.
+Every call reads the lab's current state from the host, so `sunlab` and several programs can use the same lab.
 """
 
 import contextlib
@@ -26,42 +26,44 @@ from sunlab.spec import Spec, parse, read
 from sunlab.standin.python import CLOCK_OFFSET
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "HOME": "/root", "LC_ALL": "C", "TERM": os.environ.get("TERM", "dumb")}
-#: Joins the control group whose cgroup.procs is named next, so that the lab's end is the command's too.
+#: Joins the control group whose cgroup.procs is the next argument, so that the command ends with the lab.
 ENTER = ("/bin/sh", "-c", 'echo $$ > "$0" && exec nsenter "$@"')
 
 
 class LabError(Exception):
-    """The lab cannot do what was asked; the text says why and what to do."""
+    """A lab operation failed. The message gives the reason and the next step."""
 
 
 class CommandFailed(LabError, subprocess.CalledProcessError):
-    """A command in a node ended with another status than 0; the text has what it printed."""
+    """A command on a node exited with a non-zero status. The message includes its output."""
 
     def __init__(self, where: str, done: "subprocess.CompletedProcess[str]") -> None:
         subprocess.CalledProcessError.__init__(self, done.returncode, done.args, done.stdout, done.stderr)
         self.where = where
 
     def __str__(self) -> str:
-        said = " ".join((self.stderr.strip(), self.stdout.strip()[-500:])).strip()
-        return f"{self.where}: {' '.join(self.cmd)}: exit {self.returncode}: {said}"
+        output = " ".join((self.stderr.strip(), self.stdout.strip()[-500:])).strip()
+        return f"{self.where}: {' '.join(self.cmd)}: exit {self.returncode}: {output}"
 
 
 class Lab:
+    """A running lab."""
+
     def __init__(self, name: str) -> None:
-        """An existing lab. Raises LabError when there is none of that name."""
+        """Open an existing lab. Raises LabError if there is no lab with that name."""
         self.places = Places(name)
         if not self.places.spec.exists():
-            raise LabError(f"there is no lab {name!r}; `sunlab up FILE` makes one")
+            raise LabError(f"there is no lab {name!r}; to create one, run `sunlab up FILE`")
         self.spec = Spec.load(self.places.spec.read_text(encoding="utf-8"))
 
     @classmethod
     def up(cls, source: Union[str, Path, Mapping[str, Any]]) -> "Lab":
-        """Build the lab that the file (or what would stand in one) describes and switch on its nodes.
+        """Build a lab from a lab file, or from the same data as a mapping, and power on its nodes.
 
-        A lab of that name must not exist. From now on SIGTERM ends the caller as Ctrl-C does: a lab that it was to take
-        down is taken down.
+        No lab with that name may exist. From now on, SIGTERM interrupts the caller as Ctrl-C does, so that the caller
+        can still remove its lab.
 
-        Raises SpecError, LabError, OSError; what was half built is taken down again.
+        Raises SpecError, LabError or OSError. A partly built lab is removed.
         """
         if isinstance(source, Mapping):
             spec = parse(yaml.safe_dump(dict(source), sort_keys=False), "lab", Path.cwd())
@@ -69,7 +71,7 @@ class Lab:
             spec = read(Path(source).resolve())
         places = Places(spec.lab)
         if os.geteuid() != 0:
-            raise LabError("a lab needs root: it makes namespaces and mounts")
+            raise LabError("a lab needs root, because it creates namespaces and mounts")
         if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL and threading.current_thread() is threading.main_thread():
             signal.signal(signal.SIGTERM, signal.default_int_handler)
         _claim(places)
@@ -102,16 +104,16 @@ class Lab:
     ) -> None:
         self.down()
 
-    # ---- what runs in it
+    # ---- running commands
 
     def argv(self, where: str, argv: Sequence[str]) -> list[str]:
-        """The host's command that runs `argv` in a node or as a client. Ending it ends what it runs."""
+        """Return the host command that runs `argv` on a node or client. Killing the host command also kills `argv`."""
         if where in self.spec.clients or where in self.spec.nas:
             procs = self.places.client_cgroup(where) / "cgroup.procs"
             return [*ENTER, str(procs), f"--net=/run/netns/{self.places.client_netns(where)}", "--", *argv]
         pid = self.pid(where)
         if cgroups.frozen(self.places.cgroup(where)):
-            raise LabError(f"node {where} is frozen; `sunlab thaw {where}` lets it go on")
+            raise LabError(f"node {where} is frozen; to resume it, run `sunlab thaw {where}`")
         procs = self.places.cgroup(where) / "kernel/cgroup.procs"
         return [
             *ENTER,
@@ -142,11 +144,11 @@ class Lab:
         check: bool = True,
         timeout: Optional[float] = 60,
     ) -> "subprocess.CompletedProcess[str]":
-        """Run a command to its end; its output as text. `timeout` in seconds.
+        """Run a command to completion, and return its result with the output as text. `timeout` is in seconds.
 
-        Raises CommandFailed (a LabError) when `check` and its status is not 0, TimeoutExpired.
+        Raises CommandFailed (a LabError) if `check` is true and the exit status is not 0. Raises TimeoutExpired.
         """
-        done = subprocess.run(
+        result = subprocess.run(
             self.argv(where, argv),
             input=input,
             capture_output=True,
@@ -156,83 +158,88 @@ class Lab:
             timeout=timeout,
             env=self.environment(where),
         )
-        done.args = list(argv)
-        if check and done.returncode != 0:
-            raise CommandFailed(where, done)
-        return done
+        result.args = list(argv)
+        if check and result.returncode != 0:
+            raise CommandFailed(where, result)
+        return result
 
     def popen(self, where: str, argv: Sequence[str], **options: Any) -> "subprocess.Popen[bytes]":
-        """Start a command; ending it is the caller's."""
+        """Start a command. The caller is responsible for ending it."""
         return subprocess.Popen(self.argv(where, argv), env=self.environment(where), **options)
 
     def environment(self, where: str) -> dict[str, str]:
         return dict(ENVIRONMENT) if where in self.spec.nodes else dict(os.environ)
 
     def path(self, node: str, inside: str) -> Path:
-        """Where a node's file is written on the host (its own layer; /run and /tmp are not in it)."""
+        """Return the host path of a file in the node's own layer. The node's /run and /tmp are not in that layer."""
         upper = self.places.node(node) / "upper"
         first, _, rest = inside.lstrip("/").partition("/")
         return upper / (f"usr/{first}" if first in ("lib", "bin", "sbin") else first) / rest
 
     def pid(self, node: str) -> int:
-        """Raises LabError when the node is off or unknown."""
+        """Return the host pid of the node's init. Raises LabError if the node is off or unknown."""
         if node not in self.spec.nodes:
             raise LabError(f"lab {self.spec.lab} has no node or client {node!r}; it has {', '.join(self.spec.hosts)}")
         pid = power.pid_of(self.places, node)
         if not pid:
-            raise LabError(f"node {node} is off; `sunlab boot {node}` switches it on")
+            raise LabError(f"node {node} is off; to power it on, run `sunlab boot {node}`")
         return pid
 
     def init_pids(self) -> dict[str, int]:
-        """Node -> the host's pid of its init, of the nodes that are on."""
+        """Return the host pid of the init of each node that is on."""
         pids = {node: power.pid_of(self.places, node) for node in self.spec.nodes}
         return {node: pid for node, pid in pids.items() if pid}
 
     # ---- faults
 
     def boot(self, node: str) -> None:
-        """Switch a node on; returns when its init runs (see wait_booted). Or a NAS; returns when it serves."""
+        """Power on a node and wait until its init runs (see `wait_booted`), or power on a NAS and wait
+        until it serves.
+        """
         if node in self.spec.nas:
             if nas.is_on(self.places, node):
-                raise LabError(f"NAS {node} is on already")
+                raise LabError(f"NAS {node} is already on")
             nas.switch_on(self.places, node)
             nas.wait_ready(self.places, node)
             return
         if power.pid_of(self.places, node) or not power.await_off(self.places, node):
-            raise LabError(f"node {node} is on already")
+            raise LabError(f"node {node} is already on")
         if self.spec.nodes[node].bmc and not bmc.pid_of(self.places.node(node)):
             bmc.start(self.places, node)
         power.switch_on(self.spec, self.places, node)
 
     def wait_booted(self, node: str, timeout: float = 60) -> None:
-        """Until milestone/multi-user-server is online."""
+        """Wait until milestone/multi-user-server is online. Raises LabError after `timeout` seconds."""
         deadline = time.monotonic() + timeout
         while not self._booted(node):
             if time.monotonic() > deadline:
-                raise LabError(f"node {node} has not booted in {timeout:g} s; see {self.places.node(node)}/power.log")
+                raise LabError(f"node {node} did not boot within {timeout:g} s; see {self.places.node(node)}/power.log")
             time.sleep(0.05)
 
     def _booted(self, node: str) -> bool:
-        """Asks svc.startd without a command: those that wait would take the time of the one that boots."""
+        """Return whether the node has booted.
+
+        This asks svc.startd directly, because polling with commands would take CPU time from the booting node.
+        """
         pid = power.pid_of(self.places, node)
         if not pid:
             return False
-        self.argv(node, ())  # a frozen one would not answer
+        self.argv(node, ())  # Raises if the node is frozen, because it would not reply.
         try:
-            said = call(
+            reply = call(
                 "svcs",
                 ["-H", "-o", "state", "svc:/milestone/multi-user-server:default"],
                 door=f"/proc/{pid}/root/run/svc/door",
             )
-        except (OSError, ValueError):  # switched off meanwhile
+        except (OSError, ValueError):  # The node was powered off in the meantime.
             return False
-        return ("out", "online\n") in (said or [])
+        return ("out", "online\n") in (reply or [])
 
     def kill(self, node: str, plug: bool = False) -> None:
-        """Cut the power of a node or a NAS; with `plug` a node's controller's too, which otherwise lives on."""
+        """Cut the power of a node or NAS. The node's BMC keeps running unless `plug` is true."""
         if node in self.spec.nas:
             if not nas.is_on(self.places, node):
-                raise LabError(f"NAS {node} is off; `sunlab boot {node}` switches it on")
+                raise LabError(f"NAS {node} is off; to power it on, run `sunlab boot {node}`")
             nas.cut(self.places, node)
             return
         if not plug:
@@ -245,26 +252,30 @@ class Lab:
         network.pause(self.spec, self.places, node, False)
 
     def freeze(self, node: str) -> None:
-        """Raises LabError also when the node ends just then: its next boot must not find itself frozen."""
+        """Pause a node.
+
+        Raises LabError if the node is off, or if it goes down during the call: its next boot must not start frozen.
+        """
         pid = self.pid(node)
         self._pause(node, True)
         if power.pid_of(self.places, node) != pid:
             self._pause(node, False)
-            raise LabError(f"node {node} has just gone off or reset itself")
+            raise LabError(f"node {node} has just powered off or reset itself")
 
     def thaw(self, node: str) -> None:
+        """Resume a frozen node."""
         self.pid(node)
         self._pause(node, False)
 
     def _pause(self, node: str, paused: bool) -> None:
         network.pause(self.spec, self.places, node, paused)
-        with contextlib.suppress(OSError):  # between two boots it has no group
+        with contextlib.suppress(OSError):  # The node has no control group between two boots.
             cgroups.freeze(self.places.cgroup(node), paused)
 
     def cut(
         self, node: str, network_name: Optional[str] = None, peer: Optional[str] = None, one_way: bool = False
     ) -> None:
-        """Lose the node's frames: see network.cut."""
+        """Drop the node's network traffic. See `network.cut` for the arguments."""
         for name in (node, *([peer] if peer else [])):
             if name not in self.spec.nodes and name not in self.spec.nas:
                 raise LabError(f"lab {self.spec.lab} has no node {name!r}")
@@ -273,14 +284,16 @@ class Lab:
         network.cut(self.spec, self.places, node, network_name, peer, one_way)
 
     def heal(self) -> None:
+        """Undo all network cuts."""
         network.heal(self.places)
 
     def disk(self, node: str, disk: str, fault: str) -> None:
-        """What is wrong with a disk as that node sees it: `slow MS`, `hang`, `fail`, or `ok`; it stays so over a boot.
+        """Set the fault that a disk shows on one node: `slow MS`, `hang`, `fail` or `ok`. The fault persists across
+        boots.
 
-        `volatile`: what it writes stays in the disk's cache until that is flushed; `lose`: the cache is lost now.
+        With `volatile`, the node's writes stay in the disk's cache until it is flushed. `lose` discards that cache now.
 
-        In force when this returns. Raises LabError.
+        The fault is active when this method returns. Raises LabError.
         """
         if node not in self.spec.nodes:
             raise LabError(f"lab {self.spec.lab} has no node {node!r}")
@@ -288,27 +301,33 @@ class Lab:
         if disk not in known:
             raise LabError(f"node {node} has no disk {disk!r}; it has {', '.join(known) or 'none'}")
         if disk not in self.spec.faulty:
-            raise LabError(f"disk {disk} takes no faults; say `{disk}: {{size: …, faults: true}}` in the lab file")
+            raise LabError(
+                f"disk {disk} does not support faults; set `{disk}: {{size: …, faults: true}}` in the lab file"
+            )
         try:
             fault_of(fault)
-        except ValueError as problem:
-            raise LabError(str(problem)) from problem
+        except ValueError as error:
+            raise LabError(str(error)) from error
         drives.set_fault(
             self.places, node, disk, fault, power.pid_of(self.places, node), self.spec.nodes[node].seen(disk)
         )
 
     def set_clock(self, node: str, offset_s: float) -> None:
-        """Set the wall clock of the product's processes on a node. It concerns those started after the first call."""
+        """Offset the wall clock of the product's processes on a node.
+
+        Only processes started after the first call are affected.
+        """
         self.exec(node, ["/bin/sh", "-c", f"echo {offset_s:f} > $0.new && mv $0.new $0", CLOCK_OFFSET])
 
     def unplug(self, node: str, interface: str) -> None:
-        """Pull the cable out of a node's interface, such as net0, its controller's (bmc) or a serial line's (term/a).
+        """Unplug the cable of a node's interface (such as net0), its BMC (bmc) or a serial port (such as term/a).
 
-        The node sees its link go down, also after a boot.
+        The node sees the link go down. The link stays down across boots.
         """
         network.unplug(self.places, *self._port(node, interface), True)
 
     def plug(self, node: str, interface: str) -> None:
+        """Plug a cable back in."""
         network.unplug(self.places, *self._port(node, interface), False)
 
     def _port(self, node: str, interface: str) -> tuple[str, Optional[int]]:
@@ -325,6 +344,7 @@ class Lab:
         return node, known.index(interface)
 
     def status(self) -> Mapping[str, Any]:
+        """Return the state of the lab's nodes, NAS hosts, clients and disks, as `sunlab status --json` prints it."""
         nodes = {}
         for name, node in self.spec.nodes.items():
             pid = power.pid_of(self.places, name)
@@ -341,10 +361,10 @@ class Lab:
         servers = {
             name: {
                 "power": "on" if nas.is_on(self.places, name) else "off",
-                "addresses": dict(one.addresses),
-                "exports": list(one.exports),
+                "addresses": dict(server.addresses),
+                "exports": list(server.exports),
             }
-            for name, one in self.spec.nas.items()
+            for name, server in self.spec.nas.items()
         }
         return {
             "lab": self.spec.lab,
@@ -355,30 +375,33 @@ class Lab:
         }
 
     def down(self) -> None:
+        """Remove the lab."""
         take_down(self.spec.lab)
 
 
 def _claim(places: Places) -> None:
-    """The lab's name is ours from here on. Raises LabError when it is somebody's."""
+    """Reserve the lab's name by creating its directory. Raises LabError if the name is in use."""
     while True:
         try:
             places.top.mkdir(parents=True)
             return
-        except FileExistsError as problem:
-            raise LabError(f"lab {places.lab!r} exists already; `sunlab down {places.lab}` removes it") from problem
+        except FileExistsError as error:
+            raise LabError(
+                f"lab {places.lab!r} already exists; to remove it, run `sunlab down {places.lab}`"
+            ) from error
         except FileNotFoundError:
-            continue  # the end of another lab, the last, took away the folder of all labs just now
+            continue  # The removal of the last other lab has just deleted the parent directory.
 
 
 def _build(spec: Spec, places: Places) -> None:
     linux.mount("tmpfs", str(places.top), "tmpfs", options="mode=755")
-    for folder in (places.image, places.disks):
-        folder.mkdir()
+    for directory in (places.image, places.disks):
+        directory.mkdir()
     try:
         image.build(places.image, spec.preinstalled)
         image.add_python_packages(places.image, spec.python_packages)
-    except image.ImageError as problem:
-        raise LabError(str(problem)) from problem
+    except image.ImageError as error:
+        raise LabError(str(error)) from error
     if spec.arrays:
         image.add_sgio(places.image)
     for disk, size in spec.disks.items():
@@ -388,59 +411,59 @@ def _build(spec: Spec, places: Places) -> None:
     for client in spec.clients:
         cgroups.make(places.client_cgroup(client))
     network.build(spec, places)
-    for one in spec.nas.values():
-        cgroups.make(places.client_cgroup(one.name))
-        nas.build(spec, places, one)
+    for server in spec.nas.values():
+        cgroups.make(places.client_cgroup(server.name))
+        nas.build(spec, places, server)
     for name, node in spec.nodes.items():
-        folder = places.node(name)
+        directory = places.node(name)
         for part in ("upper/etc", "work", "root"):
-            (folder / part).mkdir(parents=True)
-        (folder / "upper/etc/hostid").write_bytes(init.hostid_file(node.hostid))
-        (folder / "upper/etc/nodename").write_text(f"{name}\n")
+            (directory / part).mkdir(parents=True)
+        (directory / "upper/etc/hostid").write_bytes(init.hostid_file(node.hostid))
+        (directory / "upper/etc/nodename").write_text(f"{name}\n")
         if spec.nas:
-            (folder / "upper/etc/hosts").write_text(hosts_file(spec))
-        (folder / "upper/etc/ipadm").mkdir()
-        (folder / "upper/etc/ipadm/ipadm.conf").write_text(init.own_addresses(node.addresses))
-        image.add_platform(node.platform, folder / "upper")
+            (directory / "upper/etc/hosts").write_text(hosts_file(spec))
+        (directory / "upper/etc/ipadm").mkdir()
+        (directory / "upper/etc/ipadm/ipadm.conf").write_text(init.own_addresses(node.addresses))
+        image.add_platform(node.platform, directory / "upper")
         for file in spec.files:
-            target = folder / "upper" / image.merged(file.target.lstrip("/"))
+            target = directory / "upper" / image.merged(file.target.lstrip("/"))
             target.parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(file.source, target)
             target.chmod(file.mode)
 
 
 def hosts_file(spec: Spec) -> str:
-    """/etc/hosts with every host's first address. Pure."""
+    """Return an /etc/hosts with the first address of every host."""
     first = {name: next(iter(addresses.values())).split("/")[0] for name, addresses in spec.hosts.items() if addresses}
     return "::1 localhost\n127.0.0.1 localhost loghost\n" + "".join(f"{first[name]} {name}\n" for name in first)
 
 
 def take_down(name: str) -> None:
-    """Remove a lab, whole, half built or crashed: processes, control groups, namespaces, mounts, files."""
+    """Remove a lab, even a partly built or crashed one: its processes, control groups, namespaces, mounts and files."""
     places = Places(name)
     group = places.cgroup()
     serial.end(places)
-    for folder in places.top.glob("nodes/*"):
-        bmc.end(places, folder.name)
-        power.end_supply(folder)  # first, or it would boot again what is being taken down
-    inits = [power.pid_of(places, folder.name) for folder in places.top.glob("nodes/*")]
+    for directory in places.top.glob("nodes/*"):
+        bmc.end(places, directory.name)
+        power.end_supply(directory)  # End the supply first, or it would boot the node again.
+    inits = [power.pid_of(places, directory.name) for directory in places.top.glob("nodes/*")]
     cgroups.kill(group)
     for pid in filter(None, inits):
-        power.wait_gone(pid)  # an init is there until the last process of its node is reaped
+        power.wait_gone(pid)  # An init exists until the last process of its node is reaped.
     if group.exists():
         cgroups.remove(group)
     network.remove(places)
     if places.top.exists():
-        for _ in range(8):  # a mount upon a mount, if an attempt before this one was interrupted
+        for _ in range(8):  # Mounts can be stacked if an earlier attempt was interrupted.
             try:
                 linux.umount(str(places.top), linux.MNT_DETACH)
             except OSError:
                 break
         shutil.rmtree(places.top, ignore_errors=True)
-    with contextlib.suppress(OSError):  # there are other labs
+    with contextlib.suppress(OSError):  # Other labs still use the directory.
         BASE.rmdir()
 
 
 def labs() -> list[str]:
-    """The names of the labs of this host."""
+    """Return the names of the labs on this host."""
     return sorted(path.name for path in BASE.glob("*") if (path / "spec").is_file()) if BASE.exists() else []

@@ -1,4 +1,4 @@
-"""The system calls of Linux that Python's standard library does not offer: namespaces, mounts, reboot.
+"""Linux system calls that Python's standard library lacks: namespaces, mounts and reboot.
 
 Sources: unshare(2), setns(2), mount(2), umount2(2), pivot_root(2), reboot(2), sethostname(2).
 """
@@ -30,10 +30,10 @@ _RESTART = 0x01234567
 _HALT = 0xCDEF0123
 
 
-def _checked(result: int, what: str) -> None:
+def _checked(result: int, operation: str) -> None:
     if result != 0:
         number = ctypes.get_errno()
-        raise OSError(number, f"{what}: {os.strerror(number)}")
+        raise OSError(number, f"{operation}: {os.strerror(number)}")
 
 
 def unshare(flags: int) -> None:
@@ -41,7 +41,7 @@ def unshare(flags: int) -> None:
 
 
 class in_network:
-    """This thread is in that network namespace (a path) for a while; sockets made in it stay in it."""
+    """Context manager that moves this thread into the network namespace at a path. Sockets created there stay there."""
 
     def __init__(self, netns: str) -> None:
         self._netns = netns
@@ -77,28 +77,29 @@ def sethostname(name: str) -> None:
 
 
 def enter_real_time_class() -> None:
-    """For a process that stands in for hardware or a kernel thread, which busy programs do not delay.
+    """Move this process into the real-time class, so that busy programs do not delay it.
 
-    It must never busy-wait. Where the class is refused, it keeps its own.
+    This is for processes that stand in for hardware or a kernel thread. Such a process must never busy-wait. If the
+    change is not permitted, the process keeps its class.
     """
     with contextlib.suppress(PermissionError):
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(os.sched_get_priority_min(os.SCHED_RR)))
 
 
-def syncfs(place: str) -> None:
-    """Write what the file system that holds `place` has not yet written."""
-    descriptor = os.open(place, os.O_RDONLY)
+def syncfs(path: str) -> None:
+    """Flush the file system that contains the given path."""
+    descriptor = os.open(path, os.O_RDONLY)
     try:
-        _checked(_libc.syncfs(descriptor), f"syncfs {place}")
+        _checked(_libc.syncfs(descriptor), f"syncfs {path}")
     finally:
         os.close(descriptor)
 
 
 def restart() -> None:
-    """Reset this pid namespace: its init dies of SIGHUP, and everything in it at once (reboot(2))."""
+    """Reset this pid namespace: its init dies of SIGHUP, and all its processes die at once (reboot(2))."""
     _checked(_libc.reboot(ctypes.c_int(_RESTART)), "reboot")
 
 
 def power_off() -> None:
-    """As restart, but the init dies of SIGINT."""
+    """Like `restart`, but the init dies of SIGINT."""
     _checked(_libc.reboot(ctypes.c_int(_HALT - (1 << 32))), "reboot")

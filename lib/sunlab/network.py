@@ -1,7 +1,7 @@
-"""A lab's wires: bridges in a network namespace of the lab's own, a cable from each node's interface to its bridge.
+"""A lab's network: bridges in the lab's own network namespace, and a veth cable from each interface to its bridge.
 
-Nothing here is visible on the host's own network. Cutting is done by nftables in the lab's namespace, on the bridges,
-so that an interface stays up while its frames are lost, as behind a failed switch.
+Nothing is visible on the host's own network. A cut is an nftables rule on the bridges, so the interface stays up while
+its frames are dropped, as it would behind a failed switch.
 """
 
 import subprocess
@@ -13,53 +13,56 @@ from sunlab.spec import Spec
 
 TABLE = "bridge sunlab"
 NEIGHBOURS = tuple(Path(f"/proc/sys/net/{family}/neigh/default") for family in ("ipv4", "ipv6"))
-_ROOM = (2, 3, 4)  # gc_thresh1, 2 and 3, of what the hosts need: below the first nothing expires
+_ROOM = (2, 3, 4)  # gc_thresh1, 2 and 3 as multiples of the entries needed. Nothing expires below the first.
 
 
 class CommandFailed(Exception):
-    """A command of the host failed; the text says which and what it printed."""
+    """A command on the host failed. The message gives the command and its output."""
 
 
 def run(argv: Sequence[str], text: str = "") -> str:
-    done = subprocess.run(list(argv), input=text, capture_output=True, text=True, check=False)
-    if done.returncode != 0:
-        raise CommandFailed(f"{' '.join(argv)}: {done.stderr.strip() or done.stdout.strip()}")
-    return done.stdout
+    result = subprocess.run(list(argv), input=text, capture_output=True, text=True, check=False)
+    if result.returncode != 0:
+        raise CommandFailed(f"{' '.join(argv)}: {result.stderr.strip() or result.stdout.strip()}")
+    return result.stdout
 
 
 def bridge(spec: Spec, network: str) -> str:
-    """The switch of a network; one may be a second set of ports on another's."""
+    """Return the name of a network's bridge. A network with `switch` uses the bridge of the network that it names."""
     return f"br{list(spec.networks).index(spec.switches.get(network, network))}"
 
 
 def unplugged(places: Places, end: str) -> Path:
-    """This file is there while the cable's end is out of the node."""
+    """Return the path of the file that exists while this cable is unplugged."""
     return places.top / "unplugged" / end
 
 
 def cable(node: str, number: int) -> str:
-    """The bridge's end of the cable to interface net<number> of a node."""
+    """Return the name of the bridge's end of the cable to a node's interface net<number>."""
     return f"{node}.{number}"
 
 
 def bmc(node: str) -> str:
-    """What a node's controller is called on the wires."""
+    """Return the host name that a node's BMC has in the lab's network."""
     return f"{node}.b"
 
 
 def bmcs(spec: Spec) -> dict[str, Mapping[str, str]]:
-    """Name -> addresses of the nodes' controllers."""
+    """Return the addresses of the nodes' BMCs, by BMC name."""
     return {bmc(name): node.bmc.addresses for name, node in spec.nodes.items() if node.bmc}
 
 
 def mac(spec: Spec, name: str, number: int) -> str:
-    """An interface keeps its address over a boot, as hardware does; 02:08:20 is how Solaris begins those of a VNIC."""
+    """Return an interface's MAC address, which is the same after every boot.
+
+    Solaris uses the prefix 02:08:20 for VNICs.
+    """
     host = [*spec.hosts, *bmcs(spec)].index(name)
     return f"02:08:20:{host >> 8:02x}:{host & 255:02x}:{number:02x}"
 
 
 def build(spec: Spec, places: Places) -> None:
-    """The lab's namespace with a bridge for each network, and the namespaces of clients and controllers."""
+    """Create the lab's namespace with a bridge for each network, and the namespaces of the clients and BMCs."""
     make_room(sum(len(spec.hosts) - 1 for addresses in spec.hosts.values() for _ in addresses))
     run(["ip", "netns", "add", places.netns])
     lines = ["link set lo up"]
@@ -80,9 +83,9 @@ def build(spec: Spec, places: Places) -> None:
 
 
 def make_room(pairs: int, tables: Sequence[Path] = NEIGHBOURS) -> None:
-    """All hosts share this kernel's table of neighbours (arp(7)): raise its limits where `pairs` would overflow it.
+    """Raise the limits of the kernel's neighbour tables (arp(7)) if `pairs` entries would overflow them.
 
-    They stay raised: other labs may have come to need them.
+    All lab hosts share these tables. The limits are never lowered again, because other labs may now depend on them.
     """
     for table in tables:
         for number, factor in enumerate(_ROOM, 1):
@@ -92,7 +95,7 @@ def make_room(pairs: int, tables: Sequence[Path] = NEIGHBOURS) -> None:
 
 
 def build_host(spec: Spec, places: Places, name: str, addresses: Mapping[str, str]) -> None:
-    """The namespace of a host that is no node: a client, a controller, a NAS."""
+    """Create the namespace of a host that is not a node: a client, a BMC or a NAS."""
     run(["ip", "netns", "add", places.client_netns(name)])
     connect(spec, places, name, addresses, places.client_netns(name))
     lines = ["link set lo up"]
@@ -106,7 +109,7 @@ def batch(netns: str, lines: Iterable[str]) -> None:
 
 
 def connect(spec: Spec, places: Places, name: str, addresses: Mapping[str, str], netns: str) -> None:
-    """A cable from each network in `addresses` to net0, net1, … in the namespace `netns` (its name, or a pid)."""
+    """Connect each network in `addresses` to net0, net1, … in the namespace `netns`, which is a name or a pid."""
     lines: list[str] = []
     for number, network in enumerate(addresses):
         end = cable(name, number)
@@ -118,33 +121,35 @@ def connect(spec: Spec, places: Places, name: str, addresses: Mapping[str, str],
 
 
 def disconnect(places: Places, name: str, interfaces: int) -> None:
-    """Remove what is left of a dead node's cables, so that its bridges see it gone at once."""
+    """Remove the remaining cables of a dead node, so that the bridges notice its absence at once."""
     for number in range(interfaces):
         subprocess.run(["ip", "-n", places.netns, "link", "del", cable(name, number)], capture_output=True, check=False)
 
 
 def cut(spec: Spec, places: Places, node: str, network: Optional[str], peer: Optional[str], one_way: bool) -> None:
-    """Lose every frame that `node` sends or is sent (`one_way`: only what it sends), on one network or on all,
-    to and from one other node or all.
+    """Drop every frame that `node` sends or receives.
+
+    `network` limits the cut to one network, and `peer` to the traffic with one other node. With `one_way`, only the
+    frames that `node` sends are dropped.
     """
     rules = []
-    for number, where in enumerate(spec.hosts[node]):
-        if network is not None and where != network:
+    for number, network_name in enumerate(spec.hosts[node]):
+        if network is not None and network_name != network:
             continue
-        mine = cable(node, number)
-        other = ""
+        own_cable = cable(node, number)
+        peer_cable = ""
         if peer is not None:
-            if where not in spec.hosts[peer]:
+            if network_name not in spec.hosts[peer]:
                 continue
-            other = cable(peer, list(spec.hosts[peer]).index(where))
-        sends = f'iifname "{mine}"' + (f' oifname "{other}"' if other else "")
-        hears = f'oifname "{mine}"' + (f' iifname "{other}"' if other else "")
-        rules += [f"add rule {TABLE} cuts {side} drop" for side in ([sends] if one_way else [sends, hears])]
+            peer_cable = cable(peer, list(spec.hosts[peer]).index(network_name))
+        outgoing = f'iifname "{own_cable}"' + (f' oifname "{peer_cable}"' if peer_cable else "")
+        incoming = f'oifname "{own_cable}"' + (f' iifname "{peer_cable}"' if peer_cable else "")
+        rules += [f"add rule {TABLE} cuts {side} drop" for side in ([outgoing] if one_way else [outgoing, incoming])]
     run(["ip", "netns", "exec", places.netns, "nft", "-f", "-"], "\n".join(rules) + "\n")
 
 
 def pause(spec: Spec, places: Places, node: str, paused: bool) -> None:
-    """A paused host is silent: its kernel, which is this machine's own, must not answer ARP for it."""
+    """Silence a paused node, or undo that. Otherwise the kernel, which is not paused, would answer ARP for the node."""
     ends = ", ".join(f'"{cable(node, number)}"' for number in range(len(spec.nodes[node].addresses)))
     if not ends:
         return
@@ -153,16 +158,19 @@ def pause(spec: Spec, places: Places, node: str, paused: bool) -> None:
 
 
 def unplug(places: Places, node: str, number: Optional[int], out: bool) -> None:
-    """Pull a cable out of a node (or controller), or put it back; it stays so over a boot. Serial: no number."""
+    """Unplug a cable of a node or BMC, or plug it back in. The state persists across boots.
+
+    `number` is None for a serial line.
+    """
     end = node if number is None else cable(node, number)
-    mark = unplugged(places, end)
-    mark.parent.mkdir(exist_ok=True)
+    marker = unplugged(places, end)
+    marker.parent.mkdir(exist_ok=True)
     if out:
-        mark.touch()
+        marker.touch()
     else:
-        mark.unlink(missing_ok=True)
-    there = subprocess.run(["ip", "-n", places.netns, "link", "show", end], capture_output=True, check=False)
-    if there.returncode == 0:  # else the node is off
+        marker.unlink(missing_ok=True)
+    link_query = subprocess.run(["ip", "-n", places.netns, "link", "show", end], capture_output=True, check=False)
+    if link_query.returncode == 0:  # The link does not exist while the node is off.
         run(["ip", "-n", places.netns, "link", "set", end, "down" if out else "up"])
 
 
@@ -172,7 +180,7 @@ def heal(places: Places) -> None:
 
 
 def remove(places: Places) -> None:
-    """Remove the lab's namespaces; what is not there is no error."""
+    """Remove the lab's namespaces. Missing ones are ignored."""
     names = subprocess.run(["ip", "netns", "list"], capture_output=True, text=True, check=False).stdout.split("\n")
     for line in names:
         name = line.split(" ")[0]

@@ -1,4 +1,4 @@
-"""A lab's topology as text: networks and who is on them, nodes with their power, disks and zones. Pure."""
+"""Renders a lab's topology as text: networks and their hosts, and each node's power state, disks and zones."""
 
 from typing import Any, Mapping
 
@@ -6,7 +6,10 @@ from sunlab.spec import Spec
 
 
 def draw(spec: Spec, status: Mapping[str, Any], zones: Mapping[str, list[str]]) -> str:
-    """`status` is Lab.status()'s; `zones`: node -> `NAME STATE`, of nodes that could be asked."""
+    """Return the topology as text.
+
+    `status` is the result of `Lab.status`. `zones` has `NAME STATE` for each zone of the nodes that could be queried.
+    """
     lines = [f"lab {spec.lab}"]
     for network, subnet in spec.networks.items():
         lines += ["", f"{network}  {subnet}", "=" * 60]
@@ -26,11 +29,11 @@ def draw(spec: Spec, status: Mapping[str, Any], zones: Mapping[str, list[str]]) 
     for name, nas in spec.nas.items():
         lines.append(f"[{name}]  {status['nas'][name]['power']}, NAS, exports {' '.join(nas.exports)}")
     for name, node in spec.nodes.items():
-        known = status["nodes"][name]
-        power = "frozen" if known["frozen"] else known["power"]
+        node_status = status["nodes"][name]
+        power = "frozen" if node_status["frozen"] else node_status["power"]
         lines.append(f"[{name}]  {power}, {node.platform}, hostid {node.hostid:08x}")
         if node.disks:
-            faults = known["faults"]
+            faults = node_status["faults"]
             lines.append(
                 "  disks  " + " ".join(f"{disk} ({faults[disk]})" if disk in faults else disk for disk in node.disks)
             )

@@ -1,4 +1,4 @@
-"""Where a lab keeps its things on the host, and what its network namespaces and control groups are called."""
+"""The paths of a lab's files on the host, and the names of its network namespaces and control groups."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -33,7 +33,7 @@ class Places:
         return f"sunlab-{self.lab}"
 
     def client_netns(self, client: str) -> str:
-        return f"{self.netns}.{client}"  # no name holds a dot
+        return f"{self.netns}.{client}"  # Lab and host names never contain a dot.
 
     def client_cgroup(self, client: str) -> Path:
         return self.cgroup(f"client.{client}")
@@ -48,11 +48,14 @@ class Places:
         return self.cgroup(f"nas.{name}")
 
     def faults(self, node: str) -> Path:
-        """A file for each disk of the node that has a fault."""
+        """Return the directory that has a file for each faulty disk of the node."""
         return self.node(node) / "faults"
 
     def driver_cgroup(self, node: str) -> Path:
-        """Not below the node's own: what a frozen node has asked of its disks is done."""
+        """Return the control group of the node's disk driver.
+
+        It is outside the node's own group, so that the pending I/O of a frozen node still completes.
+        """
         return self.cgroup(f"disks.{node}")
 
     def cgroup(self, node: str = "") -> Path:

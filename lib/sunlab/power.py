@@ -1,7 +1,8 @@
-"""A node's power supply: a process on the host that boots the node, and boots it again when it resets itself.
+"""A node's power supply: a host process that boots the node, and boots it again after a reset.
 
-How the node's init ended tells what happened to it (reboot(2) in a pid namespace, pid_namespaces(7)): SIGHUP is a
-reset, SIGINT a halt, anything else a power cut. After a reset it is booted again; otherwise the supply ends.
+The signal that ended the node's init shows what happened (reboot(2) in a pid namespace, pid_namespaces(7)). SIGHUP
+means a reset, SIGINT a halt, and anything else a power cut. After a reset the supply boots the node again. Otherwise
+the supply exits.
 """
 
 import os
@@ -22,31 +23,36 @@ _GONE_WITHIN_S = 10.0
 
 
 def switch_on(spec: Spec, places: Places, node: str) -> None:
-    """Start the node's supply as a daemon; returns when the node's init runs. Raises RuntimeError when it cannot."""
-    folder = places.node(node)
-    ready, tell = os.pipe()
+    """Start the node's power supply as a daemon, and wait until the node's init runs.
+
+    Raises RuntimeError on failure.
+    """
+    directory = places.node(node)
+    ready, ready_fd = os.pipe()
     child = os.fork()
     if child == 0:
         os.close(ready)
-        _daemonise(folder / "power.log", tell)
+        _daemonise(directory / "power.log", ready_fd)
         status = 1
         try:
-            supply(spec, places, spec.nodes[node], tell)
+            supply(spec, places, spec.nodes[node], ready_fd)
             status = 0
-        except Exception:  # noqa: BLE001 - the end of a daemon: all there is to say goes to its log
+        except Exception:  # noqa: BLE001  # the daemon's top level: log every error
             _say(traceback.format_exc())
         finally:
             os._exit(status)
-    os.close(tell)
+    os.close(ready_fd)
     os.waitpid(child, 0)
     with os.fdopen(ready, "rb") as pipe:
-        said = pipe.read()
-    if said != b"on":
-        raise RuntimeError(f"node {node} did not boot: see {folder}/power.log")
+        reply = pipe.read()
+    if reply != b"on":
+        raise RuntimeError(f"node {node} did not boot: see {directory}/power.log")
 
 
 def _daemonise(log: Path, keep: int) -> None:
-    """Double fork, own session, output to `log`, nothing inherited but `keep` (daemon(7))."""
+    """Become a daemon (daemon(7)): fork twice, start a session, send output to `log`, and close all descriptors but
+    `keep`.
+    """
     os.setsid()
     if os.fork() != 0:
         os._exit(0)
@@ -67,65 +73,68 @@ def _daemonise(log: Path, keep: int) -> None:
 
 
 def _say(text: str) -> None:
-    """To the log, past sys.stdout, which may be anything in the program that this process was forked from."""
+    """Write to the log directly. The program that forked this process may have replaced sys.stdout."""
     os.write(2, text.encode())
 
 
-def supply(spec: Spec, places: Places, node: NodeSpec, tell: int) -> None:
-    """Boot the node, again and again while it resets itself."""
+def supply(spec: Spec, places: Places, node: NodeSpec, ready_fd: int) -> None:
+    """Boot the node, and boot it again each time that it resets itself."""
     first = True
     (places.node(node.name) / "supply").write_text(str(os.getpid()))
     while True:
-        ended = _one_boot(spec, places, node, tell if first else -1)
+        result = _one_boot(spec, places, node, ready_fd if first else -1)
         first = False
-        _say(f"the node's init ended by {signal.Signals(ended).name if ended else 'itself'}\n")
-        if ended != signal.SIGHUP:
+        _say(f"the node's init ended by {signal.Signals(result).name if result else 'itself'}\n")
+        if result != signal.SIGHUP:
             return
 
 
-def _one_boot(spec: Spec, places: Places, node: NodeSpec, tell: int) -> int:
-    """From power-on to the end of the init; the signal that ended it (0: it returned)."""
-    folder = places.node(node.name)
+def _one_boot(spec: Spec, places: Places, node: NodeSpec, ready_fd: int) -> int:
+    """Boot the node and wait until its init ends. Return the signal that ended the init, or 0 if it exited."""
+    directory = places.node(node.name)
     group = places.cgroup(node.name)
     cgroups.kill(group)
     cgroups.remove(group)
-    network.pause(spec, places, node.name, False)  # the boot before may have been frozen when it ended
+    network.pause(spec, places, node.name, False)  # The node may have been frozen when its previous boot ended.
     contracts = cgroups.make(group / "contracts")
     cgroups.make(group / "kernel")
     from_child, to_parent = os.pipe()
     from_parent, to_child = os.pipe()
     middle = os.fork()
     if middle == 0:
-        if tell >= 0:
-            os.close(tell)  # or the one who waits for it would wait for the node's end
+        if ready_fd >= 0:
+            os.close(ready_fd)  # Otherwise the reader of the pipe would block until the node ends.
         _middle(spec, places, node, (from_parent, to_parent), contracts)
     os.close(to_parent)
     os.close(from_parent)
     pid = int(os.read(from_child, 20) or b"0")
     if pid == 0:
-        raise RuntimeError("the node's init was not born")
+        raise RuntimeError("the node's init could not be started")
     network.connect(spec, places, node.name, node.addresses, str(pid))
-    init.set_addresses(pid, node.addresses, (folder / "upper/etc/ipadm/ipadm.conf").read_text(encoding="ascii"))
+    init.set_addresses(pid, node.addresses, (directory / "upper/etc/ipadm/ipadm.conf").read_text(encoding="ascii"))
     os.write(to_child, b"go")
     os.close(to_child)
-    os.read(from_child, 1)  # ends when the init reaches its program: only then may its root be entered
+    os.read(from_child, 1)  # Returns at the init's exec. Only then may other processes enter its root.
     os.close(from_child)
-    (folder / "pid.new").write_text(str(pid))
-    os.replace(folder / "pid.new", folder / "pid")
+    (directory / "pid.new").write_text(str(pid))
+    os.replace(directory / "pid.new", directory / "pid")
     if not pid_of(places, node.name):
-        raise RuntimeError("the node's init did not reach its program")
-    if tell >= 0:
-        os.write(tell, b"on")
-        os.close(tell)
+        raise RuntimeError("the node's init exited before it could run svc.startd")
+    if ready_fd >= 0:
+        os.write(ready_fd, b"on")
+        os.close(ready_fd)
     _, status = os.waitpid(middle, 0)
-    (folder / "pid").unlink(missing_ok=True)
+    (directory / "pid").unlink(missing_ok=True)
     cgroups.kill(group)
     network.disconnect(places, node.name, len(node.addresses))
     return os.waitstatus_to_exitcode(status)
 
 
 def _middle(spec: Spec, places: Places, node: NodeSpec, pipes: "tuple[int, int]", contracts: Path) -> None:
-    """Between the supply and the init: a process whose children are in the node's namespaces. Never returns."""
+    """Create the node's namespaces, fork the init into them, and exit with the signal that ended the init.
+
+    Never returns.
+    """
     from_parent, to_parent = pipes
     try:
         linux.unshare(_NAMESPACES)
@@ -164,7 +173,7 @@ def _init(spec: Spec, places: Places, node: NodeSpec, from_parent: int, contract
 
 
 def pid_of(places: Places, node: str) -> int:
-    """The host's pid of the node's init; 0 when the node is off."""
+    """Return the host pid of the node's init, or 0 if the node is off."""
     try:
         pid = int((places.node(node) / "pid").read_text())
     except (OSError, ValueError):
@@ -172,52 +181,60 @@ def pid_of(places: Places, node: str) -> int:
     return pid if alive(pid) else 0
 
 
-def supply_of(folder: Path) -> int:
-    """The pid of the supply of the node with this folder; 0 when there is none."""
+def supply_of(directory: Path) -> int:
+    """Return the pid of the power supply of the node with this directory, or 0 if there is none."""
     try:
-        pid = int((folder / "supply").read_text())
-        ours = b"python" in Path(f"/proc/{pid}/cmdline").read_bytes() and os.readlink(f"/proc/{pid}/cwd") == "/"
+        pid = int((directory / "supply").read_text())
+        is_supply = b"python" in Path(f"/proc/{pid}/cmdline").read_bytes() and os.readlink(f"/proc/{pid}/cwd") == "/"
     except (OSError, ValueError):
         return 0
-    return pid if ours else 0
+    return pid if is_supply else 0
 
 
-def end_supply(folder: Path) -> None:
-    """End the supply of the node with this folder; the node itself goes on until it is killed."""
-    pid = supply_of(folder)
+def end_supply(directory: Path) -> None:
+    """Kill the power supply of the node with this directory. The node keeps running until it is killed too."""
+    pid = supply_of(directory)
     if pid:
         os.kill(pid, signal.SIGKILL)
         wait_gone(pid)
 
 
 def await_off(places: Places, node: str) -> bool:
-    """Until the supply of a node that is off has cleared up, so that the node can be switched on again.
+    """Wait until the power supply of a stopped node has cleaned up, so that the node can be powered on again.
 
-    False: the node had reset itself, and is on. Raises RuntimeError after 10 s.
+    Return False if the node had reset itself and is on again. Raises RuntimeError after 10 s.
     """
     pid = supply_of(places.node(node))
-    until = time.monotonic() + _GONE_WITHIN_S
+    deadline = time.monotonic() + _GONE_WITHIN_S
     while pid and not _ends(pid, 0.05):
         if pid_of(places, node):
             return False
-        if time.monotonic() > until:
-            raise RuntimeError(f"the supply of {node}, process {pid}, does not end: see {places.node(node)}/power.log")
+        if time.monotonic() > deadline:
+            raise RuntimeError(
+                f"the power supply of {node} (pid {pid}) does not exit; see {places.node(node)}/power.log"
+            )
     return True
 
 
 def cut(places: Places, node: str) -> None:
-    """Power cut: the init is killed, and with it everything in the node. Returns when nothing of it runs or answers."""
+    """Cut the node's power by killing all its processes.
+
+    Wait until the node neither runs nor answers on the network.
+    """
     pid = pid_of(places, node)
     if pid:
         os.kill(pid, signal.SIGKILL)
     cgroups.kill(places.cgroup(node))
     if pid:
         wait_gone(pid)
-        await_off(places, node)  # the kernel answers for its addresses until the supply has removed the cables
+        await_off(places, node)  # The kernel answers for the node's addresses until the supply has removed the cables.
 
 
 def wait_gone(pid: int) -> None:
-    """Until the process is dead: an init, when nothing is left in its namespace. Raises RuntimeError after 10 s."""
+    """Wait until the process has exited.
+
+    An init exits only when its namespace is empty. Raises RuntimeError after 10 s.
+    """
     if not _ends(pid, _GONE_WITHIN_S):
         raise RuntimeError(f"process {pid} did not die within {_GONE_WITHIN_S:g} s of SIGKILL")
 
@@ -227,6 +244,6 @@ def _ends(pid: int, within_s: float) -> bool:
         handle = os.pidfd_open(pid)
     except ProcessLookupError:
         return True
-    ended = select.select([handle], [], [], within_s)[0]
+    result = select.select([handle], [], [], within_s)[0]
     os.close(handle)
-    return bool(ended)
+    return bool(result)

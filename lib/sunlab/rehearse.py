@@ -1,4 +1,4 @@
-"""Carrying out a scenario: its steps upon a real lab, what was seen, and a report in JUnit's XML."""
+"""Runs a scenario's steps in a lab, checks their results, and writes a JUnit XML report."""
 
 import re
 import subprocess
@@ -18,65 +18,68 @@ EXEC_WITHIN_S = 120.0
 class Outcome:
     step: Step
     seconds: float
-    wrong: Optional[str] = None  # what was seen instead; None: it went as the scenario says
+    wrong: Optional[str] = None  # why the step failed; None if it passed
     skipped: bool = False
 
 
 def mismatch(step: Step, status: int, out: str, err: str) -> Optional[str]:
-    """What is not as the step says, or None. Pure. Without `status` and `output` the status is to be 0."""
-    said = f"exit {status}\n{out}{err}".rstrip()
-    wanted = step.what.get("status", None if "output" in step.what else "0")
-    if wanted is not None and status != int(wanted):
-        return f"expected exit {wanted}, saw {said}"
+    """Describe how a command's result differs from the step's expectation, or return None if it matches.
+
+    A step with neither `status` nor `output` expects exit status 0.
+    """
+    actual = f"exit {status}\n{out}{err}".rstrip()
+    expected = step.what.get("status", None if "output" in step.what else "0")
+    if expected is not None and status != int(expected):
+        return f"expected exit {expected}, saw {actual}"
     if "output" in step.what and not re.search(step.what["output"], out + err, re.MULTILINE):
-        return f"expected output that matches {step.what['output']!r}, saw {said}"
+        return f"expected output that matches {step.what['output']!r}, saw {actual}"
     return None
 
 
 def command(lab: Lab, step: Step, within_s: float) -> Optional[str]:
     try:
-        done = lab.exec(step.what["on"], ["/bin/sh", "-c", step.what["run"]], check=False, timeout=within_s)
+        result = lab.exec(step.what["on"], ["/bin/sh", "-c", step.what["run"]], check=False, timeout=within_s)
     except subprocess.TimeoutExpired:
-        return f"the command did not end within {within_s:g} s"
-    except LabError as problem:
-        return str(problem)
-    return mismatch(step, done.returncode, done.stdout, done.stderr)
+        return f"the command timed out after {within_s:g} s"
+    except LabError as error:
+        return str(error)
+    return mismatch(step, result.returncode, result.stdout, result.stderr)
 
 
 def expect(lab: Lab, step: Step) -> Optional[str]:
-    """Ask again until it matches or the time is over; a node that is off meanwhile is asked again too."""
+    """Repeat the command until its result matches or the timeout expires. A node that is off is retried too."""
     deadline = time.monotonic() + step.within_s
     while True:
-        wrong = command(lab, step, max(deadline - time.monotonic(), 1.0))
-        if wrong is None:
+        failure = command(lab, step, max(deadline - time.monotonic(), 1.0))
+        if failure is None:
             return None
         if time.monotonic() > deadline:
-            return f"within {step.within_s:g} s: {wrong}"
+            return f"within {step.within_s:g} s: {failure}"
         time.sleep(0.1)
 
 
 def act(lab: Lab, step: Step) -> Optional[str]:
-    """One step; what is wrong, or None. Raises LabError, CommandFailed."""
-    what = step.what
+    """Run one step. Return why it failed, or None. Raises LabError or CommandFailed."""
+    params = step.what
     if step.kind == "exec":
         return command(lab, step, EXEC_WITHIN_S)
     if step.kind == "expect":
         return expect(lab, step)
     if step.kind == "sleep":
-        time.sleep(float(what["seconds"]))
+        time.sleep(float(params["seconds"]))
     elif step.kind == "cut":
-        lab.cut(what["node"], what.get("network"), what.get("from"), what.get("one-way") == "true")
+        lab.cut(params["node"], params.get("network"), params.get("from"), params.get("one-way") == "true")
     elif step.kind == "disk":
-        lab.disk(what["node"], what["disk"], what["fault"])
+        lab.disk(params["node"], params["disk"], params["fault"])
     elif step.kind == "heal":
         lab.heal()
     else:
-        getattr(lab, step.kind.replace("-", "_"))(what["node"])
+        getattr(lab, step.kind.replace("-", "_"))(params["node"])
     return None
 
 
 def carry_out(scenario: Scenario, *, keep: bool, tell: Callable[[Outcome], None]) -> list[Outcome]:
-    """All steps until one fails; the lab is taken down at the end unless `keep`."""
+    """Run the steps until one fails, and skip the rest. Remove the lab afterwards unless `keep` is true."""
     lab: Optional[Lab] = None
     outcomes: list[Outcome] = []
     try:
@@ -84,21 +87,21 @@ def carry_out(scenario: Scenario, *, keep: bool, tell: Callable[[Outcome], None]
             if outcomes and (outcomes[-1].wrong or outcomes[-1].skipped):
                 outcomes.append(Outcome(step, 0.0, skipped=True))
                 continue
-            began = time.monotonic()
-            wrong = None
+            started = time.monotonic()
+            failure = None
             try:
                 if step.kind == "up":
                     if lab is not None:
-                        raise LabError("the lab is up already")
+                        raise LabError("the lab is already up")
                     lab = Lab.up(scenario.lab)
                     for node in lab.spec.nodes:
                         lab.wait_booted(node)
                 else:
                     assert lab is not None  # the first step is up
-                    wrong = act(lab, step)
-            except (LabError, CommandFailed, RuntimeError, OSError) as problem:
-                wrong = str(problem)
-            outcomes.append(Outcome(step, time.monotonic() - began, wrong))
+                    failure = act(lab, step)
+            except (LabError, CommandFailed, RuntimeError, OSError) as error:
+                failure = str(error)
+            outcomes.append(Outcome(step, time.monotonic() - started, failure))
             tell(outcomes[-1])
         return outcomes
     finally:
@@ -107,7 +110,7 @@ def carry_out(scenario: Scenario, *, keep: bool, tell: Callable[[Outcome], None]
 
 
 def report(scenario: Scenario, outcomes: list[Outcome]) -> str:
-    """JUnit's XML: a test case for each step. Pure."""
+    """Return a JUnit XML report with one test case for each step."""
     suite = ElementTree.Element(
         "testsuite",
         name=scenario.name,

@@ -1,4 +1,4 @@
-"""A scenario file: steps upon a lab, one after the other. Every mistake is said with its line. Reading alone; no I/O.
+"""Parses and validates a scenario file: a list of steps to run in a lab. Each error is reported with its line.
 
 lab: lab.yaml
 steps:
@@ -53,17 +53,17 @@ class Scenario:
 
 
 def load(path: Path) -> Scenario:
-    """Raises SpecError with every mistake of the file (or of its lab file), OSError."""
+    """Read a scenario file. Raises SpecError with all errors in the file or its lab file. Raises OSError."""
     text = path.read_text(encoding="utf-8")
     reader = Reader(str(path))
     try:
         tree = yaml.compose(text)
-    except yaml.MarkedYAMLError as problem:
-        mark = problem.problem_mark
-        where = f"{mark.line + 1}:{mark.column + 1}" if mark else "1:1"
-        raise SpecError([f"{path}:{where}: error: this is not YAML: {problem.problem}"]) from problem
+    except yaml.MarkedYAMLError as error:
+        mark = error.problem_mark
+        position = f"{mark.line + 1}:{mark.column + 1}" if mark else "1:1"
+        raise SpecError([f"{path}:{position}: error: invalid YAML: {error.problem}"]) from error
     if tree is None:
-        raise SpecError([f"{path}:1:1: error: the file is empty; see `sunlab run --help` for its form"])
+        raise SpecError([f"{path}:1:1: error: the file is empty; see `sunlab run --help` for the format"])
     top = reader.mapping(tree, ("lab", "steps"))
     for key in ("lab", "steps"):
         if key not in top:
@@ -88,11 +88,11 @@ def steps_of(reader: Reader, node: Any, spec: Spec) -> list[Step]:
     for item in node.value:
         pairs = reader.mapping(item, KINDS)
         if len(item.value) != 1 and isinstance(item, yaml.MappingNode):
-            reader.wrong(item, "a step is one `KIND: …`; begin each with its own dash")
+            reader.wrong(item, "a step has exactly one `KIND: …`; start each step with a dash")
         for kind, value in pairs.items():
             steps.append(Step(kind, item.start_mark.line + 1, words_of(reader, kind, value, spec)))
     if steps and steps[0].kind != "up":
-        reader.wrong(node.value[0], "the first step is `up:`, which builds the lab")
+        reader.wrong(node.value[0], "the first step must be `up:`, which builds the lab")
     return steps
 
 
@@ -105,15 +105,15 @@ def words_of(reader: Reader, kind: str, node: Any, spec: Spec) -> dict[str, str]
         return {"seconds": reader.text(node)}
     if kind not in KEYS:
         if not isinstance(node, yaml.ScalarNode) or node.value:
-            reader.wrong(node, f"{kind!r} takes nothing; write `- {kind}:`")
+            reader.wrong(node, f"{kind!r} takes no arguments; write `- {kind}:`")
         return {}
-    own = reader.mapping(node, KEYS[kind])
+    fields = reader.mapping(node, KEYS[kind])
     for key in {"cut": ("node",), "disk": KEYS["disk"]}.get(kind, ("on", "run")):
-        if key not in own:
+        if key not in fields:
             reader.wrong(node, f"{key!r} is missing; this step takes {', '.join(KEYS[kind])}")
-    for key, value in own.items():
+    for key, value in fields.items():
         check(reader, key, value, spec)
-    return {key: reader.text(value) for key, value in own.items()}
+    return {key: reader.text(value) for key, value in fields.items()}
 
 
 def check(reader: Reader, key: str, value: Any, spec: Spec) -> None:
@@ -131,16 +131,16 @@ def check(reader: Reader, key: str, value: Any, spec: Spec) -> None:
         except ValueError as wrong:
             reader.wrong(value, str(wrong))
     elif key == "one-way" and reader.text(value) not in ("true", "false"):
-        reader.wrong(value, "one-way is true or false")
+        reader.wrong(value, "one-way must be true or false")
     elif key == "status" and not re.fullmatch(r"\d{1,3}", reader.text(value)):
-        reader.wrong(value, "status is an exit status, such as 0")
+        reader.wrong(value, "status must be an exit status, such as 0")
     elif key == "within":
         number(reader, value)
     elif key == "output":
         try:
             re.compile(reader.text(value))
         except re.error as wrong:
-            reader.wrong(value, f"output is a regular expression: {wrong}; put \\ before a sign that stands for itself")
+            reader.wrong(value, f"output must be a regular expression: {wrong}; escape special characters with \\")
 
 
 def known(reader: Reader, node: Any, names: Any, what: str) -> None:
@@ -150,4 +150,4 @@ def known(reader: Reader, node: Any, names: Any, what: str) -> None:
 
 def number(reader: Reader, node: Any) -> None:
     if not re.fullmatch(r"\d+(\.\d+)?", reader.text(node)):
-        reader.wrong(node, "a time is a number of seconds, such as 2.5")
+        reader.wrong(node, "a time must be a number of seconds, such as 2.5")

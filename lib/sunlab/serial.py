@@ -1,8 +1,10 @@
-"""Serial lines between nodes: a pair of pseudo-terminals each, joined by a daemon of the lab.
+"""Serial lines between nodes. Each line is a pair of pseudo-terminals that a relay daemon connects.
 
-usage: python -m sunlab.serial LAB; prints `ready` when the lines stand.
-A node has its end as /dev/term/PORT and /dev/cua/PORT (cu(1)). What nobody takes is lost, as in a receiver that
-overruns. The speed is that of the machine, and there are no modem lines: carrier is always there (as -crtscts clocal).
+Usage: python -m sunlab.serial LAB. The daemon prints `ready` when the lines are set up.
+
+A node sees its end as /dev/term/PORT and /dev/cua/PORT (cu(1)). Data that is not read is lost, as in a receiver
+overrun. The speed is not limited, and there are no modem control lines: carrier is always present (as with -crtscts
+clocal).
 """
 
 import errno
@@ -18,12 +20,12 @@ from sunlab import linux, network
 from sunlab.places import Places
 from sunlab.spec import Spec
 
-#: Where the package is, for a Python that is started anew.
+#: The directory of the sunlab package, for the relay's PYTHONPATH.
 _LIB = Path(__file__).resolve().parent.parent
 
 
 def start(places: Places) -> None:
-    """Raises RuntimeError when the lines cannot be made."""
+    """Start the relay daemon. Raises RuntimeError if the lines cannot be created."""
     with open(places.top / "serial.log", "ab") as log:
         relay = subprocess.Popen(
             [sys.executable, "-m", "sunlab.serial", places.lab],
@@ -37,48 +39,49 @@ def start(places: Places) -> None:
     assert relay.stdout is not None
     with relay.stdout as pipe:
         if pipe.readline() != b"ready\n":
-            raise RuntimeError(f"the serial lines of lab {places.lab} do not stand: see {places.top}/serial.log")
+            raise RuntimeError(f"could not set up the serial lines of lab {places.lab}; see {places.top}/serial.log")
 
 
 def end(places: Places) -> None:
-    """A lab without lines is no error."""
+    """Kill the relay daemon, if the lab has one."""
     try:
         pid = int((places.top / "serial.pid").read_text())
-        words = Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")
+        argv = Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")
     except (OSError, ValueError):
         return
-    if b"sunlab.serial" in words:
-        from sunlab import power  # which asks us for a node's ends
+    if b"sunlab.serial" in argv:
+        from sunlab import power  # Imported here because that module imports this one.
 
         os.kill(pid, signal.SIGKILL)
         power.wait_gone(pid)
 
 
 def ends(places: Places, node: str) -> dict[str, str]:
-    """Port -> the pseudo-terminal, on the host, of a node's end."""
+    """Return the host's pseudo-terminal for each serial port of the node."""
     return {link.name.partition(".")[2]: os.readlink(link) for link in (places.top / "serial").glob(f"{node}.*")}
 
 
 def cable(node: str, port: str) -> str:
-    """What the cable's end in a node is called."""
+    """Return the name of the cable's end at a node's port."""
     return f"{node}.term.{port}"
 
 
 class Relay:
     def __init__(self, places: Places, spec: Spec) -> None:
         self.places = places
-        self.others: dict[int, tuple[int, list[Path]]] = {}  # master -> the other one, and both ends' marks
-        folder = places.top / "serial"
-        folder.mkdir(exist_ok=True)
+        # master -> its peer, and the unplugged markers of both ends
+        self.others: dict[int, tuple[int, list[Path]]] = {}
+        directory = places.top / "serial"
+        directory.mkdir(exist_ok=True)
         for line in spec.serial:
-            masters = [self.make(folder / f"{node}.{port}") for node, port in line.items()]
-            marks = [network.unplugged(places, cable(node, port)) for node, port in line.items()]
-            self.others[masters[0]] = (masters[1], marks)
-            self.others[masters[1]] = (masters[0], marks)
+            masters = [self.make(directory / f"{node}.{port}") for node, port in line.items()]
+            markers = [network.unplugged(places, cable(node, port)) for node, port in line.items()]
+            self.others[masters[0]] = (masters[1], markers)
+            self.others[masters[1]] = (masters[0], markers)
 
     def make(self, link: Path) -> int:
         master, slave = os.openpty()
-        tty.setraw(slave)  # it stays open: else a master whose node is off would be at its end
+        tty.setraw(slave)  # The slave stays open, or the master would hang up while its node is off.
         os.symlink(os.ttyname(slave), link)
         os.set_blocking(master, False)
         return master
@@ -89,14 +92,14 @@ class Relay:
             poll.register(master, select.EPOLLIN)
         while True:
             for master, _ in poll.poll():
-                other, marks = self.others[master]
-                said = os.read(master, 4096)
-                if any(mark.exists() for mark in marks):
+                other, markers = self.others[master]
+                data = os.read(master, 4096)
+                if any(mark.exists() for mark in markers):
                     continue
                 try:
-                    os.write(other, said)
-                except OSError as full:
-                    if full.errno != errno.EAGAIN:
+                    os.write(other, data)
+                except OSError as error:
+                    if error.errno != errno.EAGAIN:
                         raise
 
 

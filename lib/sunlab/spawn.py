@@ -1,30 +1,30 @@
-"""Running another command from a small one, without the cost of importing subprocess."""
+"""Runs a command without importing subprocess, which would slow the start of the lab's small commands."""
 
 import os
 
 
 def run(argv: list[str]) -> tuple[int, str]:
-    """Exit status (128 + signal when killed) and everything the command printed, on either output."""
-    ours, theirs = os.pipe()
+    """Run a command. Return its exit status (128 + signal if it was killed) and its combined stdout and stderr."""
+    read_end, write_end = os.pipe()
     pid = os.posix_spawnp(
         argv[0],
         argv,
         dict(os.environ),
         file_actions=[
-            (os.POSIX_SPAWN_DUP2, theirs, 1),
-            (os.POSIX_SPAWN_DUP2, theirs, 2),
-            (os.POSIX_SPAWN_CLOSE, theirs),
-            (os.POSIX_SPAWN_CLOSE, ours),
+            (os.POSIX_SPAWN_DUP2, write_end, 1),
+            (os.POSIX_SPAWN_DUP2, write_end, 2),
+            (os.POSIX_SPAWN_CLOSE, write_end),
+            (os.POSIX_SPAWN_CLOSE, read_end),
         ],
     )
-    os.close(theirs)
+    os.close(write_end)
     parts = []
     while True:
-        part = os.read(ours, 65536)
+        part = os.read(read_end, 65536)
         if not part:
             break
         parts.append(part)
-    os.close(ours)
+    os.close(read_end)
     _, status = os.waitpid(pid, 0)
     code = os.waitstatus_to_exitcode(status)
     return (code if code >= 0 else 128 - code), b"".join(parts).decode("utf-8", "replace")

@@ -1,6 +1,7 @@
-"""The lab file: which hosts, networks, disks and clients there are. Every mistake is said with its line.
+"""Parses and validates the lab file, which describes a lab's nodes, networks, disks and clients.
 
-Form: see docs/developer/lab.md. Reading never touches the machine.
+Each error is reported with its line. docs/developer/lab.md describes the format. Parsing changes nothing on the
+machine.
 """
 
 import ipaddress
@@ -20,12 +21,12 @@ CONTROLLER = re.compile(r"^c\d+$")
 EXPORTED = re.compile(r"^(/[A-Za-z0-9][A-Za-z0-9._-]*)+$")
 PORT = re.compile(r"^[a-z]$")
 SIZE = re.compile(r"^(\d+)([KMG])$")
-LOGIN = re.compile(r"^[A-Za-z0-9._@%+=:,/-]{1,16}$")  # what IPMI 1.5 keeps of a user and a password, without quoting
+LOGIN = re.compile(r"^[A-Za-z0-9._@%+=:,/-]{1,16}$")  # IPMI 1.5 stores 16 characters; none of these needs quoting
 UNITS = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30}
 
 
 class SpecError(Exception):
-    """The lab file is wrong; `problems` are lines `FILE:LINE:COLUMN: error: …`."""
+    """The lab file is invalid. `problems` has one line `FILE:LINE:COLUMN: error: …` for each error."""
 
     def __init__(self, problems: list[str]) -> None:
         super().__init__("\n".join(problems))
@@ -36,7 +37,7 @@ class SpecError(Exception):
 class BmcSpec:
     """A node's baseboard management controller."""
 
-    addresses: Mapping[str, str]  # network -> address/prefix; one
+    addresses: Mapping[str, str]  # network -> address/prefix; exactly one entry
     user: str
     password: str
 
@@ -49,10 +50,10 @@ class NodeSpec:
     disks: tuple[str, ...]
     platform: str = "illumos"
     bmc: Optional[BmcSpec] = None
-    controllers: Mapping[str, str] = field(default_factory=dict)  # c0 of the lab file -> its name there, c3
+    controllers: Mapping[str, str] = field(default_factory=dict)  # name in the lab file (c0) -> name on this node (c3)
 
     def seen(self, disk: str) -> str:
-        """What the node calls a disk: each host numbers its controllers by itself."""
+        """Return the name that a disk has on this node. Each host numbers its controllers independently."""
         controller = disk[: disk.index("t")]
         return self.controllers.get(controller, controller) + disk[len(controller) :]
 
@@ -79,17 +80,17 @@ class Spec:
     nodes: Mapping[str, NodeSpec]
     clients: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     files: tuple[FileSpec, ...] = ()
-    switches: Mapping[str, str] = field(default_factory=dict)  # network -> the one on whose switch it is too
+    switches: Mapping[str, str] = field(default_factory=dict)  # network -> the network whose switch it shares
     faulty: tuple[str, ...] = ()  # disks that can be given faults
     nas: Mapping[str, NasSpec] = field(default_factory=dict)
-    serial: tuple[Mapping[str, str], ...] = ()  # of each line, node -> port at both ends
+    serial: tuple[Mapping[str, str], ...] = ()  # for each line, node -> port at both ends
     arrays: Mapping[str, str] = field(default_factory=dict)  # disk -> the client that serves it by iSCSI
     preinstalled: bool = True  # the nodes have Sundog's package
     python_packages: tuple[str, ...] = ()  # distributions for the site-packages of the nodes' Python
 
     @property
     def hosts(self) -> dict[str, Mapping[str, str]]:
-        """Whatever has cables -> its addresses; in an order that stays."""
+        """The addresses of every node, client and NAS, by name and in a stable order."""
         return {
             **{name: node.addresses for name, node in self.nodes.items()},
             **self.clients,
@@ -97,36 +98,38 @@ class Spec:
         }
 
     def dump(self) -> str:
-        """As text, for a lab that stands to remember what it was built from."""
+        """Serialise the spec as JSON, so that a running lab can store it."""
         return json.dumps(asdict(self))
 
     @classmethod
     def load(cls, text: str) -> "Spec":
-        """What dump() wrote."""
-        facts = json.loads(text)
+        """Restore a spec from the output of `dump`."""
+        data = json.loads(text)
         nodes = {
             name: NodeSpec(
                 **{**node, "disks": tuple(node["disks"]), "bmc": BmcSpec(**node["bmc"]) if node["bmc"] else None}
             )
-            for name, node in facts["nodes"].items()
+            for name, node in data["nodes"].items()
         }
-        files = tuple(FileSpec(**file) for file in facts["files"])
-        nas = {name: NasSpec(**{**one, "exports": tuple(one["exports"])}) for name, one in facts["nas"].items()}
+        files = tuple(FileSpec(**file) for file in data["files"])
+        nas = {name: NasSpec(**{**server, "exports": tuple(server["exports"])}) for name, server in data["nas"].items()}
         return cls(
             **{
-                **facts,
+                **data,
                 "nodes": nodes,
                 "files": files,
-                "faulty": tuple(facts["faulty"]),
+                "faulty": tuple(data["faulty"]),
                 "nas": nas,
-                "serial": tuple(facts["serial"]),
-                "python_packages": tuple(facts.get("python_packages", ())),
+                "serial": tuple(data["serial"]),
+                "python_packages": tuple(data.get("python_packages", ())),
             }
         )
 
 
 class Reader:
-    """Walks PyYAML's nodes, which know their place, and collects problems instead of stopping at the first."""
+    """Reads values from PyYAML's nodes, which carry their position, and collects all errors instead of stopping at the
+    first.
+    """
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -141,15 +144,15 @@ class Reader:
         if not isinstance(node, yaml.MappingNode):
             self.wrong(node, "expected `key: value` pairs here")
             return {}
-        found: dict[str, Any] = {}
+        result: dict[str, Any] = {}
         for key, value in node.value:
             if allowed is not None and key.value not in allowed:
                 self.wrong(key, f"unknown key {key.value!r}; allowed here: {', '.join(allowed)}")
-            elif key.value in found:
-                self.wrong(key, f"{key.value!r} stands here twice; remove one")
+            elif key.value in result:
+                self.wrong(key, f"duplicate key {key.value!r}; remove one")
             else:
-                found[key.value] = value
-        return found
+                result[key.value] = value
+        return result
 
     def text(self, node: Any) -> str:
         if not isinstance(node, yaml.ScalarNode):
@@ -161,11 +164,11 @@ class Reader:
         try:
             return int(self.text(node), base)
         except ValueError:
-            self.wrong(node, f"{what} is a number of base {base}, such as {example}")
+            self.wrong(node, f"{what} must be a base-{base} number, such as {example}")
             return 0
 
     def subnet(self, node: Any) -> str:
-        """As text; "" when it is none."""
+        """Return the subnet as text, or "" if it is invalid."""
         text = self.text(node)
         try:
             return str(ipaddress.ip_network(text))
@@ -174,19 +177,19 @@ class Reader:
             return ""
 
     def address(self, node: Any, subnet: str) -> str:
-        """An interface's address, of `subnet` where that is of the same family, and of no interface before it."""
+        """Return an interface's address. It must be unused, and in `subnet` if both have the same address family."""
         text = self.text(node)
         try:
-            own = ipaddress.ip_interface(text)
+            interface = ipaddress.ip_interface(text)
         except ValueError:
             self.wrong(node, f"{text!r} is not ADDRESS/PREFIX, such as 10.0.0.1/24")
             return text
-        whole = ipaddress.ip_network(subnet) if subnet else own.network
-        if own.version == whole.version and own.network != whole:
+        network = ipaddress.ip_network(subnet) if subnet else interface.network
+        if interface.version == network.version and interface.network != network:
             self.wrong(node, f"{text!r} is not in the network's subnet {subnet}")
-        if (own.ip, subnet) in self.taken:
-            self.wrong(node, f"{own.ip} is taken already; give every interface of a network its own")
-        self.taken.add((own.ip, subnet))
+        if (interface.ip, subnet) in self.taken:
+            self.wrong(node, f"{interface.ip} is already in use; each interface on a network needs its own address")
+        self.taken.add((interface.ip, subnet))
         return text
 
     def size(self, node: Any) -> int:
@@ -198,21 +201,24 @@ class Reader:
 
 
 def read(path: Path) -> Spec:
-    """The lab that the file describes. Raises SpecError with every problem, OSError when it cannot be read."""
+    """Read a lab file. Raises SpecError with all its errors, or OSError if it cannot be read."""
     return parse(path.read_text(encoding="utf-8"), str(path), path.parent)
 
 
 def parse(text: str, name: str, folder: Path) -> Spec:
-    """As read; `name` stands for the file in what is said, `folder` is what its relative paths begin at."""
+    """Parse the text of a lab file, as `read` does.
+
+    Errors cite the file as `name`. Relative paths start at the given directory.
+    """
     reader = Reader(name)
     try:
         tree = yaml.compose(text)
-    except yaml.MarkedYAMLError as problem:
-        mark = problem.problem_mark
-        where = f"{mark.line + 1}:{mark.column + 1}" if mark else "1:1"
-        raise SpecError([f"{name}:{where}: error: this is not YAML: {problem.problem}"]) from problem
+    except yaml.MarkedYAMLError as error:
+        mark = error.problem_mark
+        position = f"{mark.line + 1}:{mark.column + 1}" if mark else "1:1"
+        raise SpecError([f"{name}:{position}: error: invalid YAML: {error.problem}"]) from error
     if tree is None:
-        raise SpecError([f"{name}:1:1: error: the file is empty; see docs/developer/lab.md for its form"])
+        raise SpecError([f"{name}:1:1: error: the file is empty; see docs/developer/lab.md for the format"])
     spec = _spec(reader, tree, folder)
     if reader.problems:
         raise SpecError(reader.problems)
@@ -229,7 +235,9 @@ def _spec(reader: Reader, tree: Any, folder: Path) -> Spec:
             reader.wrong(tree, f"{key!r} is missing")
     name = reader.text(top["lab"]) if "lab" in top else ""
     if "lab" in top and not NAME.match(name):
-        reader.wrong(top["lab"], "a lab's name is up to 11 of a-z, 0-9 and -, beginning with a letter")
+        reader.wrong(
+            top["lab"], "a lab name must start with a letter and have at most 11 characters from a-z, 0-9 and -"
+        )
     networks, switches = _networks(reader, _section(reader, top, "networks"))
     disks, faulty, arrays = _disks(reader, _section(reader, top, "disks"))
     nodes = {
@@ -250,7 +258,7 @@ def _spec(reader: Reader, tree: Any, folder: Path) -> Spec:
     serial = _serial(reader, top["serial"], nodes) if "serial" in top else ()
     preinstalled = reader.text(top["preinstalled"]) if "preinstalled" in top else "true"
     if preinstalled not in ("true", "false"):
-        reader.wrong(top["preinstalled"], "preinstalled is true or false")
+        reader.wrong(top["preinstalled"], "preinstalled must be true or false")
     python_packages = _python_packages(reader, top["python-packages"]) if "python-packages" in top else ()
     return Spec(
         name,
@@ -271,28 +279,28 @@ def _spec(reader: Reader, tree: Any, folder: Path) -> Spec:
 
 def _python_packages(reader: Reader, section: Any) -> tuple[str, ...]:
     if not isinstance(section, yaml.SequenceNode):
-        reader.wrong(section, "python-packages is a list, such as [pyodbc]")
+        reader.wrong(section, "python-packages must be a list, such as [pyodbc]")
         return ()
     return tuple(reader.text(item) for item in section.value)
 
 
 def _serial(reader: Reader, section: Any, nodes: Mapping[str, NodeSpec]) -> tuple[dict[str, str], ...]:
-    """The lines; a port is the end of one."""
+    """Return the serial lines. Each port may be used only once."""
     if not isinstance(section, yaml.SequenceNode):
-        reader.wrong(section, "serial is a list of lines, such as - {n1: a, n2: a}")
+        reader.wrong(section, "serial must be a list of lines, such as - {n1: a, n2: a}")
         return ()
     lines: list[dict[str, str]] = []
     for item in section.value:
         line = {node: reader.text(port) for node, port in reader.mapping(item).items()}
         if len(line) != 2:
-            reader.wrong(item, "a line has two ends, such as {n1: a, n2: a}")
+            reader.wrong(item, "a serial line must have two ends, such as {n1: a, n2: a}")
         for node, port in line.items():
             if node not in nodes:
                 reader.wrong(item, f"there is no node {node!r}")
             if not PORT.match(port):
-                reader.wrong(item, f"a port is a letter, as in /dev/term/a, not {port!r}")
+                reader.wrong(item, f"a port must be a letter, as in /dev/term/a, not {port!r}")
             if any(before.get(node) == port for before in lines):
-                reader.wrong(item, f"port {port} of {node} is taken already")
+                reader.wrong(item, f"port {port} of {node} is already in use")
         lines.append(line)
     return tuple(lines)
 
@@ -300,37 +308,42 @@ def _serial(reader: Reader, section: Any, nodes: Mapping[str, NodeSpec]) -> tupl
 def _disks(
     reader: Reader, section: Mapping[str, Any]
 ) -> tuple[dict[str, int], tuple[str, ...], dict[str, tuple[Any, str]]]:
-    """Each disk's size; those that can be given faults; and of those of an array, where that is named, and its name."""
+    """Return each disk's size, the disks that support faults, and for each array disk the YAML node and name of its
+    array.
+    """
     sizes: dict[str, int] = {}
     faulty: list[str] = []
     arrays: dict[str, tuple[Any, str]] = {}
     for key, value in section.items():
-        own = reader.mapping(value, ("size", "faults", "array"))
-        if "array" in own:
-            arrays[key] = own["array"], reader.text(own["array"])
+        fields = reader.mapping(value, ("size", "faults", "array"))
+        if "array" in fields:
+            arrays[key] = fields["array"], reader.text(fields["array"])
         if not DISK.match(key):
-            reader.wrong(value, f"{key!r} is not a disk's name such as c0t1d0s0")
-        sizes[key] = reader.size(own.get("size", value))
-        faults = reader.text(own["faults"]) if "faults" in own else "false"
+            reader.wrong(value, f"{key!r} is not a disk name, such as c0t1d0s0")
+        sizes[key] = reader.size(fields.get("size", value))
+        faults = reader.text(fields["faults"]) if "faults" in fields else "false"
         if faults not in ("true", "false"):
-            reader.wrong(own["faults"], "faults is true or false")
+            reader.wrong(fields["faults"], "faults must be true or false")
         if faults == "true" or key in arrays:
             faulty.append(key)
     return sizes, tuple(faulty), arrays
 
 
 def _networks(reader: Reader, section: Mapping[str, Any]) -> tuple[dict[str, str], dict[str, str]]:
-    """Each network's subnet; and of those that are on another's switch, the other."""
+    """Return each network's subnet, and for each network with `switch` the network that it names."""
     subnets: dict[str, str] = {}
     switches: dict[str, str] = {}
     for key, value in section.items():
-        own = reader.mapping(value, ("subnet", "switch"))
-        if "switch" not in own:
-            subnets[key] = reader.subnet(own.get("subnet", value))
+        fields = reader.mapping(value, ("subnet", "switch"))
+        if "switch" not in fields:
+            subnets[key] = reader.subnet(fields.get("subnet", value))
             continue
-        other = reader.text(own["switch"])
-        if other not in subnets or other in switches or "subnet" in own:
-            reader.wrong(own["switch"], "name a network above that has a subnet; this one is in the same")
+        other = reader.text(fields["switch"])
+        if other not in subnets or other in switches or "subnet" in fields:
+            reader.wrong(
+                fields["switch"],
+                "switch must name an earlier network that has a subnet, and cannot be combined with subnet",
+            )
         subnets[key] = subnets.get(other, "")
         switches[key] = other
     return subnets, switches
@@ -344,77 +357,86 @@ def _node(
     reader: Reader, name: str, node: Any, networks: Mapping[str, str], disks: Mapping[str, int], number: int
 ) -> NodeSpec:
     if not NAME.match(name):
-        reader.wrong(node, f"a node's name is up to 11 of a-z, 0-9 and -, not {name!r}")
-    own = reader.mapping(node, ("addresses", "hostid", "disks", "platform", "bmc", "controllers"))
-    chosen = tuple(reader.text(item) for item in own["disks"].value) if "disks" in own else tuple(disks)
+        reader.wrong(node, f"a node name must have at most 11 characters from a-z, 0-9 and -, not {name!r}")
+    fields = reader.mapping(node, ("addresses", "hostid", "disks", "platform", "bmc", "controllers"))
+    chosen = tuple(reader.text(item) for item in fields["disks"].value) if "disks" in fields else tuple(disks)
     for disk in chosen:
         if disk not in disks:
             reader.wrong(node, f"disk {disk!r} is not in `disks`")
-    platform = reader.text(own["platform"]) if "platform" in own else "illumos"
+    platform = reader.text(fields["platform"]) if "platform" in fields else "illumos"
     if platform not in PLATFORMS:
-        reader.wrong(own["platform"], f"platform is one of {', '.join(PLATFORMS)}")
-    hostid = reader.number(own["hostid"], 16, "a hostid", "1845715f") if "hostid" in own else 0x18450000 + number
-    addresses = _addresses(reader, own.get("addresses"), networks)
-    bmc = _bmc(reader, own["bmc"], networks) if "bmc" in own else None
-    controllers = {key: reader.text(value) for key, value in _section(reader, own, "controllers").items()}
-    made = NodeSpec(name, addresses, hostid, chosen, platform, bmc, controllers)
+        reader.wrong(fields["platform"], f"platform must be one of {', '.join(PLATFORMS)}")
+    hostid = reader.number(fields["hostid"], 16, "a hostid", "1845715f") if "hostid" in fields else 0x18450000 + number
+    addresses = _addresses(reader, fields.get("addresses"), networks)
+    bmc = _bmc(reader, fields["bmc"], networks) if "bmc" in fields else None
+    controllers = {key: reader.text(value) for key, value in _section(reader, fields, "controllers").items()}
+    node_spec = NodeSpec(name, addresses, hostid, chosen, platform, bmc, controllers)
     if not all(map(CONTROLLER.match, (*controllers, *controllers.values()))):
-        reader.wrong(own["controllers"], "controllers are c0, c1 and so on, as in {c0: c3}")
-    elif len({made.seen(disk) for disk in chosen if DISK.match(disk)}) < len([d for d in chosen if DISK.match(d)]):
-        reader.wrong(own["controllers"], "two disks would have one name; give each controller another")
-    return made
+        reader.wrong(fields["controllers"], "controllers must be named c0, c1 and so on, as in {c0: c3}")
+    elif len({node_spec.seen(disk) for disk in chosen if DISK.match(disk)}) < len([d for d in chosen if DISK.match(d)]):
+        reader.wrong(fields["controllers"], "two disks would have the same name; give each controller a different name")
+    return node_spec
 
 
 def _bmc(reader: Reader, node: Any, networks: Mapping[str, str]) -> BmcSpec:
-    own = reader.mapping(node, ("address", "user", "password"))
-    addresses = _addresses(reader, own.get("address"), networks)
+    fields = reader.mapping(node, ("address", "user", "password"))
+    addresses = _addresses(reader, fields.get("address"), networks)
     if len(addresses) != 1:
-        reader.wrong(own.get("address", node), "give its address on one network, such as {private: 192.168.7.101/24}")
-    words = {}
-    for key, preset in (("user", "admin"), ("password", "sunlab")):
-        words[key] = reader.text(own[key]) if key in own else preset
-        if not LOGIN.match(words[key]):
-            reader.wrong(own[key], f"a controller's {key} is up to 16 letters, digits and . _ @ % + = : , / -")
-    return BmcSpec(addresses, words["user"], words["password"])
+        reader.wrong(
+            fields.get("address", node),
+            "a bmc needs an address on exactly one network, such as {private: 192.168.7.101/24}",
+        )
+    credentials = {}
+    for key, default in (("user", "admin"), ("password", "sunlab")):
+        credentials[key] = reader.text(fields[key]) if key in fields else default
+        if not LOGIN.match(credentials[key]):
+            reader.wrong(
+                fields[key], f"a bmc {key} must have at most 16 characters from letters, digits and . _ @ % + = : , / -"
+            )
+    return BmcSpec(addresses, credentials["user"], credentials["password"])
 
 
 def _client(
     reader: Reader, name: str, node: Any, networks: Mapping[str, str], nodes: Mapping[str, NodeSpec]
 ) -> dict[str, str]:
     if not NAME.match(name) or name in nodes:
-        reader.wrong(node, f"a client's name is up to 11 of a-z, 0-9 and -, and no node's, not {name!r}")
+        reader.wrong(
+            node, f"a client name must be unique and have at most 11 characters from a-z, 0-9 and -, not {name!r}"
+        )
     return _addresses(reader, reader.mapping(node, ("addresses",)).get("addresses"), networks)
 
 
 def _nas(reader: Reader, name: str, node: Any, networks: Mapping[str, str], others: Mapping[str, Any]) -> NasSpec:
     if not NAME.match(name) or name in others:
-        reader.wrong(node, f"a NAS's name is up to 11 of a-z, 0-9 and -, and no other host's, not {name!r}")
-    own = reader.mapping(node, ("addresses", "exports"))
-    if not isinstance(own.get("exports"), yaml.SequenceNode) or not own["exports"].value:
-        reader.wrong(own.get("exports", node), "a NAS exports a list of paths, such as [/export/home]")
+        reader.wrong(
+            node, f"a NAS name must be unique and have at most 11 characters from a-z, 0-9 and -, not {name!r}"
+        )
+    fields = reader.mapping(node, ("addresses", "exports"))
+    if not isinstance(fields.get("exports"), yaml.SequenceNode) or not fields["exports"].value:
+        reader.wrong(fields.get("exports", node), "exports must be a list of paths, such as [/export/home]")
         return NasSpec(name, {}, ())
-    exports = [(item, reader.text(item)) for item in own["exports"].value]
+    exports = [(item, reader.text(item)) for item in fields["exports"].value]
     for item, path in exports:
         if not EXPORTED.match(path):
-            reader.wrong(item, f"{path!r} is no path to export, such as /export/home")
-    return NasSpec(name, _addresses(reader, own.get("addresses"), networks), tuple(path for _, path in exports))
+            reader.wrong(item, f"{path!r} is not a valid export path, such as /export/home")
+    return NasSpec(name, _addresses(reader, fields.get("addresses"), networks), tuple(path for _, path in exports))
 
 
 def _addresses(reader: Reader, node: Any, networks: Mapping[str, str]) -> dict[str, str]:
-    found = {}
+    result = {}
     for network, value in (reader.mapping(node) if node is not None else {}).items():
         if network not in networks:
             reader.wrong(value, f"network {network!r} is not in `networks`")
-        found[network] = reader.address(value, networks.get(network) or "")
-    return found
+        result[network] = reader.address(value, networks.get(network) or "")
+    return result
 
 
 def _file(reader: Reader, target: str, node: Any, folder: Path) -> FileSpec:
-    own = reader.mapping(node, ("from", "mode")) if isinstance(node, yaml.MappingNode) else {"from": node}
-    source = folder / reader.text(own.get("from", node))
+    fields = reader.mapping(node, ("from", "mode")) if isinstance(node, yaml.MappingNode) else {"from": node}
+    source = folder / reader.text(fields.get("from", node))
     if not target.startswith("/"):
         reader.wrong(node, f"{target!r} must be an absolute path on the node")
     if not source.is_file():
         reader.wrong(node, f"there is no file {source}")
-    mode = reader.number(own["mode"], 8, "a mode", '"0600"') if "mode" in own else 0o644
+    mode = reader.number(fields["mode"], 8, "a mode", '"0600"') if "mode" in fields else 0o644
     return FileSpec(str(source), target, mode)

@@ -1,15 +1,15 @@
-"""The demonstration: a shop on three hosts loses one of them, and its customers hardly notice."""
+"""The demo: a three-node cluster runs a web shop and fails over when a node loses power."""
 
 import argparse
 
-TEXT = "a three-host cluster fails over before your eyes, on this machine"
+TEXT = "run a three-node cluster on this machine and measure a failover"
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--json", metavar="FILE", help="write what was measured as data")
+    parser.add_argument("--json", metavar="FILE", help="write the measurements as JSON")
     parser.add_argument(
         "--console",
         action="store_true",
-        help="leave the lab running with its web console open on this machine's loopback address",
+        help="leave the lab running, with its web console on this machine's loopback address",
     )
     parser.add_argument("--keep", action="store_true", help="leave the lab running (see: sunlab status demo)")

@@ -1,4 +1,4 @@
-"""`bin/demo --console`: a console on a host outside the cluster, so that every host of the cluster may lose power."""
+"""`bin/demo --console`: runs a web console on a host outside the cluster, so that any node can lose power."""
 
 import secrets
 import socket
@@ -29,16 +29,16 @@ clusters:
 """
 INVITATION = """
 
-The console is open: https://localhost:{port}/   user: {user}   password: {password}
+The console is at https://localhost:{port}/   user: {user}   password: {password}
 Its certificate is self-signed, so the browser warns once.
 From another machine:  ssh -L {port}:localhost:{port} THIS-MACHINE
-Cut a host's power:    {sunlab} kill n1
-Switch it on again:    {sunlab} boot n1
-End it all:            {sunlab} down demo"""
+Cut a node's power:    {sunlab} kill n1
+Power it on again:     {sunlab} boot n1
+Remove the lab:        {sunlab} down demo"""
 
 
 def with_office(file: Path, address: str) -> Path:
-    """Add the console's host to a lab's file."""
+    """Add the console's host, called the office, to a lab file."""
     lab = yaml.safe_load(file.read_text(encoding="utf-8"))
     lab["nodes"][OFFICE] = {"addresses": {"public": address}}
     file.write_text(yaml.safe_dump(lab, sort_keys=False), encoding="utf-8")
@@ -54,7 +54,7 @@ def set_password(lab: Lab, node: str, user: str, password: str) -> None:
 
 
 def start_consoles(lab: Lab, cluster: str, nodes: Sequence[str]) -> None:
-    """On these nodes, and on the office, which shows the cluster through them."""
+    """Start a console on each node, and one on the office host that shows the cluster through them."""
     token = secrets.token_hex(32)
     certificates = ""
 
@@ -85,7 +85,10 @@ def wait_online(lab: Lab, node: str) -> None:
 
 
 def forward(lab: Lab, address: str, port: int = 0) -> int:
-    """Lead a port of this machine's loopback, or else any free one, to a console. It ends with the lab."""
+    """Forward a loopback port of this machine to a console until the lab is removed.
+
+    Use `port` if it is free, and otherwise any free port. Return the port that is used.
+    """
     try:
         listener = socket.create_server(("127.0.0.1", port))
     except OSError:
@@ -103,7 +106,7 @@ def forward(lab: Lab, address: str, port: int = 0) -> int:
 
 
 def open_for_play(lab: Lab, address: str) -> str:
-    """What to tell the player."""
+    """Start the consoles and create a user. Return the instructions for logging in."""
     password = secrets.token_hex(8)
     start_consoles(lab, "shop", NODES)
     for node in (*NODES, OFFICE):

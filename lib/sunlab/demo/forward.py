@@ -1,6 +1,7 @@
-"""forward.py ADDRESS PORT: leads connections into a lab, from the listening socket that is its standard input.
+"""Forwards TCP connections into a lab.
 
-The socket belongs to the machine's network, this process to that of a lab's client. It goes into the background.
+Usage: forward.py ADDRESS PORT, with a listening socket as standard input. The socket is in the machine's network
+namespace, and this process is in that of a lab client. The process puts itself in the background.
 """
 
 import asyncio
@@ -20,14 +21,14 @@ async def copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> No
 async def serve(address: str, port: int) -> None:
     running = set()
 
-    async def lead(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def forward_connection(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         running.add(asyncio.current_task())
         with closing(writer), suppress(OSError):
-            far_reader, far_writer = await asyncio.open_connection(address, port)
-            await asyncio.gather(copy(reader, far_writer), copy(far_reader, writer))
+            remote_reader, remote_writer = await asyncio.open_connection(address, port)
+            await asyncio.gather(copy(reader, remote_writer), copy(remote_reader, writer))
         running.discard(asyncio.current_task())
 
-    await (await asyncio.start_server(lead, sock=socket.socket(fileno=0))).serve_forever()
+    await (await asyncio.start_server(forward_connection, sock=socket.socket(fileno=0))).serve_forever()
 
 
 if __name__ == "__main__" and os.fork() == 0:

@@ -1,6 +1,6 @@
-"""`bin/demo`: bring a cluster up, cut the power of a host under load, and measure what the customers saw.
+"""`bin/demo`: starts a cluster, cuts the power of a node under load, and measures the outage that clients see.
 
-Exit status: 0 all was as it should be; 1 something was not (printed last); 2 usage; 3 the lab could not be built.
+Exit status: 0 all checks passed; 1 a check failed (printed last); 2 usage error; 3 the lab could not be built.
 """
 
 import argparse
@@ -22,7 +22,7 @@ from sunlab.lab import Lab, LabError
 from sunlab.measure import answers
 from sunlab.measure.observer import Observer
 
-SETTLE_S = 2.0  # of steady polling before and after each event, so that a gap has two ends
+SETTLE_S = 2.0  # Steady polling before and after each event, so that an outage has a start and an end.
 
 
 def say(text: str) -> None:
@@ -30,9 +30,9 @@ def say(text: str) -> None:
 
 
 class Demo:
-    def __init__(self, lab: Lab, folder: Path) -> None:
+    def __init__(self, lab: Lab, directory: Path) -> None:
         self.lab = lab
-        self.polls = folder / "polls"
+        self.polls = directory / "polls"
         self.report = Report()
         self.observer = Observer(lab.init_pids, set(ADDRESSES.values()) | set(MOUNTS.values()))
         self.client: Optional["subprocess.Popen[bytes]"] = None
@@ -49,9 +49,9 @@ class Demo:
         self.count_writes()
 
     def bring_up(self) -> None:
-        say("making two mirrored pools and a zone on the shared disks")
+        say("creating two mirrored pools and a zone on the shared disks")
         shop.make_pools(self.lab)
-        say("starting the cluster: svcadm enable failfast coordinator, on each host")
+        say("starting the cluster: svcadm enable failfast coordinator, on each node")
         shop.start_cluster(self.lab)
         shop.wait_for("both groups online", lambda: set(shop.groups_online(self.lab, "n3")) == {"web", "db"}, 60)
         for group, owner in sorted(shop.groups_online(self.lab, "n3").items()):
@@ -63,7 +63,7 @@ class Demo:
         self.client = self.lab.popen(
             "client", [sys.executable, "-m", "sunlab.measure.poller", "--out", str(self.polls), *services], cwd="/"
         )
-        shop.wait_for("first answers", lambda: all(self.answered_since(group, 0.0) for group in ADDRESSES), 30)
+        shop.wait_for("first responses", lambda: all(self.answered_since(group, 0.0) for group in ADDRESSES), 30)
         self.observer.start()
         time.sleep(SETTLE_S)
 
@@ -73,7 +73,7 @@ class Demo:
         return answers.first_answer(answers.read(self.polls), group, moment)
 
     def cut_power(self) -> str:
-        """Cut the power of web's owner; measure until web answers again. Returns the dead host's name."""
+        """Cut the power of web's owner, and measure the time until web responds again. Return the name of that node."""
         dead = shop.groups_online(self.lab, "n3")["web"]
         others = [node for node in NODES if node != dead]
         say(f"cutting the power of {dead}, which owns web")
@@ -85,22 +85,28 @@ class Demo:
         self.report.first_answer_s = answered - cut
         self.report.failover = self.timeline(owner, dead, cut) + [("first answer", answered - cut)]
         self.report.detected_s = dict(self.report.failover)["detected"]
-        say(f"web runs on {owner}; first answer {self.report.first_answer_s:.3f} s after the power cut")
+        say(f"web failed over to {owner}; first response {self.report.first_answer_s:.3f} s after the power cut")
         time.sleep(SETTLE_S)
         return dead
 
     def outage(self, owner: str) -> tuple[float, float]:
-        """Cut the power of web's owner. Returns when, and when web answered again, in seconds since the epoch."""
+        """Cut the power of web's owner.
+
+        Return the times of the cut and of web's next response, in seconds since the epoch.
+        """
         cut = time.time()
         self.lab.kill(owner)
-        dark = time.time()  # the owner may have answered a poll that was sent between these two moments
-        shop.wait_for("web answers again", lambda: self.answered_since("web", dark) is not None, 30)
-        answered = self.answered_since("web", dark)
+        powered_off = time.time()  # The owner may still have answered a poll that was sent during the kill.
+        shop.wait_for("web responds again", lambda: self.answered_since("web", powered_off) is not None, 30)
+        answered = self.answered_since("web", powered_off)
         assert answered is not None
         return cut, answered
 
     def timeline(self, owner: str, dead: str, cut: float) -> list[Any]:
-        """What happened when, in seconds after `cut`, from the journal, SMF's own time stamps and the observer."""
+        """Return the steps of the failover, in seconds after `cut`.
+
+        The times come from the journal, SMF and the observer.
+        """
         detected = self.journalled("NODE-DOWN", cut, dead, node=dead)
         ledger = self.journalled("TAKEOVER", cut, dead, group="web")
         moments = [
@@ -110,10 +116,12 @@ class Demo:
             ("zone booted", self.online_since(owner, "svc:/system/sundog/resource/zone:web,zone")),
             ("address up", self.observer.gained(owner, ADDRESSES["web"], cut)),
         ]
-        return [(what, None if at is None else at - cut) for what, at in moments]
+        return [(event, None if at is None else at - cut) for event, at in moments]
 
-    def journalled(self, code: str, cut: float, dead: str, **facts: str) -> Optional[float]:
-        """When the first entry of this kind after the cut was written, on whichever host; seconds since the epoch."""
+    def journalled(self, code: str, cut: float, dead: str, **fields: str) -> Optional[float]:
+        """Return the time of the first matching journal entry after `cut` on any surviving node, in seconds since the
+        epoch.
+        """
         moments = []
         for node in NODES:
             if node == dead:
@@ -121,28 +129,28 @@ class Demo:
             for line in self.lab.exec(node, ["cat", "/var/sundog/journal"]).stdout.splitlines():
                 entry = json.loads(line)
                 at = datetime.fromisoformat(entry["time"].replace("Z", "+00:00")).timestamp()
-                if at > cut and entry["code"] == code and all(entry[key] == value for key, value in facts.items()):
+                if at > cut and entry["code"] == code and all(entry[key] == value for key, value in fields.items()):
                     moments.append(at)
         return min(moments, default=None)
 
     def online_since(self, node: str, fmri: str) -> Optional[float]:
-        done = self.lab.exec(node, ["svcprop", "-p", "restarter/state_timestamp", fmri], check=False)
-        return float(done.stdout) if done.returncode == 0 else None
+        result = self.lab.exec(node, ["svcprop", "-p", "restarter/state_timestamp", fmri], check=False)
+        return float(result.stdout) if result.returncode == 0 else None
 
     def move_db(self, dead: str) -> None:
         source = shop.groups_online(self.lab, "n3" if dead != "n3" else "n2")["db"]
         target = next(node for node in NODES if node not in (dead, source))
-        say(f"moving db from {source} to {target} in an orderly way: sundog group move db --node {target}")
+        say(f"switching db over from {source} to {target}: sundog group move db --node {target}")
         begin = time.time()
         self.lab.exec(source, ["sundog", "group", "move", "db", "--node", target])
         shop.wait_for(f"db online on {target}", lambda: shop.groups_online(self.lab, source).get("db") == target, 30)
-        shop.wait_for("db answers", lambda: self.answered_since("db", time.time() - 0.05) is not None, 30)
+        shop.wait_for("db responds", lambda: self.answered_since("db", time.time() - 0.05) is not None, 30)
         time.sleep(SETTLE_S)
         self.report.downtime_s = answers.downtime(answers.read(self.polls), "db", begin, time.time())
-        say(f"db was without an answer for {self.report.downtime_s:.3f} s")
+        say(f"db switched over; downtime {self.report.downtime_s:.3f} s")
 
     def boot(self, dead: str) -> None:
-        say(f"switching {dead} on again")
+        say(f"powering {dead} on again")
         alive = next(node for node in NODES if node != dead)
         before = shop.groups_online(self.lab, alive)
         self.lab.boot(dead)
@@ -157,7 +165,7 @@ class Demo:
         carried = [g for g in MOUNTS if MOUNTS[g] in self.lab.exec(dead, ["cat", "/proc/mounts"]).stdout]
         self.report.rejoined = before == after and not carried
         say(
-            f"{dead} is up and carries {', '.join(carried) or 'nothing'}; web and db stayed where they were: "
+            f"{dead} is up and has the pools of {', '.join(carried) or 'no group'}; web and db did not move: "
             f"{'yes' if before == after else 'NO'}"
         )
 
@@ -170,55 +178,55 @@ class Demo:
         self.report.samples = self.observer.samples
 
     def count_writes(self) -> None:
-        heard = answers.read(self.polls)
-        self.report.answers = sum(answer.ok for answer in heard)
+        polls = answers.read(self.polls)
+        self.report.answers = sum(answer.ok for answer in polls)
         online = shop.groups_online(self.lab, "n2")
         lost = 0
         for group in ADDRESSES:
-            safe = answers.acknowledged(heard, group)
-            # A group that is nowhere has kept nothing that anybody could read.
-            there = set(shop.stored(self.lab, online[group], group)) if group in online else set()
-            self.report.acknowledged += len(safe)
-            lost += len(safe - there)
+            acknowledged = answers.acknowledged(polls, group)
+            # If a group is not online, all its writes count as lost.
+            stored = set(shop.stored(self.lab, online[group], group)) if group in online else set()
+            self.report.acknowledged += len(acknowledged)
+            lost += len(acknowledged - stored)
         self.report.lost_writes = lost
 
 
-def main(words: Optional[list[str]] = None) -> int:
+def main(argv: Optional[list[str]] = None) -> int:
     parser = argparse.ArgumentParser(prog="bin/demo", description=TEXT, epilog="example: bin/demo --json out.json")
     add_options(parser)
-    return play(parser.parse_args(words))
+    return play(parser.parse_args(argv))
 
 
 def play(options: argparse.Namespace) -> int:
-    folder = Path(tempfile.mkdtemp(prefix="sundog-demo-"))
-    say("building a lab of three hosts")
+    directory = Path(tempfile.mkdtemp(prefix="sundog-demo-"))
+    say("building a lab with three nodes")
     try:
-        file = shop.lay_out(folder)
+        file = shop.lay_out(directory)
         lab = Lab.up(console.with_office(file, "10.77.0.9/24") if options.console else file)
-    except (LabError, OSError) as problem:
-        shutil.rmtree(folder)
-        print(f"demo: {problem}", file=sys.stderr)
+    except (LabError, OSError) as error:
+        shutil.rmtree(directory)
+        print(f"demo: {error}", file=sys.stderr)
         return 3
-    demo = Demo(lab, folder)
-    invitation = ""
+    demo = Demo(lab, directory)
+    instructions = ""
     try:
         for node in NODES:
             lab.wait_booted(node, 60)
         demo.run()
         if options.console:
             say("starting the console on a fourth host, outside the cluster")
-            invitation = console.open_for_play(lab, "10.77.0.9")
-    except (DemoFailed, LabError, subprocess.TimeoutExpired) as problem:
-        demo.report.problems.append(str(problem))
+            instructions = console.open_for_play(lab, "10.77.0.9")
+    except (DemoFailed, LabError, subprocess.TimeoutExpired) as error:
+        demo.report.problems.append(str(error))
     finally:
-        if options.keep or invitation:
-            say(f"the lab is left running; end it with: {'' if INSTALLED else 'bin/'}sunlab down demo")
+        if options.keep or instructions:
+            say(f"the lab is left running; to remove it, run: {'' if INSTALLED else 'bin/'}sunlab down demo")
         else:
             lab.down()
-            shutil.rmtree(folder)
+            shutil.rmtree(directory)
     if options.json:
         Path(options.json).write_text(demo.report.json(), encoding="utf-8")
-    print("\n".join(demo.report.lines()) + invitation)
+    print("\n".join(demo.report.lines()) + instructions)
     faults = demo.report.faults()
     for fault in faults:
         print(f"demo: {fault}", file=sys.stderr)

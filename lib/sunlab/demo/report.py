@@ -1,4 +1,4 @@
-"""What the demonstration measured, as a timeline to read and as data."""
+"""The demo's measurements, as a readable timeline and as JSON."""
 
 import json
 from dataclasses import dataclass, field
@@ -9,12 +9,12 @@ from sunlab.demo.shop import TIMEOUT_S
 
 @dataclass
 class Report:
-    detected_s: Optional[float] = None  # from the power cut to the cluster's own notice of it
-    first_answer_s: Optional[float] = None  # from the power cut to the first poll answered
-    downtime_s: Optional[float] = None  # of the orderly move, between two answers
+    detected_s: Optional[float] = None  # from the power cut until the cluster detects it
+    first_answer_s: Optional[float] = None  # from the power cut to the first successful poll
+    downtime_s: Optional[float] = None  # the longest gap between two responses during the switchover
     rejoined: bool = False
-    double_active: int = -1  # moments at which two hosts held the same thing; -1: not looked
-    lost_writes: int = -1  # acknowledged writes that are not there; -1: not looked
+    double_active: int = -1  # times that a resource was seen active on two nodes; -1 if not measured
+    lost_writes: int = -1  # acknowledged writes that are missing; -1 if not measured
     acknowledged: int = 0
     answers: int = 0
     samples: int = 0
@@ -46,21 +46,21 @@ class Report:
         return json.dumps(self.data(), indent=2) + "\n"
 
     def faults(self) -> list[str]:
-        """Why this run was not as it should be; empty when it was."""
-        wrong = list(self.problems)
+        """Return a message for each check that failed. The list is empty after a good run."""
+        failures = list(self.problems)
         if self.first_answer_s is None:
-            wrong.append("the web group never answered again after its owner lost power")
+            failures.append("group web did not respond again after its owner lost power")
         if self.downtime_s is None:
-            wrong.append("the move of db was not measured")
+            failures.append("the switchover of db was not measured")
         if not self.rejoined:
-            wrong.append("the dead host did not come back into the cluster clean")
+            failures.append("the failed node did not rejoin the cluster cleanly")
         if self.double_active != 0:
-            wrong.append(f"something was active on two hosts at {self.double_active} moments")
+            failures.append(f"a resource was seen active on two nodes {self.double_active} times")
         if self.acknowledged == 0:
-            wrong.append("no write was ever acknowledged, so none could be lost")
+            failures.append("no write was acknowledged, so data loss could not be checked")
         if self.lost_writes != 0:
-            wrong.append(f"{self.lost_writes} acknowledged writes are gone")
-        return wrong
+            failures.append(f"{self.lost_writes} acknowledged writes were lost")
+        return failures
 
     def lines(self) -> list[str]:
         rows = [f"  {'power cut':<28} 0.000 s"]
@@ -68,10 +68,10 @@ class Report:
         return [
             "failover of web, from the power cut of its owner:",
             *rows,
-            f"  beyond the timeout of {TIMEOUT_S:g} s: {seconds(self.beyond_timeout_s)}",
-            f"orderly move of db: {seconds(self.downtime_s)} without an answer",
-            f"the dead host rejoined clean: {'yes' if self.rejoined else 'NO'}",
-            f"active on two hosts at once: {self.double_active} of {self.samples} looks",
+            f"  time beyond the timeout of {TIMEOUT_S:g} s: {seconds(self.beyond_timeout_s)}",
+            f"switchover of db: downtime {seconds(self.downtime_s)}",
+            f"the failed node rejoined cleanly: {'yes' if self.rejoined else 'NO'}",
+            f"active on two nodes at once: {self.double_active} of {self.samples} samples",
             f"acknowledged writes lost: {self.lost_writes} of {self.acknowledged}",
         ]
 

@@ -1,6 +1,6 @@
-"""The shop itself: a lab of three hosts, two mirrored pools, a zone with a page server, a database's stand-in.
+"""Sets up the demo's web shop: three nodes, two mirrored pools, a zone with a web server, and a stand-in database.
 
-Everything is done with the commands an operator would type on the hosts.
+Every step uses the commands that an operator would type on the nodes.
 """
 
 import base64
@@ -24,23 +24,26 @@ POOLS = {"shopweb": ("c0t1d0s0", "c0t2d0s0"), "shopdb": ("c0t3d0s0", "c0t4d0s0")
 
 
 class DemoFailed(Exception):
-    """Something was not as it should be; the text says what."""
+    """A step of the demo failed. The message says which."""
 
 
-def lay_out(folder: Path) -> Path:
-    """Copy the shop's files to `folder`, with a fresh cluster key; returns the lab file's path."""
-    shutil.copytree(PARTS, folder, dirs_exist_ok=True)
-    write_key(folder)
-    return folder / "lab.yaml"
+def lay_out(directory: Path) -> Path:
+    """Copy the shop's files to a directory and add a new cluster key. Return the path of the lab file."""
+    shutil.copytree(PARTS, directory, dirs_exist_ok=True)
+    write_key(directory)
+    return directory / "lab.yaml"
 
 
-def write_key(folder: Path) -> None:
-    """A fresh cluster key, as `key` in the folder."""
-    (folder / "key").write_text(base64.b64encode(secrets.token_bytes(32)).decode() + "\n")
+def write_key(directory: Path) -> None:
+    """Write a new cluster key to the file `key` in the directory."""
+    (directory / "key").write_text(base64.b64encode(secrets.token_bytes(32)).decode() + "\n")
 
 
 def make_pools(lab: Lab) -> None:
-    """Create both pools and install the zone on one host, then let go of everything: the cluster takes over."""
+    """Create both pools and install the zone on one node.
+
+    Then detach the zone and export the pools for the cluster to use.
+    """
     for pool, disks in POOLS.items():
         lab.exec("n1", ["zpool", "create", "-o", "cachefile=none", pool, "mirror", *(f"/dev/dsk/{d}" for d in disks)])
     lab.exec("n1", ["zonecfg", "-z", "web1", "-f", "/etc/sundog/zones/web1.cfg"])
@@ -63,27 +66,27 @@ def start_cluster(lab: Lab) -> None:
 
 
 def status(lab: Lab, node: str) -> dict[str, Any]:
-    """What this node's coordinator says of the cluster; {} while it does not answer."""
-    done = lab.exec(node, ["sundog", "status", "--json"], check=False, timeout=10)
-    return dict(json.loads(done.stdout)) if done.returncode == 0 else {}
+    """Return the cluster status from this node's coordinator, or {} if it does not respond."""
+    result = lab.exec(node, ["sundog", "status", "--json"], check=False, timeout=10)
+    return dict(json.loads(result.stdout)) if result.returncode == 0 else {}
 
 
 def wait_for(what: str, test: Callable[[], bool], within_s: float) -> None:
-    """Ask until `test` holds. Raises DemoFailed with `what` when it does not in time."""
+    """Poll until `test` returns true. Raises DemoFailed, which names `what`, after `within_s` seconds."""
     deadline = time.monotonic() + within_s
     while not test():
         if time.monotonic() > deadline:
-            raise DemoFailed(f"{what}: not within {within_s:g} s")
+            raise DemoFailed(f"timed out after {within_s:g} s waiting for: {what}")
         time.sleep(0.1)
 
 
 def groups_online(lab: Lab, node: str) -> dict[str, str]:
-    """group -> owner, of the groups that are online."""
+    """Return the owner of each online group."""
     groups = status(lab, node).get("groups", {})
     return {name: group["owner"] for name, group in groups.items() if group["state"] == "online"}
 
 
 def stored(lab: Lab, node: str, group: str) -> list[int]:
-    """The numbers of the writes that the group's store holds now, read on its owner."""
+    """Return the numbers of the writes in the group's store. `node` must be the group's owner."""
     text = lab.exec(node, ["cat", STORES[group]]).stdout
     return [int(line) for line in text.split() if line.isdigit()]

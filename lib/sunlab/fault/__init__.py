@@ -1,1 +1,1 @@
-"""Faults of a lab node: what fmd(8) knows, injected ones and services in maintenance."""
+"""The fault manager of a lab node, fmd(8): injected faults, and services in maintenance."""

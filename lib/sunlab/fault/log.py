@@ -1,7 +1,7 @@
-"""The faults that fmd(8) of a node has diagnosed: one line a fault in a file that outlives a boot.
+"""The faults that a node's fmd(8) has diagnosed, stored one per line in a file that persists across boots.
 
-Services in maintenance are among them as long as they are, as software-diagnosis has it; nothing watches hardware:
-what is wrong with it is put in from outside.
+A service counts as a fault while it is in maintenance, as in fmd's software-diagnosis module. Nothing monitors the
+hardware: hardware faults are injected.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ SMF_CODE = "SMF-8000-YX"
 
 
 class Fault:
-    """`at`: seconds of the epoch; `status`: faulty, repaired or acquitted."""
+    """One diagnosed fault. `at` is in seconds since the epoch. `status` is faulty, repaired or acquitted."""
 
     def __init__(self, *values: str) -> None:
         (self.uuid, at, self.code, self.severity, self.kind, self.resource, self.text, self.status) = values
@@ -41,7 +41,7 @@ class Fault:
 
 
 def uuid_of(resource: str, at: float) -> str:
-    """The same for the same fault, however often it is looked at."""
+    """Return a UUID that is the same each time that this fault is listed."""
     digits = md5(f"{resource} {at:.4f}".encode(), usedforsecurity=False).hexdigest()
     return "-".join((digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:]))
 
@@ -69,7 +69,7 @@ def add(kind: str, code: str, severity: str, resource: str, text: str) -> Fault:
 
 
 def in_maintenance(rows: list[tuple[str, float]]) -> list[Fault]:
-    """The defects of services in maintenance since then."""
+    """Return a defect for each service in maintenance. Each row has the FMRI and the time of the state change."""
     return [
         Fault(
             uuid_of(fmri, at),

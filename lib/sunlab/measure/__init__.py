@@ -1,1 +1,1 @@
-"""Looking at a lab from outside: clients that poll, observers that count. Nothing here drives the lab."""
+"""Measures a lab from outside, with polling clients and observers. Nothing here changes the lab."""

@@ -1,4 +1,4 @@
-"""What a process costs, as the kernel counts it (proc(5)): seconds of CPU time, and MB of memory."""
+"""The CPU time (seconds) and memory (MB) that a process uses, from proc(5)."""
 
 import os
 from pathlib import Path
@@ -12,12 +12,12 @@ def cpu_s(pid: int) -> float:
 
 
 def children_cpu_s(pid: int) -> float:
-    """Of its children that have ended."""
+    """Return the CPU time of the process's terminated children."""
     return sum(_times(pid)[2:])
 
 
 def _times(pid: int) -> list[float]:
-    """User and system time: its own, then its children's."""
+    """Return the user and system time of the process, followed by those of its children."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return [int(ticks) / TICK for ticks in fields[11:15]]
 
@@ -27,6 +27,8 @@ def resident_mb(pid: int) -> float:
 
 
 def memory_mb(pid: int, what: str) -> float:
-    """From smaps_rollup: `Rss:`, `Pss:` (with its share of what it shares), or `Private_`: what is its alone."""
+    """Return a figure from smaps_rollup: `Rss:`, `Pss:` (with a proportional part of shared pages) or `Private_`
+    (unshared).
+    """
     rows = Path(f"/proc/{pid}/smaps_rollup").read_text().splitlines()
     return sum(int(row.split()[1]) for row in rows if row.startswith(what)) / 1024

@@ -1,7 +1,7 @@
-"""Who holds what, seen from outside every few milliseconds: a pool mounted or an address up on two nodes at once.
+"""Detects a pool that is mounted, or an address that is up, on two nodes at once.
 
-It reads the kernel's own view of each node (/proc/PID of the node's init: mounts, net/fib_trie), asks nobody, and so
-cannot be told a lie by what it watches.
+Every few milliseconds the observer reads the kernel's view of each node (mounts and net/fib_trie under /proc/PID of the
+node's init). It does not query the cluster, so the result does not depend on what the cluster reports.
 """
 
 import re
@@ -16,7 +16,9 @@ Holdings = frozenset[str]
 
 
 def holdings(pid: int, watched: set[str]) -> Optional[Holdings]:
-    """Which of the watched mount points and addresses the node of this init has; None when the node is not running."""
+    """Return the watched mount points and addresses that are active on this init's node, or None if the node is not
+    running.
+    """
     try:
         mounts = Path(f"/proc/{pid}/mounts").read_text()
         routes = Path(f"/proc/{pid}/net/fib_trie").read_text()
@@ -30,11 +32,11 @@ def holdings(pid: int, watched: set[str]) -> Optional[Holdings]:
 class Observer:
     """Samples every `every_s` seconds in a thread of its own, from start() to stop()."""
 
-    pids: Callable[[], Mapping[str, int]]  # node -> pid of its init, of the nodes that are up now
+    pids: Callable[[], Mapping[str, int]]  # node -> pid of its init, for the nodes that are up
     watched: set[str]  # mount points and IPv4 addresses
     every_s: float = 0.01
-    doubles: list[tuple[float, str, list[str]]] = field(default_factory=list)  # when, what, on which nodes
-    changes: list[tuple[float, str, str, bool]] = field(default_factory=list)  # when, node, what, gained
+    doubles: list[tuple[float, str, list[str]]] = field(default_factory=list)  # time, resource, nodes
+    changes: list[tuple[float, str, str, bool]] = field(default_factory=list)  # time, node, resource, became active
     samples: int = 0
     stopping: threading.Event = field(default_factory=threading.Event)
     thread: Optional[threading.Thread] = None
@@ -63,9 +65,9 @@ class Observer:
 
     def note(self, now: float, last: Mapping[str, Holdings], seen: Mapping[str, Holdings]) -> None:
         for what in self.watched:
-            holders = sorted(node for node, held in seen.items() if what in held)
-            if len(holders) > 1:
-                self.doubles.append((now, what, holders))
+            nodes = sorted(node for node, held in seen.items() if what in held)
+            if len(nodes) > 1:
+                self.doubles.append((now, what, nodes))
         for node in set(last) | set(seen):
             before = last.get(node, frozenset())
             after = seen.get(node, frozenset())
@@ -73,7 +75,12 @@ class Observer:
             self.changes += [(now, node, what, False) for what in before - after]
 
     def gained(self, node: str, what: str, after: float) -> Optional[float]:
-        """When `node` was first seen to have `what` after `after`."""
+        """Return the first time after `after` at which the resource was seen to become active on `node`."""
         return next(
-            (at for at, who, thing, gain in self.changes if gain and who == node and thing == what and at > after), None
+            (
+                at
+                for at, changed_node, changed, gain in self.changes
+                if gain and changed_node == node and changed == what and at > after
+            ),
+            None,
         )

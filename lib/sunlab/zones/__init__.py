@@ -2,10 +2,10 @@
 
 
 def door(zone: str) -> str:
-    """The path, in the node, of the zone's own SMF door. Raises LookupError when the zone does not run."""
+    """Return the path, on the node, of the zone's own SMF door. Raises LookupError if the zone is not running."""
     from sunlab.zones.registry import running
 
-    at = running(zone)
-    if at is None or at.state != "running":
+    run_state = running(zone)
+    if run_state is None or run_state.state != "running":
         raise LookupError(f"invalid zone '{zone}'")
-    return f"/proc/{at.init}/root/run/svc/door"
+    return f"/proc/{run_state.init}/root/run/svc/door"

@@ -1,4 +1,4 @@
-"""The door of a zone's zoneadmd, /var/run/zones/NAME.zoneadmd_door: zoneadm(8) asks, the daemon answers."""
+"""The door through which zoneadm(8) sends commands to a zone's zoneadmd: /var/run/zones/NAME.zoneadmd_door."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import os
 
 from sunlab.zones.registry import RUN, Exclusively
 
-ATTEMPTS = 20  # a daemon may end between being found and being asked
+ATTEMPTS = 20  # The daemon may exit between the connect and the request.
 
 
 def path(zone: str) -> str:
@@ -15,7 +15,7 @@ def path(zone: str) -> str:
 
 
 class Door:
-    """The daemon's side."""
+    """The daemon's side of the door."""
 
     def __init__(self, zone: str) -> None:
         self.path = path(zone)
@@ -28,31 +28,33 @@ class Door:
         self.caller = -1
 
     def called(self) -> bool:
-        """Is somebody at the door whom we have not heard yet?"""
+        """Return whether a connection is waiting to be accepted."""
         import select
 
         return bool(select.select([self.socket], [], [], 0)[0])
 
     def accept(self) -> list[str]:
-        """The words of a command; none from one who only looked whether anybody is here."""
+        """Accept a connection and return its command with the arguments, or [] if the caller only checked that the
+        daemon runs.
+        """
         self.caller, _ = self.socket._accept()  # type: ignore[attr-defined]
-        heard = b""
-        while not heard.endswith(b"\n"):
+        request = b""
+        while not request.endswith(b"\n"):
             try:
-                piece = os.read(self.caller, 4096)
+                chunk = os.read(self.caller, 4096)
             except OSError:
-                piece = b""
-            if not piece:
+                chunk = b""
+            if not chunk:
                 os.close(self.caller)
                 return []
-            heard += piece
-        return heard.decode().rstrip("\n").split("\x1f")
+            request += chunk
+        return request.decode().rstrip("\n").split("\x1f")
 
     def reply(self, status: int, text: str) -> None:
         try:
             os.write(self.caller, f"{status}\n{text}".encode())
         except OSError:
-            pass  # whoever asked has gone; it was done all the same
+            pass  # The caller has gone. The command was carried out anyway.
         os.close(self.caller)
 
     def close(self) -> None:
@@ -82,8 +84,11 @@ def ensure(zone: str) -> None:
         zoneadmd.start(zone)
 
 
-def call(zone: str, *words: str) -> tuple[int, str]:
-    """Have the daemon do it, starting one where none is: its status, and what it said. Raises ZoneBroken."""
+def call(zone: str, *args: str) -> tuple[int, str]:
+    """Send a command to the daemon, starting the daemon if necessary.
+
+    Return the status and the output. Raises ZoneBroken.
+    """
     for _ in range(ATTEMPTS):
         caller = connect(zone)
         if caller is None:
@@ -91,19 +96,19 @@ def call(zone: str, *words: str) -> tuple[int, str]:
             caller = connect(zone)
         if caller is None:
             continue
-        pieces = []
+        chunks = []
         try:
-            caller.sendall(("\x1f".join(words) + "\n").encode())
+            caller.sendall(("\x1f".join(args) + "\n").encode())
             while True:
-                piece = caller.recv(65536)
-                if not piece:
+                chunk = caller.recv(65536)
+                if not chunk:
                     break
-                pieces.append(piece)
+                chunks.append(chunk)
         except OSError:
-            pass  # it was about to end
+            pass  # The daemon was about to exit.
         finally:
             caller.close()
-        status, _, text = b"".join(pieces).decode().partition("\n")
+        status, _, text = b"".join(chunks).decode().partition("\n")
         if status:
             return int(status), text
     from sunlab.zones import zoneadmd

@@ -1,4 +1,7 @@
-"""The verbs of zoneadm(8) that change a zone. What each refuses, and in which words: sanity_check in zoneadm.c."""
+"""The subcommands of zoneadm(8) that change a zone.
+
+Their checks and error messages follow sanity_check in zoneadm.c.
+"""
 
 from __future__ import annotations
 
@@ -14,23 +17,26 @@ from sunlab.zones.install.brandhooks import Refused
 from sunlab.zones.registry import Zone
 
 DETACHED = "SUNWdetached.xml"
-SERVICES_S = 100.0  # what svc:/system/zones gives its stop method
+SERVICES_S = 100.0  # the timeout of the stop method of svc:/system/zones
 ORDER = ("configured", "incomplete", "unavailable", "installed")
-#: What a zone can leave the state unavailable by: zoneadm(8) of Solaris 11.4.
+#: The subcommands that accept an unavailable zone (zoneadm(8) of Solaris 11.4).
 OUT_OF_UNAVAILABLE = ("attach", "uninstall", "mark", "halt")
 
 
 class Misused(Exception):
-    """Exit 2 with the usage of the verb."""
+    """zoneadm prints the subcommand's usage and exits with status 2."""
 
 
 def lowest(verb: str, force: bool) -> tuple[str, ...]:
-    """The states from which a verb may be done, for those that want the zone installed."""
+    """Return the states in which a subcommand that needs an installed zone is allowed."""
     return ("installed", "incomplete") if verb == "mount" and force else ("installed",)
 
 
 def sane(zone: Zone, verb: str, running: bool = False, unsafe: bool = False, force: bool = False) -> None:
-    """`running`: it must be up. `unsafe`: it must not. Raises Refused."""
+    """Check that the subcommand is allowed for this user and this zone state. Raises Refused.
+
+    With `running`, the zone must be up. With `unsafe`, it must not be up.
+    """
     if os.geteuid() != 0:
         raise Refused(f"only a privileged user may {verb} a zone.")
     if zone.name.startswith("SUNW"):
@@ -60,16 +66,20 @@ def sane(zone: Zone, verb: str, running: bool = False, unsafe: bool = False, for
         raise Refused(f"{verb} operation is invalid for {zone.state} zones.")
 
 
-def none(words: list[str]) -> None:
-    if words:
+def none(args: list[str]) -> None:
+    if args:
         raise Misused
 
 
-def modelled(verb: str, words: list[str], *known: str) -> None:
-    """Options are the brand's own where zoneadm does not know them; the lab's brands have few. Raises Refused."""
-    for word in words:
-        if word not in known:
-            sys.stderr.write(f"sunlab: zoneadm {verb} {word}: not modelled in this lab\n")
+def modelled(verb: str, args: list[str], *known: str) -> None:
+    """Refuse all options except `known`. The real zoneadm passes other options to the brand, but the lab's brands have
+    few.
+
+    Raises Refused.
+    """
+    for arg in args:
+        if arg not in known:
+            sys.stderr.write(f"sunlab: zoneadm {verb} {arg}: not modelled in this lab\n")
             raise Refused("")
 
 
@@ -78,8 +88,8 @@ def verified(zone: Zone, verb: str) -> None:
         raise Refused("")
 
 
-def verify(zone: Zone, words: list[str]) -> None:
-    none(words)
+def verify(zone: Zone, args: list[str]) -> None:
+    none(args)
     sane(zone, "verify")
     verified(zone, "verify")
 
@@ -87,10 +97,10 @@ def verify(zone: Zone, words: list[str]) -> None:
 # --- the zone's files
 
 
-def install(zone: Zone, words: list[str]) -> None:
-    dataset = words != ["-x", "nodataset"]
+def install(zone: Zone, args: list[str]) -> None:
+    dataset = args != ["-x", "nodataset"]
     if dataset:
-        modelled("install", words)
+        modelled("install", args)
     sane(zone, "install", unsafe=True)
     verified(zone, "install")
     with registry.Exclusively(zone.name):
@@ -111,10 +121,10 @@ def install(zone: Zone, words: list[str]) -> None:
         instance.add(zone.name)
 
 
-def uninstall(zone: Zone, words: list[str]) -> None:
-    modelled("uninstall", words, "-F")
+def uninstall(zone: Zone, args: list[str]) -> None:
+    modelled("uninstall", args, "-F")
     sane(zone, "uninstall", unsafe=True)
-    if "-F" not in words and not sure(f"Are you sure you want to uninstall zone {zone.name}"):
+    if "-F" not in args and not sure(f"Are you sure you want to uninstall zone {zone.name}"):
         return
     with registry.Exclusively(zone.name):
         below = root.below(f"{zone.path}/root")
@@ -130,7 +140,7 @@ def uninstall(zone: Zone, words: list[str]) -> None:
 
 
 def sure(question: str) -> bool:
-    """Raises Refused without a terminal."""
+    """Ask a yes/no question. Raises Refused if there is no terminal."""
     if not os.isatty(0):
         raise Refused("Input not from terminal and -F not specified: uninstall not done.")
     while True:
@@ -145,29 +155,29 @@ def mounted(zone: Zone, place: str, below: list[str]) -> str:
     return "\n".join(
         [
             f"These file systems are mounted on subdirectories of {place}.\n",
-            *(f"zoneadm: zone '{zone.name}':   {one}\n" for one in below),
+            *(f"zoneadm: zone '{zone.name}':   {mount_point}\n" for mount_point in below),
         ]
     ).rstrip("\n")
 
 
-def attach(zone: Zone, words: list[str]) -> None:
-    """-F does no checks and runs no hook of the brand; -U is -u that takes an incomplete zone too."""
-    if "-n" in words:
-        dry_run(words)
+def attach(zone: Zone, args: list[str]) -> None:
+    """Attach a zone. -F skips the checks and the brand's hook. -U is like -u, but also accepts an incomplete zone."""
+    if "-n" in args:
+        dry_run(args)
         return
-    extended = brandhooks.extended(words)
-    modelled("attach", words, "-F", "-u", "-U", *brandhooks.known(zone, extended))
-    sane(zone, "attach", unsafe=True, force="-U" in words)
+    extended = brandhooks.extended(args)
+    modelled("attach", args, "-F", "-u", "-U", *brandhooks.known(zone, extended))
+    sane(zone, "attach", unsafe=True, force="-U" in args)
     verified(zone, "attach")
     with registry.Exclusively(zone.name):
-        if "-F" not in words:
-            brandhooks.attach(zone, "-u" in words or "-U" in words, extended)
+        if "-F" not in args:
+            brandhooks.attach(zone, "-u" in args or "-U" in args, extended)
         if not check.zonepath(zone, zone.path, "attach"):
             sys.stderr.write(f"could not verify zonepath {zone.path} because of the above errors.\n")
             raise Refused("")
         detached = f"{zone.path}/{DETACHED}"
         if os.path.exists(detached):
-            if "-F" in words:
+            if "-F" in args:
                 os.replace(detached, f"{zone.path}/SUNWattached.xml")
             else:
                 os.unlink(detached)
@@ -175,37 +185,40 @@ def attach(zone: Zone, words: list[str]) -> None:
         instance.add(zone.name)
 
 
-def dry_run(words: list[str]) -> None:
-    """-n MANIFEST: could a zone with this configuration be attached? It need not be configured here."""
-    if "-F" in words:
+def dry_run(args: list[str]) -> None:
+    """Check whether a zone with the manifest after -n could be attached.
+
+    The zone need not be configured on this node.
+    """
+    if "-F" in args:
         raise Refused("-F and -n flags are mutually exclusive")
-    where = words[words.index("-n") + 1 :][:1]
-    if not where:
+    manifest = args[args.index("-n") + 1 :][:1]
+    if not manifest:
         raise Misused
     try:
-        if where[0] == "-":
+        if manifest[0] == "-":
             text = sys.stdin.buffer.read()
         else:
-            with open(where[0], "rb") as file:
+            with open(manifest[0], "rb") as file:
                 text = file.read()
-    except OSError as failed:
-        raise Refused(f"could not open manifest path {where[0]}: {failed.strerror}") from failed
+    except OSError as error:
+        raise Refused(f"could not open manifest path {manifest[0]}: {error.strerror}") from error
     try:
-        own = config.read(text)
+        zone_config = config.read(text)
     except ValueError:
-        what = "Input is not a valid XML file" if where[0] == "-" else f"{where[0]} is not an XML file"
-        raise Refused(what) from None
-    if own.get("brand") not in config.brands():
+        message = "Input is not a valid XML file" if manifest[0] == "-" else f"{manifest[0]} is not an XML file"
+        raise Refused(message) from None
+    if zone_config.get("brand") not in config.brands():
         raise Refused("missing or invalid brand")
 
 
-def detach(zone: Zone, words: list[str]) -> None:
-    modelled("detach", words, "-n", "-F")
-    if "-F" in words and not here().zone_unavailable:
+def detach(zone: Zone, args: list[str]) -> None:
+    modelled("detach", args, "-n", "-F")
+    if "-F" in args and not here().zone_unavailable:
         raise Misused
-    own = config.load(zone.name) or config.blank()
-    if "-n" in words:
-        sys.stdout.write(config.written(zone.name, own))
+    zone_config = config.load(zone.name) or config.blank()
+    if "-n" in args:
+        sys.stdout.write(config.written(zone.name, zone_config))
         return
     sane(zone, "detach", unsafe=True)
     with registry.Exclusively(zone.name):
@@ -213,24 +226,26 @@ def detach(zone: Zone, words: list[str]) -> None:
         if below:
             sys.stderr.write(
                 f"These file systems are mounted on subdirectories of {zone.path}.\n"
-                + "".join(f"zoneadm: zone '{zone.name}':   {one}\n\n" for one in below)
+                + "".join(f"zoneadm: zone '{zone.name}':   {mount_point}\n\n" for mount_point in below)
             )
             raise Refused("")
         brandhooks.detach(zone, registry.scripted(zone.name))
-        registry.replace(f"{zone.path}/{DETACHED}", config.written(zone.name, own))
+        registry.replace(f"{zone.path}/{DETACHED}", config.written(zone.name, zone_config))
         registry.set_state(zone.name, "configured")
         instance.remove(zone.name)
 
 
-def mark(zone: Zone, words: list[str]) -> None:
-    """Only -F takes another state than incomplete, for the brands' own scripts; Solaris 11.4 knows it not."""
-    wanted = [word for word in words if word != "-F"]
+def mark(zone: Zone, args: list[str]) -> None:
+    """Set the zone's state. Most states other than incomplete need -F, which is for brand scripts and absent in Solaris
+    11.4.
+    """
+    wanted = [arg for arg in args if arg != "-F"]
     free = ("incomplete", "unavailable") if here().zone_unavailable else ("incomplete",)
     if (
         len(wanted) != 1
         or wanted[0] not in ORDER
         or wanted[0] not in free
-        and ("-F" not in words or here().zone_unavailable)
+        and ("-F" not in args or here().zone_unavailable)
     ):
         raise Misused
     sane(zone, "mark", unsafe=True)
@@ -238,8 +253,8 @@ def mark(zone: Zone, words: list[str]) -> None:
         registry.set_state(zone.name, wanted[0])
 
 
-def clone(zone: Zone, words: list[str]) -> None:
-    method, snapshot, source = copying.clone_words(words)
+def clone(zone: Zone, args: list[str]) -> None:
+    method, snapshot, source = copying.clone_words(args)
     if not source:
         raise Misused
     sane(zone, "clone", unsafe=True)
@@ -263,74 +278,80 @@ def clone(zone: Zone, words: list[str]) -> None:
         instance.add(zone.name)
 
 
-def move(zone: Zone, words: list[str]) -> None:
-    if len(words) != 1 or words[0].startswith("-"):
+def move(zone: Zone, args: list[str]) -> None:
+    if len(args) != 1 or args[0].startswith("-"):
         raise Misused
     sane(zone, "move", unsafe=True)
     verified(zone, "move")
-    if not check.zonepath(zone, words[0], "move"):
+    if not check.zonepath(zone, args[0], "move"):
         raise Refused("")
-    if os.listdir(words[0]):
-        sys.stderr.write(f"could not move zone to {words[0]}: directory not empty\n")
+    if os.listdir(args[0]):
+        sys.stderr.write(f"could not move zone to {args[0]}: directory not empty\n")
         raise Refused("")
     with registry.Exclusively(zone.name):
-        copying.move(zone.path, words[0])
-        own = config.load(zone.name) or config.blank()
-        own.scalars["zonepath"] = words[0]
-        config.save(zone.name, own)
+        copying.move(zone.path, args[0])
+        zone_config = config.load(zone.name) or config.blank()
+        zone_config.scalars["zonepath"] = args[0]
+        config.save(zone.name, zone_config)
         with registry.Changing() as zones:
-            zones[zone.name].path = words[0]
+            zones[zone.name].path = args[0]
 
 
-# --- from state to state
+# --- state changes
 
 
-def told(zone: Zone, verb: str, fails: bool, *words: str) -> None:
-    """Have zoneadmd do it; what it says is passed on. `fails`: zoneadm adds its own sentence. Raises Refused."""
+def told(zone: Zone, verb: str, fails: bool, *args: str) -> None:
+    """Have zoneadmd run the subcommand, and print its output. Raises Refused.
+
+    If `fails` is true, zoneadm adds its own message to a failure.
+    """
     from sunlab.zones.zoneadmd import ZoneBroken
 
-    if zone.state in ("configured", "incomplete", "unavailable") and "-f" not in words:
+    if zone.state in ("configured", "incomplete", "unavailable") and "-f" not in args:
         sys.stderr.write(f"zone '{zone.name}': cannot manage a zone which is in state '{zone.state}'\n")
         raise Refused("could not start zoneadmd")
     try:
-        status, text = calls.call(zone.name, verb, *words)
-    except ZoneBroken as broken:
-        raise Refused(str(broken)) from broken
+        status, text = calls.call(zone.name, verb, *args)
+    except ZoneBroken as error:
+        raise Refused(str(error)) from error
     sys.stderr.write(text)
     if status:
         raise Refused("call to zoneadmd failed" if fails else "")
 
 
-def boot_arguments(words: list[str], own: str) -> str:
-    """What follows the options that are zoneadm's `own`; -s among them is an old way to say it. Raises Misused."""
-    words = list(words)
-    said = ""
-    while words and words[0].startswith("-") and words[0] != "--":
-        word = words.pop(0)
-        if set(word[1:]) - set(own):
+def boot_arguments(args: list[str], own: str) -> str:
+    """Return the boot arguments that follow zoneadm's own options, whose letters are in `own`. Raises Misused.
+
+    The option -s is an old way to pass the boot argument -s.
+    """
+    args = list(args)
+    single_user = ""
+    while args and args[0].startswith("-") and args[0] != "--":
+        arg = args.pop(0)
+        if set(arg[1:]) - set(own):
             raise Misused
-        if "s" in word:
-            said = "-s"
-    text = " ".join([said, *(words[1:] if words[:1] == ["--"] else words)]).strip()
+        if "s" in arg:
+            single_user = "-s"
+    text = " ".join([single_user, *(args[1:] if args[:1] == ["--"] else args)]).strip()
     if len(text) > bootargs.LONGEST:
         raise Refused("Boot argument list too long")
     return text
 
 
 def reached(zone: Zone) -> None:
-    """Solaris 11.4: an installed zone whose storage is not there becomes unavailable. Raises Refused."""
+    """Mark an installed zone unavailable if its storage is missing (Solaris 11.4). Raises Refused in that case."""
     if here().zone_unavailable and registry.running(zone.name) is None and not environment.reachable(zone.path):
         registry.set_state(zone.name, "unavailable")
         raise Refused(f"{zone.path}/root cannot be reached; the zone is unavailable.")
-    own = config.load(zone.name) or config.blank()
-    wrong = hostdata.objection(zone.name, own) if own.get("brand") == hostdata.BRAND else ""
-    if wrong and registry.running(zone.name) is None:
+    zone_config = config.load(zone.name) or config.blank()
+    error = hostdata.objection(zone.name, zone_config) if zone_config.get("brand") == hostdata.BRAND else ""
+    if error and registry.running(zone.name) is None:
         registry.set_state(zone.name, "unavailable")
-        raise brandhooks.complaint(zone, wrong)
+        raise brandhooks.complaint(zone, error)
 
 
-def boot(zone: Zone, words: list[str]) -> None:
-    arguments = boot_arguments(words, "s")
+def boot(zone: Zone, args: list[str]) -> None:
+    arguments = boot_arguments(args, "s")
     sane(zone, "boot")
     reached(zone)
     verified(zone, "boot")
@@ -338,8 +359,8 @@ def boot(zone: Zone, words: list[str]) -> None:
         told(zone, "boot", True, arguments)
 
 
-def ready(zone: Zone, words: list[str]) -> None:
-    none(words)
+def ready(zone: Zone, args: list[str]) -> None:
+    none(args)
     sane(zone, "ready")
     reached(zone)
     verified(zone, "ready")
@@ -347,32 +368,32 @@ def ready(zone: Zone, words: list[str]) -> None:
         told(zone, "ready", True)
 
 
-def halt(zone: Zone, words: list[str]) -> None:
-    none(words)
+def halt(zone: Zone, args: list[str]) -> None:
+    none(args)
     sane(zone, "halt")
     with instance.Acting(zone.name):
         told(zone, "halt", False)
 
 
-def reboot(zone: Zone, words: list[str]) -> None:
-    """Unlike shutdown -r, without its services' stop methods."""
-    arguments = boot_arguments(words, "")
+def reboot(zone: Zone, args: list[str]) -> None:
+    """Reboot the zone. Unlike `shutdown -r`, this does not run the stop methods of its services."""
+    arguments = boot_arguments(args, "")
     sane(zone, "reboot", running=True)
     verified(zone, "reboot")
     with instance.Acting(zone.name):
         told(zone, "reboot", False, arguments)
 
 
-def shutdown(zone: Zone, words: list[str]) -> None:
-    """Let the zone's own SMF stop its services, then end it; -r boots it again."""
-    arguments = boot_arguments(words, "r")
-    again = "-r" in words[:1]
+def shutdown(zone: Zone, args: list[str]) -> None:
+    """Let the zone's SMF stop its services, then halt the zone. With -r, boot it again."""
+    arguments = boot_arguments(args, "r")
+    again = "-r" in args[:1]
     if arguments and not again:
         raise Misused
     sane(zone, "shutdown", running=True)
-    at = registry.running(zone.name)
-    if at is not None and at.state in ("ready", "mounted"):
-        sys.stderr.write(f"zone '{zone.name}': shutdown operation is invalid for zones in state '{at.state}'\n")
+    run_state = registry.running(zone.name)
+    if run_state is not None and run_state.state in ("ready", "mounted"):
+        sys.stderr.write(f"zone '{zone.name}': shutdown operation is invalid for zones in state '{run_state.state}'\n")
         raise Refused("")
     with instance.Acting(zone.name), registry.Shutting(zone.name) as first:
         if not first:
@@ -385,11 +406,11 @@ def shutdown(zone: Zone, words: list[str]) -> None:
 
 
 def shutdown_timeout() -> float:
-    """The stop timeout of svc:/system/zones (zone_wait_shutdown in zoneadmd.c)."""
+    """Return the stop timeout of svc:/system/zones (zone_wait_shutdown in zoneadmd.c)."""
     from sunlab.smf import client
 
     answer = client.call("svcprop", ["-p", "stop/timeout_seconds", "svc:/system/zones:default"]) or []
-    text = "".join(said for kind, said in answer if kind == "out").strip()
+    text = "".join(output for kind, output in answer if kind == "out").strip()
     return float(text) if text.isdigit() else SERVICES_S
 
 
@@ -399,12 +420,12 @@ def end_orderly(zone: Zone) -> None:
     if not ending.orderly(zone.name, SERVICES_S if here().zone_instances else shutdown_timeout()):
         sys.stderr.write(f"zone '{zone.name}': unable to shutdown zone\n")
         raise Refused("")
-    if registry.running(zone.name) is not None:  # a guest ends by itself
+    if registry.running(zone.name) is not None:  # A guest powers itself off.
         told(zone, "poweroff", False)
 
 
-def sysboot(zone: Zone, words: list[str]) -> None:
-    """For the service that boots zones: of one that it does not boot."""
+def sysboot(zone: Zone, args: list[str]) -> None:
+    """Run the brand's boot-time hook. The zones service calls this for each zone that it does not boot."""
     sane(zone, "sysboot", unsafe=True)
     brandhooks.sysboot(zone)
 
@@ -412,16 +433,16 @@ def sysboot(zone: Zone, words: list[str]) -> None:
 # --- private: for programs that update a zone's software
 
 
-def mount(zone: Zone, words: list[str]) -> None:
-    """The zone's file systems below ZONEPATH/lu/a; -f: of an incomplete zone too."""
-    if set(words) - {"-f"}:
+def mount(zone: Zone, args: list[str]) -> None:
+    """Mount the zone's file systems under ZONEPATH/lu/a. -f also accepts an incomplete zone."""
+    if set(args) - {"-f"}:
         raise Misused
-    sane(zone, "mount", force="-f" in words)
+    sane(zone, "mount", force="-f" in args)
     verified(zone, "mount")
-    told(zone, "mount", True, *words)
+    told(zone, "mount", True, *args)
 
 
-def unmount(zone: Zone, words: list[str]) -> None:
-    none(words)
+def unmount(zone: Zone, args: list[str]) -> None:
+    none(args)
     sane(zone, "unmount")
     told(zone, "unmount", True)

@@ -1,4 +1,7 @@
-"""The orderly end of a zone, by its run level 0: every service stops, dependents first; a guest hears SIGTERM."""
+"""Shuts a zone down gracefully.
+
+A native zone goes to run level 0, which stops its services, dependents first. A guest receives SIGTERM.
+"""
 
 from __future__ import annotations
 
@@ -10,18 +13,18 @@ from sunlab.zones import config, registry
 
 
 def orderly(zone: str, within_s: float) -> bool:
-    """Has the zone stopped its services and halted itself in time?"""
-    own = config.load(zone)
-    if own is not None and own.get("brand") in ("lx", "bhyve", "solaris-kz"):
+    """Shut the zone down. Return whether it stopped its services and halted in time."""
+    zone_config = config.load(zone)
+    if zone_config is not None and zone_config.get("brand") in ("lx", "bhyve", "solaris-kz"):
         return guest(zone, within_s)
     return services(zone, within_s)
 
 
 def guest(zone: str, within_s: float) -> bool:
-    at = registry.running(zone)
+    run_state = registry.running(zone)
     deadline = time.monotonic() + within_s
-    if at is not None:
-        os.kill(at.init, signal.SIGTERM)
+    if run_state is not None:
+        os.kill(run_state.init, signal.SIGTERM)
     while registry.running(zone) is not None:
         if time.monotonic() > deadline:
             return False
@@ -30,27 +33,27 @@ def guest(zone: str, within_s: float) -> bool:
 
 
 def coming_down(door: str) -> bool:
-    """Has the zone's svc.startd been told? Not if it is not up yet."""
+    """Ask the zone's svc.startd for run level 0. Return False if svc.startd is not running yet."""
     from sunlab.smf import client
 
     try:
         return client.call("init", ["0"], door=door) is not None
     except OSError:
-        return True  # it was so quick that it had no time to answer
+        return True  # The zone halted before it could reply.
 
 
 def services(zone: str, within_s: float) -> bool:
-    """As `init 0` in the zone."""
+    """Do the equivalent of `init 0` in the zone. Return whether the zone halted in time."""
     from sunlab import zones
 
     deadline = time.monotonic() + within_s
-    told = False
+    requested = False
     while True:
         try:
             door = zones.door(zone)
         except LookupError:
-            return True  # it has ended
-        told = told or coming_down(door)
+            return True  # The zone has halted.
+        requested = requested or coming_down(door)
         if time.monotonic() > deadline:
             return False
         time.sleep(0.005)

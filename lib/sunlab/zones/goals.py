@@ -1,4 +1,4 @@
-"""The state of a running zone's milestone/goals, as the zone's own svc.startd tells it: asked once, then waited for."""
+"""Tracks the state of a running zone's milestone/goals by querying the zone's svc.startd and waiting for changes."""
 
 from __future__ import annotations
 
@@ -6,15 +6,15 @@ import _socket
 from _json import scanstring
 
 GOALS = "svc:/milestone/goals:default"
-AGAIN_S = 0.02  # until the zone's svc.startd is asked again when it does not answer yet
+AGAIN_S = 0.02  # delay before the next query if the zone's svc.startd does not respond yet
 REQUEST = '{{"command":"svcprop","args":[{}],"folder":"/","terminal":false,"input":""}}\n'
 
 
 class Question:
-    """One request under way."""
+    """One svcprop request in progress."""
 
     def __init__(self, door: str, *args: str) -> None:
-        """Raises OSError when nobody is there."""
+        """Send the request. Raises OSError if svc.startd is not listening."""
         self.heard = b""
         self.socket = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
         self.socket.connect(door)
@@ -22,27 +22,27 @@ class Question:
         self.socket.setblocking(False)
 
     def answered(self) -> bool:
-        """Read what there is; is that all?"""
+        """Read the available data. Return whether the reply is complete."""
         try:
-            piece = self.socket.recv(65536)
+            chunk = self.socket.recv(65536)
         except BlockingIOError:
             return False
         except OSError:
-            piece = b""
-        self.heard += piece
-        if piece:
+            chunk = b""
+        self.heard += chunk
+        if chunk:
             return False
         self.socket.close()
         return True
 
     def said(self) -> str:
-        """What was printed; "" for an error."""
+        """Return the output of svcprop, or "" after an error."""
         lines = [line for line in self.heard.decode().splitlines() if line.startswith('{"out"')]
         return scanstring(lines[0][7:].lstrip(), 1, True)[0].strip() if lines else ""
 
 
 class Watch:
-    """`init`: of the zone, a pid in this node."""
+    """Watches the goals of one zone. `init` is the pid, on this node, of the zone's init."""
 
     def __init__(self, init: int) -> None:
         self.init = init
@@ -50,32 +50,38 @@ class Watch:
         self.asked: list[Question] = []
 
     def ask(self) -> bool:
-        """Wait for the next change, then ask how it is, so that none is missed; False when nobody answers yet."""
+        """Subscribe to the next change, and then query the current state, so that no change is missed.
+
+        Return False if svc.startd does not respond yet.
+        """
         self.close()
-        words = ("-p", "restarter/state", GOALS)
+        args = ("-p", "restarter/state", GOALS)
         try:
-            self.asked = [Question(self.door, "-w", *words)]
-            self.asked.append(Question(self.door, *words))
+            self.asked = [Question(self.door, "-w", *args)]
+            self.asked.append(Question(self.door, *args))
         except OSError:
             self.close()
         return bool(self.asked)
 
     def descriptors(self) -> list[int]:
-        return [one.socket.fileno() for one in self.asked]
+        return [request.socket.fileno() for request in self.asked]
 
     def ready(self, descriptor: int) -> str | None:
-        """The state when it has been told; "" where the zone says nothing (it is to be asked again); None: not yet."""
-        for one in self.asked:
-            if one.socket.fileno() == descriptor and one.answered():
-                self.asked.remove(one)
-                return one.said()
+        """Read from a descriptor.
+
+        Return the state, None if the reply is incomplete, or "" if the query must be repeated.
+        """
+        for request in self.asked:
+            if request.socket.fileno() == descriptor and request.answered():
+                self.asked.remove(request)
+                return request.said()
         return None
 
     def waits(self) -> bool:
-        """Is the next change awaited?"""
-        return bool(self.asked) and any(one.heard == b"" for one in self.asked)
+        """Return whether a request is still waiting for the next change."""
+        return bool(self.asked) and any(request.heard == b"" for request in self.asked)
 
     def close(self) -> None:
-        for one in self.asked:
-            one.socket.close()
+        for request in self.asked:
+            request.socket.close()
         self.asked = []

@@ -1,7 +1,7 @@
-"""What runs in place of a guest of brand lx, bhyve or solaris-kz: a process whose power button is SIGTERM.
+"""The stand-in for a guest of brand lx, bhyve or solaris-kz: one process that treats SIGTERM as its power button.
 
-Neither a Linux userland nor a virtual machine is modelled; the zone has the life that zoneadm(8) gives one. One whose
-system hangs, as its file /etc/hangs says, does not hear the button.
+Neither a Linux userland nor a virtual machine is modelled, only the zone's life cycle under zoneadm(8). If the file
+/etc/hangs exists in the zone, the guest acts as hung and ignores SIGTERM.
 """
 
 import os
@@ -10,11 +10,11 @@ import sys
 
 
 def main() -> None:
-    """As process 1: reap what is left to it, until it is told to go. Never returns."""
+    """Run as process 1: reap orphans until SIGTERM arrives. Never returns."""
     signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGTERM, signal.SIGCHLD))
     while True:
-        heard = signal.sigwait((signal.SIGTERM, signal.SIGCHLD))
-        if heard == signal.SIGTERM and not os.path.exists("/etc/hangs"):
+        received = signal.sigwait((signal.SIGTERM, signal.SIGCHLD))
+        if received == signal.SIGTERM and not os.path.exists("/etc/hangs"):
             sys.exit(0)
         try:
             while os.waitpid(-1, os.WNOHANG)[0]:

@@ -1,6 +1,7 @@
-"""The SMF instance that each installed zone of a Solaris 11.4 host has, svc:/system/zones/zone:NAME (svc.zones(8)).
+"""The SMF instance of each installed zone on Solaris 11.4, svc:/system/zones/zone:NAME (svc.zones(8)).
 
-It comes with install, attach and clone and goes with uninstall and detach; svc:/system/zones:default is its restarter.
+install, attach and clone create the instance. uninstall and detach delete it. Its restarter is
+svc:/system/zones:default.
 """
 
 from __future__ import annotations
@@ -35,12 +36,14 @@ def fmri(zone: str) -> str:
 
 
 def dependencies(zone: str) -> str:
-    """Those of the zone's smf-dependency resources; those of one name are one group."""
-    own = config.load(zone)
+    """Return the zone's smf-dependency resources as manifest XML. Resources with the same name form one dependency
+    group.
+    """
+    zone_config = config.load(zone)
     groups: dict[str, tuple[str, list[str]]] = {}
-    for number, one in enumerate(own.all_of("smf-dependency") if own is not None else ()):
-        name = one.get("name") or f"smf-dependency-{number}"
-        groups.setdefault(name, (one.get("grouping") or "require_all", []))[1].append(one.get("fmri"))
+    for number, resource in enumerate(zone_config.all_of("smf-dependency") if zone_config is not None else ()):
+        name = resource.get("name") or f"smf-dependency-{number}"
+        groups.setdefault(name, (resource.get("grouping") or "require_all", []))[1].append(resource.get("fmri"))
     return "".join(
         DEPENDENCY.format(name, grouping, "".join(f"<service_fmri value='{f}'/>\n" for f in entities))
         for name, (grouping, entities) in groups.items()
@@ -48,14 +51,14 @@ def dependencies(zone: str) -> str:
 
 
 def existing() -> list[str]:
-    """The zones that have an instance."""
-    answer = client.call("svcs", ["-a", "-H", "-o", "inst,svc"]) or []
-    rows = [line.split() for key, text in answer if key == "out" for line in text.splitlines()]
+    """Return the zones that have an instance."""
+    reply = client.call("svcs", ["-a", "-H", "-o", "inst,svc"]) or []
+    rows = [line.split() for key, text in reply if key == "out" for line in text.splitlines()]
     return [row[0] for row in rows if row[1:] == [SERVICE.removeprefix("svc:/")]]
 
 
 def add(zone: str) -> None:
-    """For a zone that has just been installed, or whose dependencies have changed."""
+    """Import the instance of a zone that was just installed, or whose dependencies have changed."""
     if not here().zone_instances:
         return
     os.makedirs(RUN, exist_ok=True)
@@ -72,22 +75,23 @@ def remove(zone: str) -> None:
 
 
 def enabled(zone: str) -> bool:
-    """As it is now: general_ovr over general."""
-    answer = client.call("svcprop", ["-ct", "-p", "general_ovr/enabled", "-p", "general/enabled", fmri(zone)]) or []
-    found = dict(line.split(" boolean ") for key, text in answer if key == "out" for line in text.splitlines())
-    return found.get("general_ovr/enabled", found.get("general/enabled")) == "true"
+    """Return whether the instance is enabled now. general_ovr overrides general."""
+    reply = client.call("svcprop", ["-ct", "-p", "general_ovr/enabled", "-p", "general/enabled", fmri(zone)]) or []
+    values = dict(line.split(" boolean ") for key, text in reply if key == "out" for line in text.splitlines())
+    return values.get("general_ovr/enabled", values.get("general/enabled")) == "true"
 
 
-def follow(zone: str, wish: str) -> None:
-    """wish: enable or disable, until the next boot."""
-    client.call("svcadm", [wish, "-t", fmri(zone)])
+def follow(zone: str, action: str) -> None:
+    """Run `svcadm enable` or `svcadm disable` on the instance, with effect until the next boot."""
+    client.call("svcadm", [action, "-t", fmri(zone)])
 
 
 class Acting:
-    """While this process changes whether a zone runs, svc.zones waits; afterwards the instance follows the zone.
+    """Context manager that makes svc.zones wait while this process boots or halts a zone.
 
-    Both steps wait for svc.zones. Otherwise it could take a zone that is half booted for one to shut down, or an
-    enable that follows a halt for the old one, and the instance of a halted zone would still be shown online.
+    On exit, the instance is enabled or disabled to match the zone. Both entry and exit wait for svc.zones. Otherwise
+    svc.zones could shut down a half-booted zone, or mistake an enable after a halt for the earlier one, and the
+    instance of a halted zone would still be shown as online.
     """
 
     def __init__(self, zone: str) -> None:
@@ -100,6 +104,6 @@ class Acting:
 
     def __exit__(self, kind: object, *_: object) -> None:
         if self.alone and kind is None:
-            at = running(self.zone)
-            follow(self.zone, "enable" if at is not None and at.state == "running" else "disable")
+            run_state = running(self.zone)
+            follow(self.zone, "enable" if run_state is not None and run_state.state == "running" else "disable")
             announce(self.zone, f"acted {os.getpid()}", wait=True)

@@ -1,7 +1,9 @@
-"""What svc.zones decides about one zone's instance, svc:/system/zones/zone:NAME (svc.zones(8), Solaris 11.4). Pure.
+"""The state machine with which svc.zones manages a zone's instance, svc:/system/zones/zone:NAME (svc.zones(8), Solaris
+11.4).
 
-online is a running zone that has reached its milestone/goals; disabled is a halted one. Whatever happens, `look`
-compares what is wanted with what is: news that are old by the time they are heard do no harm.
+The instance is online when the zone runs and has reached its milestone/goals, and disabled when the zone is halted.
+After every event, `look` compares the desired state with the actual state, so an outdated event does no harm. The
+module does no I/O.
 """
 
 from __future__ import annotations
@@ -11,33 +13,37 @@ BOOTABLE = ("installed", "ready")
 
 
 class Order:
-    """`what`: report (state, next, aux), run (boot, shutdown, halt, attach), disable (temporarily) or log (a text)."""
+    """An action for svc.zones to carry out.
+
+    The kinds are report (state, next state, auxiliary state), run (boot, shutdown, halt or attach), disable
+    (temporarily) and log (a text).
+    """
 
     __slots__ = ("what", "words")
 
-    def __init__(self, what: str, *words: str) -> None:
-        self.what = what
-        self.words = words
+    def __init__(self, kind: str, *args: str) -> None:
+        self.what = kind
+        self.words = args
 
     def __repr__(self) -> str:
         return " ".join((self.what, *self.words))
 
 
 class Keeper:
-    """`enabled`, `zone` and `acting` are put here by whoever knows, before `look`."""
+    """The state of one zone's instance. The caller updates `enabled`, `zone` and `acting` before it calls `look`."""
 
     def __init__(self, zone_state: str, tracks_goals: bool = True) -> None:
         self.zone = zone_state
         self.tracks_goals = tracks_goals
         self.enabled = False
-        self.acting = False  # somebody's zoneadm is at work on the zone: wait until it has ended
+        self.acting = False  # another process's zoneadm is changing the zone; wait until it ends
         self.state = "uninitialized"
         self.next = "none"
-        self.satisfied = False  # svc.startd says that its dependencies are
-        self.goals = ""  # the state of the zone's milestone/goals; "" where it is not known
-        self.job = ""  # what zoneadm does for us just now
-        self.heading = ""  # the state at which the instance is when the zone has been shut down
-        self.broken = ""  # why it is in maintenance
+        self.satisfied = False  # svc.startd has reported that the dependencies are satisfied
+        self.goals = ""  # the state of the zone's milestone/goals; "" if unknown
+        self.job = ""  # the zoneadm subcommand that is running for this instance
+        self.heading = ""  # the instance's state after the zone has shut down
+        self.broken = ""  # why the instance is in maintenance
         self.orders: list[Order] = []
 
     @property
@@ -49,36 +55,36 @@ class Keeper:
         return self.state in ("online", "degraded")
 
     def taken(self) -> list[Order]:
-        """What is to be done since the last time."""
+        """Return and clear the actions that were added since the last call."""
         orders = self.orders
         self.orders = []
         return orders
 
-    def give(self, what: str, *words: str) -> None:
-        self.orders.append(Order(what, *words))
+    def give(self, kind: str, *args: str) -> None:
+        self.orders.append(Order(kind, *args))
 
-    def report(self, state: str, following: str = "none", aux: str = "none") -> None:
+    def report(self, state: str, next_state: str = "none", aux: str = "none") -> None:
         if state != "maintenance":
             self.broken = ""
         self.satisfied = False
-        if (state, following) != (self.state, self.next):
+        if (state, next_state) != (self.state, self.next):
             self.state = state
-            self.next = following
-            self.give("report", state, following, aux)
+            self.next = next_state
+            self.give("report", state, next_state, aux)
 
     def run(self, job: str) -> None:
         self.job = job
         self.give("run", job)
 
-    def maintain(self, why: str, aux: str, said: str) -> None:
-        self.give("log", said)
+    def maintain(self, why: str, aux: str, message: str) -> None:
+        self.give("log", message)
         self.report("maintenance", "none", aux)
         self.broken = why
 
-    # --- what is wanted and what is
+    # --- desired and actual state
 
     def look(self) -> None:
-        """Do what is to be done next. Unlike svc.startd's own, an instance does not leave maintenance on a disable."""
+        """Take the next step towards the desired state. Unlike under svc.startd, a disable does not end maintenance."""
         if not self.up:
             self.goals = ""
         if self.job or self.acting:
@@ -93,15 +99,15 @@ class Keeper:
         elif not self.enabled:
             self.report("disabled", "none", "disable_request")
         elif self.running or self.next == "online":
-            if self.zone != "ready":  # as it is for a moment when it reboots
-                self.give("disable")  # the zone has ended by itself
+            if self.zone != "ready":  # A rebooting zone is briefly ready.
+                self.give("disable")  # The zone has halted by itself.
         elif self.state != "offline":
             self.report("offline", "none", "enable_request")
         elif self.satisfied:
             self.boot()
 
     def arrive(self) -> None:
-        """The zone is up: the instance is where its goals are."""
+        """Make the instance of a running zone follow the state of its goals."""
         if self.goals in ("online", "degraded") or not self.tracks_goals:
             if not self.running:
                 self.report("online", "none", "dependencies_satisfied")
@@ -128,7 +134,7 @@ class Keeper:
     # --- from svc.startd
 
     def add(self, state: str) -> None:
-        """The instance is there, in that state; another svc.zones may have had it before."""
+        """Adopt the instance in the given state. An earlier svc.zones may have managed it."""
         self.state = state
         self.broken = "before" if state == "maintenance" else ""
         if self.zone == "unavailable":
@@ -140,7 +146,9 @@ class Keeper:
         self.look()
 
     def stop(self, goal: str, aux: str) -> None:
-        """goal: offline (a restart, or what it depends on) or maintenance (an administrator's wish)."""
+        """Stop the zone. `goal` is offline (for a restart or a dependency) or maintenance (at an administrator's
+        request).
+        """
         if self.state != "maintenance" and not self.job:
             self.come_down(goal, aux)
 
@@ -160,13 +168,13 @@ class Keeper:
         if self.state == "online":
             self.report("degraded", "none", aux)
 
-    # --- what zoneadm has done
+    # --- results of zoneadm
 
-    def done(self, well: bool) -> None:
-        """The job has ended."""
+    def done(self, succeeded: bool) -> None:
+        """Handle the end of the zoneadm job."""
         job = self.job
         self.job = ""
-        if job == "boot" and not (well and self.up):
+        if job == "boot" and not (succeeded and self.up):
             self.maintain("boot", "method_failed", "the zone could not be booted")
         elif job == "boot":
             self.look()

@@ -1,4 +1,4 @@
-"""What `zoneadm list` prints (zone_print in zoneadm.c)."""
+"""Formats the output of `zoneadm list` (zone_print in zoneadm.c)."""
 
 from __future__ import annotations
 
@@ -37,30 +37,40 @@ class Row:
 
 
 def rows() -> list[Row]:
-    """All of them: the global one, those that are up by their ids, then the others by name."""
+    """Return all zones: the global zone, then those that are up in order of ID, then the others."""
     up: list[Row] = []
     down: list[Row] = []
     for zone in registry.index().values():
-        at = registry.running(zone.name)
-        zone.state = at.state if at else zone.state
-        own = config.load(zone.name)
-        sharing = "excl" if own is not None and own.get("ip-type") == "exclusive" else "shared"
-        row = Row(str(at.number) if at else "-", zone, own.get("brand") if own is not None else "", sharing)
-        (up if at else down).append(row)
+        run_state = registry.running(zone.name)
+        zone.state = run_state.state if run_state else zone.state
+        zone_config = config.load(zone.name)
+        sharing = "excl" if zone_config is not None and zone_config.get("ip-type") == "exclusive" else "shared"
+        row = Row(
+            str(run_state.number) if run_state else "-",
+            zone,
+            zone_config.get("brand") if zone_config is not None else "",
+            sharing,
+        )
+        (up if run_state else down).append(row)
     first = Row("0", registry.Zone("global", "running", "/", ""), here().brands[0], "shared")
     return [first, *sorted(up, key=lambda row: int(row.number)), *down]
 
 
 def itself(zone: str) -> Row:
-    """What a zone sees of itself: not where it is on its host."""
+    """Return the row that a zone sees for itself, which does not reveal its zonepath."""
     with open("/run/zoneid") as file:
         number, brand, sharing = file.read().split()
     return Row(number, registry.Zone(zone, "running", "/", ""), brand, "excl" if sharing == "exclusive" else sharing)
 
 
-def show(found: list[Row], verbose: bool, parsable: bool) -> int:
+def show(zone_rows: list[Row], verbose: bool, parsable: bool) -> int:
     if verbose:
         sys.stdout.write(here().zone_columns.format("ID", "NAME", "STATUS", "PATH", "BRAND", "IP"))
-    for row in found:
-        sys.stdout.write(row.columns() if verbose else row.colons() if parsable else f"{row.name}\n")
+    for row in zone_rows:
+        if verbose:
+            sys.stdout.write(row.columns())
+        elif parsable:
+            sys.stdout.write(row.colons())
+        else:
+            sys.stdout.write(f"{row.name}\n")
     return 0

@@ -1,4 +1,4 @@
-"""Becoming a user inside a zone: what su(8) and login(1) do for zlogin(1) and the zone's console."""
+"""Logs a user in to a zone, as su(8) and login(1) do for zlogin(1) and the zone's console."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ PATH = "/usr/sbin:/usr/bin"
 
 
 class Login:
-    """`command`: None for a login shell. `safe`: nothing of the zone's is relied upon (zlogin -S)."""
+    """A login. `command` is None for a login shell. With `safe`, the zone's account files are not used (zlogin -S)."""
 
     def __init__(self, user: str, command: str | None, terminal: str, safe: bool = False) -> None:
         self.user = user
@@ -19,7 +19,10 @@ class Login:
         self.safe = safe
 
     def become(self) -> None:
-        """Replace this process, which is in the zone already. Raises OSError; exits 1 for an unknown user."""
+        """Replace this process, which is already in the zone, with the shell.
+
+        Raises OSError. Exits with 1 for an unknown user.
+        """
         shell = SAFE_SHELL
         home = "/"
         environment = {"PATH": PATH, "TERM": self.terminal}
@@ -46,7 +49,9 @@ class Login:
 
 
 def password_of(user: str) -> str | None:
-    """The crypted one in /etc/shadow; "" where none is needed; None where nobody may log in."""
+    """Return the user's password hash from /etc/shadow, "" if no password is needed, or None if the user
+    cannot log in.
+    """
     import pwd
 
     try:
@@ -62,14 +67,14 @@ def password_of(user: str) -> str | None:
 
 
 def main(user: str) -> None:
-    """At the console, after the name was typed: ask for the password where there is one."""
-    wanted = password_of(user)
-    if wanted != "":
+    """Complete a console login after the user name was entered: ask for the password, if the user has one."""
+    expected = password_of(user)
+    if expected != "":
         import crypt
         import getpass
 
         given = getpass.getpass("Password: ")
-        if not wanted or crypt.crypt(given, wanted) != wanted:
+        if not expected or crypt.crypt(given, expected) != expected:
             sys.stdout.write("Login incorrect\n")
             sys.exit(1)
     Login(user, None, "vt100").become()

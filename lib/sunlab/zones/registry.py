@@ -1,8 +1,8 @@
-"""What the node knows of its zones: /etc/zones/index, and which of them are up.
+"""The node's records of its zones: /etc/zones/index, and the state of those that are up.
 
-index: `name:state:zonepath:uuid`, a path with a colon between quotation marks (libzonecfg, getzoneent.c). A zone that
-is ready or more has a file in /var/run/zones with its id, the pids of its init and its zoneadmd, and its state; it goes
-with the power.
+An index line is `name:state:zonepath:uuid`. A path that contains a colon is quoted (libzonecfg, getzoneent.c). A zone
+that is at least ready has a file in /var/run/zones with its ID, the pids of its init and its zoneadmd, and its state.
+That file is lost when the node loses power.
 """
 
 from __future__ import annotations
@@ -11,8 +11,8 @@ import os
 
 ZONES = "/etc/zones"
 RUN = "/var/run/zones"
-NEWS = f"{RUN}/.svc.zones"  # where svc.zones hears of changes (Solaris 11.4)
-ANSWER_S = 20.0  # only an svc.zones that is killed just then does not answer
+NEWS = f"{RUN}/.svc.zones"  # svc.zones receives state changes here (Solaris 11.4)
+ANSWER_S = 20.0  # expires only if svc.zones is killed during the request
 LONGEST = 63
 AT_REST = ("configured", "incomplete", "unavailable", "installed")
 
@@ -24,7 +24,7 @@ class Zone:
         self.name = name
         self.path = path
         self.uuid = uuid
-        self.state = state  # configured | incomplete | unavailable | installed; not that it runs
+        self.state = state  # configured | incomplete | unavailable | installed; never a run state
 
 
 class Running:
@@ -34,14 +34,14 @@ class Running:
 
     def __init__(self, number: int, init: int, daemon: int, state: str = "running") -> None:
         self.number = number  # the zone id
-        # pids in the node; 0: none yet
+        # These are pids on the node, or 0 if the process does not exist yet.
         self.init = init
         self.daemon = daemon
         self.state = state
 
 
 def valid(name: str) -> bool:
-    """May a zone be called that? (zonecfg(8), zonename)"""
+    """Return whether `name` is a valid zone name (zonecfg(8), zonename)."""
     plain = name.replace("-", "a").replace("_", "a").replace(".", "a")
     return (
         plain.isalnum()
@@ -54,7 +54,7 @@ def valid(name: str) -> bool:
 
 
 def inside() -> str:
-    """The zone that this runs in; "" in the global one."""
+    """Return the name of the zone in which this process runs, or "" in the global zone."""
     try:
         with open("/run/zonename") as file:
             return file.read().strip()
@@ -93,7 +93,7 @@ def keep(zones: dict[str, Zone]) -> None:
 
 
 class Changing:
-    """`with Changing() as zones`: what becomes of `zones` is the new index; no other command changes it meanwhile."""
+    """Context manager that locks the index and returns its zones. Changes to them are saved on exit."""
 
     def __enter__(self) -> dict[str, Zone]:
         import fcntl
@@ -111,7 +111,7 @@ class Changing:
 
 
 def replace(path: str, text: str) -> None:
-    """Write a file whole or not at all."""
+    """Write a file atomically."""
     with open(f"{path}.{os.getpid()}", "w") as file:
         file.write(text)
         file.flush()
@@ -131,7 +131,7 @@ def set_state(name: str, state: str) -> None:
 
 
 def random_uuid() -> str:
-    """Version 4 (RFC 9562)."""
+    """Return a random UUID (version 4, RFC 9562)."""
     raw = bytearray(os.urandom(16))
     raw[6], raw[8] = raw[6] & 0x0F | 0x40, raw[8] & 0x3F | 0x80
     text = raw.hex()
@@ -139,22 +139,22 @@ def random_uuid() -> str:
 
 
 def running(name: str) -> Running | None:
-    """What /var/run/zones says, and whether its init still lives."""
+    """Return the zone's run state from /var/run/zones, or None if it is not up. Checks that its init is still alive."""
     try:
         with open(f"{RUN}/{name}") as file:
-            words = file.read().split()
+            fields = file.read().split()
     except FileNotFoundError:
         return None
-    at = Running(int(words[0]), int(words[1]), int(words[2]), words[3])
-    if at.state in ("running", "shutting_down") and not alive(at.init):
-        if not alive(at.daemon):
+    run_state = Running(int(fields[0]), int(fields[1]), int(fields[2]), fields[3])
+    if run_state.state in ("running", "shutting_down") and not alive(run_state.init):
+        if not alive(run_state.daemon):
             return None
-        at.state = "down"  # its zoneadmd has not tidied up yet
-    return at
+        run_state.state = "down"  # Its zoneadmd has not cleaned up yet.
+    return run_state
 
 
 def alive(pid: int) -> bool:
-    """Is there such a process, and not only its zombie?"""
+    """Return whether the process exists and is not a zombie."""
     try:
         with open(f"/proc/{pid}/stat") as file:
             return file.read().rpartition(")")[2].split()[0] not in "ZX"
@@ -162,36 +162,39 @@ def alive(pid: int) -> bool:
         return False
 
 
-def record(name: str, at: Running | None) -> None:
-    """Keep what a zone is in /var/run/zones; None: it is not up."""
-    if at is not None:
-        replace(f"{RUN}/{name}", f"{at.number} {at.init} {at.daemon} {at.state}\n")
+def record(name: str, run_state: Running | None) -> None:
+    """Save the zone's run state in /var/run/zones. None means that the zone is not up."""
+    if run_state is not None:
+        replace(f"{RUN}/{name}", f"{run_state.number} {run_state.init} {run_state.daemon} {run_state.state}\n")
     elif os.path.exists(f"{RUN}/{name}"):
         os.unlink(f"{RUN}/{name}")
-    announce(name, at.state if at is not None else "installed")
+    announce(name, run_state.state if run_state is not None else "installed")
 
 
 def announce(name: str, state: str, wait: bool = False) -> None:
-    """Tell svc.zones, where there is one. `wait`: until it has acted on that."""
+    """Notify svc.zones of a change, if it is running. With `wait`, wait until it has acted on the change."""
     if not os.path.exists(NEWS):
         return
     import _socket
 
-    news = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)
+    client = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)
     try:
         if wait:
-            news.bind("")  # the kernel picks an address for the answer
-            news.settimeout(ANSWER_S)
-        news.sendto(f"{name}\x1f{state}".encode(), NEWS)
+            client.bind("")  # The kernel picks an address for the reply.
+            client.settimeout(ANSWER_S)
+        client.sendto(f"{name}\x1f{state}".encode(), NEWS)
         if wait:
-            news.recv(1)
+            client.recv(1)
     except OSError:
-        pass  # it has just ended
-    news.close()
+        pass  # svc.zones has just exited.
+    client.close()
 
 
 def script(name: str) -> str:
-    """There while the brand's last script runs, after the zone counts as installed (zone_halt in zoneadmd.c)."""
+    """Return the path of the file that exists while the brand's poststate script runs.
+
+    The zone already counts as installed during that time (zone_halt in zoneadmd.c).
+    """
     return f"{RUN}/{name}.poststate"
 
 
@@ -200,12 +203,12 @@ def scripted(name: str) -> bool:
 
 
 def state_of(zone: Zone) -> str:
-    at = running(zone.name)
-    return at.state if at else zone.state
+    run_state = running(zone.name)
+    return run_state.state if run_state else zone.state
 
 
 def next_number() -> int:
-    """Zone ids grow while the node is up."""
+    """Allocate a zone ID. IDs increase until the node reboots."""
     path = f"{RUN}/.next"
     try:
         with open(path) as file:
@@ -218,13 +221,13 @@ def next_number() -> int:
 
 
 class Shutting:
-    """While it lasts, a second `zoneadm shutdown` is refused (zone_graceful_shutdown in zoneadmd.c)."""
+    """A lock that makes a second, concurrent `zoneadm shutdown` fail (zone_graceful_shutdown in zoneadmd.c)."""
 
     def __init__(self, zone: str) -> None:
         self.path = f"{RUN}/{zone}.shutdown.lock"
 
     def __enter__(self) -> bool:
-        """Is this the first?"""
+        """Try to take the lock, and return whether that succeeded."""
         import fcntl
 
         self.lock = os.open(self.path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
@@ -239,7 +242,7 @@ class Shutting:
 
 
 class Exclusively:
-    """While it lasts, no other command changes this zone (zonecfg_grab_lock_file)."""
+    """A lock that keeps other commands from changing this zone (zonecfg_grab_lock_file)."""
 
     def __init__(self, zone: str) -> None:
         self.path = f"{RUN}/{zone}.zoneadm.lock"

@@ -1,10 +1,10 @@
-"""What zonecfg(8) knows: the properties of a zone, its resources and theirs, in the order in which it shows them."""
+"""The schema of zonecfg(8): a zone's global properties, its resources and their properties, in display order."""
 
 from __future__ import annotations
 
 from sunlab.platform import here
 
-#: In the order of `zonecfg info`; export has zonepath and brand in this order too.
+#: In the order of `zonecfg info`. `export` also has zonepath and brand in this order.
 SCALARS = (
     "zonepath",
     "brand",
@@ -39,7 +39,7 @@ CHOICES = {
     "autoshutdown": ("shutdown", "halt", "suspend"),
     "boot-priority": ("high", "normal", "low"),
 }
-#: Properties that stand for a resource control, which is what is kept (libzonecfg.c, aliases).
+#: Properties that are aliases for a resource control, and are stored as that control (libzonecfg.c, aliases).
 ALIASES = {
     "max-lwps": "zone.max-lwps",
     "max-processes": "zone.max-processes",
@@ -49,7 +49,7 @@ ALIASES = {
     "max-sem-ids": "zone.max-sem-ids",
     "cpu-shares": "zone.cpu-shares",
 }
-#: The same within a resource.
+#: Aliases that are properties of a resource.
 INNER_ALIASES = {
     ("capped-memory", "swap"): "zone.max-swap",
     ("capped-memory", "locked"): "zone.max-locked-memory",
@@ -62,14 +62,17 @@ ON_DEMAND = ("global-nic", "mac-addr", "vlan-id")
 
 
 class Kind:
-    """A kind of resource. `many`: its property that has several values. `single`: a zone has at most one."""
+    """A kind of resource. `many` names its list property, if any.
+
+    `single` means that a zone has at most one such resource.
+    """
 
     __slots__ = ("properties", "required", "unique", "many", "single")
 
     def __init__(self, properties: str, required: str, unique: str, many: str = "", single: bool = False) -> None:
         self.properties = tuple(properties.split())
         self.required = tuple(required.split())
-        self.unique = tuple(unique.split())  # what tells one from another
+        self.unique = tuple(unique.split())  # the properties that identify a resource
         self.many = many
         self.single = single
 
@@ -97,7 +100,7 @@ ANET = Kind(
     "linkname",
     "linkname",
 )
-#: Of an anet that says nothing else.
+#: The default properties of an anet.
 ANET_DEFAULTS = {
     "linkname": "net0",
     "lower-link": "auto",
@@ -108,7 +111,7 @@ ANET_DEFAULTS = {
 
 
 def kinds() -> dict[str, Kind]:
-    """Those of this system."""
+    """Return the resource kinds of this platform."""
     if not here().anet:
         return KINDS
     net = Kind(
@@ -136,7 +139,7 @@ def scalars() -> tuple[str, ...]:
 
 
 def defaults() -> dict[str, str]:
-    """Of a zone of which nothing else is said: `create -b`."""
+    """Return the default global properties, as `create -b` sets them."""
     if here().anet:
         return {
             "zonepath": "/system/zones/%{zonename}",
@@ -149,7 +152,7 @@ def defaults() -> dict[str, str]:
 
 
 def in_bytes(text: str) -> int | None:
-    """A number with a scale, as zonecfg_str_to_bytes reads it; None for what is none."""
+    """Parse a number with a scale suffix, as zonecfg_str_to_bytes does. Return None if it is invalid."""
     number = text.strip()
     unit = ""
     if number[-1:].upper() in UNITS and number:
@@ -162,7 +165,7 @@ def in_bytes(text: str) -> int | None:
 
 
 def in_units(number: int) -> str:
-    """Shown as bytes_to_units shows it: 512M, 1.5G."""
+    """Format a size as bytes_to_units does, such as 512M or 1.5G."""
     if number < 1024:
         return str(number)
     left = number
@@ -178,13 +181,13 @@ def in_units(number: int) -> str:
 
 
 def limit(value: str) -> str:
-    """The limit in a resource control's value `(priv=…,limit=N,action=…)`."""
+    """Return the limit in a resource control's value `(priv=…,limit=N,action=…)`."""
     return parts(value).get("limit", "")
 
 
 def parts(value: str) -> dict[str, str]:
-    found = {}
+    fields = {}
     for piece in value.strip("()").split(","):
         name, _, text = piece.partition("=")
-        found[name.strip()] = text.strip()
-    return found
+        fields[name.strip()] = text.strip()
+    return fields

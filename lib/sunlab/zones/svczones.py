@@ -1,7 +1,8 @@
 """svc.zones: the restarter of the zones' instances on Solaris 11.4, svc:/system/zones:default (svc.zones(8)).
 
-It runs zoneadm(8) for what keeper.py decides. Of zones it hears from zoneadmd and zoneadm (registry.announce), of their
-goals from their own svc.startd. Log of a zone: /var/log/zones/NAME.messages.
+The daemon runs zoneadm(8) for the actions that zones/keeper.py decides. zoneadmd and zoneadm notify it of zone state
+changes (`registry.announce`), and each zone's svc.startd reports the state of its goals. A zone's log is
+/var/log/zones/NAME.messages.
 """
 
 from __future__ import annotations
@@ -21,24 +22,24 @@ from sunlab.zones.install import environment
 from sunlab.zones.keeper import Keeper, Order
 
 LOGS = "/var/log/zones"
-SHUTDOWN_S = 75  # three quarters of what the service's stop method has
+SHUTDOWN_S = 75  # three quarters of the timeout of the service's stop method
 ZONEADM = "/usr/sbin/zoneadm"
 PRIORITIES = ("high", "normal", "low")
 
 
 class NotBound(Exception):
-    """svc.startd does not take us for the restarter."""
+    """svc.startd does not accept this process as the restarter."""
 
 
 def bind() -> socket.socket:
-    """Our connection to svc.startd (restarter_bind_handle). Raises NotBound."""
-    told = {"command": "restarter", "args": [instance.RESTARTER], "folder": "/", "terminal": False, "input": ""}
+    """Connect to svc.startd as the restarter (restarter_bind_handle). Raises NotBound."""
+    request = {"command": "restarter", "args": [instance.RESTARTER], "folder": "/", "terminal": False, "input": ""}
     startd = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
     try:
         startd.connect(client.DOOR)
-        startd.sendall(json.dumps(told).encode() + b"\n")
-    except OSError as failed:
-        raise NotBound(str(failed)) from failed
+        startd.sendall(json.dumps(request).encode() + b"\n")
+    except OSError as error:
+        raise NotBound(str(error)) from error
     return startd
 
 
@@ -46,10 +47,10 @@ class SvcZones:
     def __init__(self) -> None:
         self.keepers: dict[str, Keeper] = {}
         self.watches: dict[str, Watch] = {}
-        self.retries: dict[str, float] = {}  # zone -> when its goals are asked for again
+        self.retries: dict[str, float] = {}  # zone -> when its goals are queried again
         self.jobs: dict[int, tuple[int, str]] = {}  # pidfd -> (pid, zone)
-        self.acting: dict[int, tuple[int, str]] = {}  # pidfd of somebody's zoneadm -> (pid, zone)
-        self.askers: list[bytes] = []  # addresses of those who wait until their news are acted on
+        self.acting: dict[int, tuple[int, str]] = {}  # pidfd of another process's zoneadm -> (pid, zone)
+        self.askers: list[bytes] = []  # senders that wait until their notification has been handled
         self.waiting: list[tuple[int, str, str]] = []  # (priority, zone, job)
         self.busy: set[str] = set()  # zones that count as booting or shutting down
         self.heard = b""
@@ -67,8 +68,8 @@ class SvcZones:
         self.at_once = int(self.property_of("config/concurrent-boot-shutdown") or 0)
 
     def property_of(self, name: str) -> str:
-        answer = client.call("svcprop", ["-p", name, instance.RESTARTER]) or []
-        return "".join(text for key, text in answer if key == "out").strip()
+        reply = client.call("svcprop", ["-p", name, instance.RESTARTER]) or []
+        return "".join(text for key, text in reply if key == "out").strip()
 
     def listen(self) -> socket.socket:
         os.makedirs(registry.RUN, exist_ok=True)
@@ -79,14 +80,14 @@ class SvcZones:
         return news
 
     def await_signals(self) -> int:
-        """Readable when SIGTERM has come."""
-        ours, theirs = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+        """Return a descriptor that becomes readable when SIGTERM arrives."""
+        read_end, write_end = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
         signal.signal(signal.SIGTERM, lambda *_: None)
-        signal.set_wakeup_fd(theirs)
-        return ours
+        signal.set_wakeup_fd(write_end)
+        return read_end
 
     def tidy(self) -> None:
-        """Instances for zones that should have one and none for others; zones without their files are unavailable."""
+        """Create missing instances and delete obsolete ones. Mark zones whose files are missing as unavailable."""
         zones = registry.index()
         for zone in zones.values():
             if (
@@ -97,19 +98,21 @@ class SvcZones:
                 registry.set_state(zone.name, "unavailable")
                 zone.state = "unavailable"
         wanted = {name for name, zone in zones.items() if zone.state in ("installed", "unavailable")}
-        there = set(instance.existing())
-        for name in sorted(there - wanted):
+        existing = set(instance.existing())
+        for name in sorted(existing - wanted):
             instance.remove(name)
-        for name in sorted(wanted - there):
+        for name in sorted(wanted - existing):
             instance.add(name)
         self.autoboot = {
-            name for name in wanted if (own := config.load(name)) is not None and own.get("autoboot") == "true"
+            name
+            for name in wanted
+            if (zone_config := config.load(name)) is not None and zone_config.get("autoboot") == "true"
         }
 
     # --- the loop
 
     def serve(self) -> None:
-        """Until SIGTERM, and all zones are down then."""
+        """Handle events until SIGTERM has arrived and all zones are down."""
         while not (self.ending and self.ended()):
             poll = select.poll()
             descriptors = [self.startd.fileno(), self.news.fileno(), self.signals, *self.jobs, *self.acting]
@@ -145,34 +148,34 @@ class SvcZones:
             self.hear_goals(descriptor)
 
     def hear_startd(self) -> None:
-        self.hear_news()  # what a command did to a zone before it spoke to svc.startd comes first
-        piece = self.startd.recv(65536)
-        if not piece:
-            os._exit(1)  # svc.startd has let us go: it starts us again
-        *lines, self.heard = (self.heard + piece).split(b"\n")
+        self.hear_news()  # First apply the zone changes that a command made before it called svc.startd.
+        chunk = self.startd.recv(65536)
+        if not chunk:
+            os._exit(1)  # svc.startd has closed the connection, and will restart this daemon.
+        *lines, self.heard = (self.heard + chunk).split(b"\n")
         for line in lines:
             event = json.loads(line)
             self.told(event["fmri"].rpartition(":")[2], event["event"], event)
 
-    def told(self, zone: str, what: str, event: dict[str, str]) -> None:
-        if what == "add":
+    def told(self, zone: str, kind: str, event: dict[str, str]) -> None:
+        if kind == "add":
             self.add(zone, event["state"])
             return
         keeper = self.keepers.get(zone)
         if keeper is None:
             return
-        if what == "remove":
+        if kind == "remove":
             del self.keepers[zone]
             self.forget(zone)
             return
         self.look(zone)
-        if what == "start" and not self.ending:
+        if kind == "start" and not self.ending:
             keeper.start()
-        elif what in ("stop", "restart", "maintenance"):
-            keeper.stop("maintenance" if what == "maintenance" else "offline", event["detail"] or "restart_request")
-        elif what in ("clear", "restore"):
+        elif kind in ("stop", "restart", "maintenance"):
+            keeper.stop("maintenance" if kind == "maintenance" else "offline", event["detail"] or "restart_request")
+        elif kind in ("clear", "restore"):
             keeper.clear()
-        elif what == "degraded":
+        elif kind == "degraded":
             keeper.degrade(event["detail"])
 
     def add(self, zone: str, state: str) -> None:
@@ -185,57 +188,57 @@ class SvcZones:
                 keeper.enabled = True
         keeper.add(state)
 
-    # --- what is
+    # --- actual state
 
     def look(self, zone: str) -> None:
-        """Something has happened: see how things are, and decide."""
+        """Refresh the zone's state after an event, and decide the next step."""
         keeper = self.keepers.get(zone)
         if keeper is not None:
             self.learn(zone, keeper)
             keeper.look()
 
     def learn(self, zone: str, keeper: Keeper) -> None:
-        found = registry.index().get(zone)
-        keeper.zone = registry.state_of(found) if found is not None else "configured"
+        entry = registry.index().get(zone)
+        keeper.zone = registry.state_of(entry) if entry is not None else "configured"
         keeper.enabled = instance.enabled(zone)
         keeper.acting = any(name == zone for _, name in self.acting.values())
         self.look_after(zone)
 
     def hear_news(self) -> None:
         while select.select([self.news], [], [], 0)[0]:
-            text, asker = self.news.recvfrom(4096)
-            if asker:
-                self.askers.append(asker)
-            zone, _, said = text.decode().partition("\x1f")
-            word, _, pid = said.partition(" ")
+            text, sender = self.news.recvfrom(4096)
+            if sender:
+                self.askers.append(sender)
+            zone, _, message = text.decode().partition("\x1f")
+            word, _, pid = message.partition(" ")
             if word == "acting":
                 try:
                     self.acting[os.pidfd_open(int(pid))] = (int(pid), zone)
                 except ProcessLookupError:
-                    pass  # it has ended already
+                    pass  # The process has already exited.
             elif word == "acted":
-                # The pidfd stays until the process ends: it may be among those that this round has found ready.
-                self.acting = {fd: (0, "") if one == (int(pid), zone) else one for fd, one in self.acting.items()}
+                # Keep the pidfd until the process exits, because this poll round may already have reported it.
+                self.acting = {fd: (0, "") if entry == (int(pid), zone) else entry for fd, entry in self.acting.items()}
             elif word == "down" and zone in self.keepers:
-                self.keepers[zone].goals = "offline"  # it reboots
+                self.keepers[zone].goals = "offline"  # The zone is rebooting.
             self.look(zone)
 
     def answer(self) -> None:
         while self.askers:
-            with contextlib.suppress(OSError):  # it has ended
+            with contextlib.suppress(OSError):  # The sender has exited.
                 self.news.sendto(b".", self.askers.pop())
 
     # --- zones and their goals
 
     def look_after(self, zone: str) -> None:
-        """Watch the goals of a zone that runs, and of no other."""
-        at = registry.running(zone)
+        """Watch the zone's goals if it is running, and otherwise stop watching them."""
+        run_state = registry.running(zone)
         watch = self.watches.get(zone)
-        if at is None or at.state != "running":
+        if run_state is None or run_state.state != "running":
             self.forget(zone)
-        elif watch is None or watch.init != at.init:
+        elif watch is None or watch.init != run_state.init:
             self.forget(zone)
-            self.watches[zone] = Watch(at.init)
+            self.watches[zone] = Watch(run_state.init)
             self.ask_goals(zone)
 
     def forget(self, zone: str) -> None:
@@ -262,7 +265,7 @@ class SvcZones:
             if not state or not watch.waits():
                 self.retries[zone] = time.monotonic() + (0 if state else AGAIN_S)
 
-    # --- orders
+    # --- actions
 
     def carry_out(self) -> None:
         for zone, keeper in list(self.keepers.items()):
@@ -278,8 +281,8 @@ class SvcZones:
 
     def carry(self, zone: str, order: Order) -> None:
         if order.what == "report":
-            state, following, aux = order.words
-            line = {"fmri": instance.fmri(zone), "state": state, "next": following, "aux": aux}
+            state, next_state, aux = order.words
+            line = {"fmri": instance.fmri(zone), "state": state, "next": next_state, "aux": aux}
             self.startd.sendall(json.dumps(line).encode() + b"\n")
         elif order.what == "disable":
             instance.follow(zone, "disable")
@@ -288,10 +291,10 @@ class SvcZones:
         elif order.words[0] in ("halt", "attach") or zone in self.busy:
             self.begin(zone, order.words[0])
         else:
-            own = config.load(zone)
-            priority = own.get("boot-priority") if own is not None else ""
+            zone_config = config.load(zone)
+            priority = zone_config.get("boot-priority") if zone_config is not None else ""
             self.waiting.append((PRIORITIES.index(priority or "normal"), zone, order.words[0]))
-            self.waiting.sort(key=lambda one: one[0])
+            self.waiting.sort(key=lambda entry: entry[0])
 
     def log(self, zone: str, text: str) -> None:
         os.makedirs(LOGS, exist_ok=True)
@@ -299,7 +302,7 @@ class SvcZones:
             file.write(f"{time.strftime('%Y-%m-%d %H:%M:%S')} {text}\n")
 
     def begin(self, zone: str, job: str) -> None:
-        """Have zoneadm do it."""
+        """Start zoneadm for the job."""
         if job in ("boot", "shutdown"):
             self.busy.add(zone)
         self.log(zone, f"zoneadm -z {zone} {job}")
@@ -326,12 +329,17 @@ class SvcZones:
             self.learn(zone, keeper)
             keeper.done(status == 0)
 
-    # --- the end
+    # --- shutdown
 
     def end(self, zone: str, keeper: Keeper) -> None:
-        """The host or the service stops: the zone does as its autoshutdown says (suspending is not modelled)."""
-        own = config.load(zone)
-        keeper.come_down("uninitialized", "none", halt=own is not None and own.get("autoshutdown") == "halt")
+        """Stop a zone according to its autoshutdown, because the host or the service is stopping.
+
+        Suspend is not modelled.
+        """
+        zone_config = config.load(zone)
+        keeper.come_down(
+            "uninitialized", "none", halt=zone_config is not None and zone_config.get("autoshutdown") == "halt"
+        )
 
     def ended(self) -> bool:
         if self.jobs or self.waiting or any(k.up and k.state != "maintenance" for k in self.keepers.values()):
@@ -343,16 +351,16 @@ class SvcZones:
 
 
 def main() -> int:
-    """The start method: returns when svc.startd has us as the restarter; the child stays."""
-    heard, tell = os.pipe()
+    """Run the start method: fork the daemon, and return once it is bound to svc.startd as the restarter."""
+    read_end, write_end = os.pipe()
     if os.fork():
-        os.close(tell)
-        return 0 if os.read(heard, 16) == b"bound" else 95
-    os.close(heard)
+        os.close(write_end)
+        return 0 if os.read(read_end, 16) == b"bound" else 95
+    os.close(read_end)
     os.chdir("/")
     daemon = SvcZones()
-    os.write(tell, b"bound")
-    os.close(tell)
+    os.write(write_end, b"bound")
+    os.close(write_end)
     daemon.serve()
     os.unlink(registry.NEWS)
     return 0

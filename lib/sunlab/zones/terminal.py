@@ -1,4 +1,4 @@
-"""The terminal of whoever sits at zlogin(1): raw while it lasts, its keys to the zone, ~. to leave."""
+"""The user's terminal during zlogin(1): raw mode, relaying to and from the zone, and the ~. escape sequence."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ WINDOW = b"\0" * 8
 
 
 class Raw:
-    """The terminal passes every key on; with `master`, the zone's terminal takes over its settings and its size."""
+    """Context manager that puts the terminal in raw mode.
+
+    With `master`, the zone's terminal inherits its settings and size.
+    """
 
     def __init__(self, terminal: int, master: int = -1) -> None:
         self.terminal = terminal
@@ -48,7 +51,7 @@ class Keys:
         self.held = False
 
     def typed(self, text: bytes) -> tuple[bytes, bool]:
-        """What goes to the zone, and whether it is the end."""
+        """Return the bytes to send to the zone, and whether the user has asked to disconnect."""
         out = b""
         for number in text:
             key = bytes([number])
@@ -66,31 +69,31 @@ class Keys:
 
 
 def relay(keys: int, screen: int, zone: int, escape: bytes, until: int = -1) -> None:
-    """Until the zone's end closes, `until` becomes readable, or the user leaves."""
-    watch = Keys(escape)
-    ready = select.poll()
+    """Relay data until the zone's end closes, `until` becomes readable, or the user disconnects."""
+    escape_filter = Keys(escape)
+    poll = select.poll()
     for descriptor in (keys, zone, until):
         if descriptor >= 0:
-            ready.register(descriptor, select.POLLIN)
+            poll.register(descriptor, select.POLLIN)
     while True:
-        found = [descriptor for descriptor, _ in ready.poll()]
-        if until in found and zone not in found:
+        readable = [descriptor for descriptor, _ in poll.poll()]
+        if until in readable and zone not in readable:
             return
-        for descriptor in found:
+        for descriptor in readable:
             if descriptor == until:
                 continue
             try:
                 text = os.read(descriptor, 4096)
             except OSError:
-                text = b""  # a terminal that has gone
+                text = b""  # The terminal has gone.
             if not text:
                 return
             if descriptor == zone:
                 os.write(screen, text)
                 continue
-            out, over = watch.typed(text)
+            out, disconnect = escape_filter.typed(text)
             if out:
                 os.write(zone, out)
-            if over:
+            if disconnect:
                 os.write(screen, escape + b".")
                 return

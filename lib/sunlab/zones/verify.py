@@ -1,4 +1,4 @@
-"""Can this zone's configuration be instantiated on this host? (verify_details in zoneadm.c)"""
+"""Verifies that a zone's configuration can be instantiated on this host (verify_details in zoneadm.c)."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ MODES = (
 )
 PARENT_MODES = (*MODES[:3], MODES[4], MODES[7])
 CREATING = ("verify", "install", "clone", "move")
-#: What the lab keeps and does not act on; said when the zone is booted.
+#: Resources that the lab stores but ignores. Each boot prints a notice about them.
 WITHOUT_EFFECT = ("device", "capped-memory", "dedicated-cpu", "rctl", "admin")
 
 
@@ -34,25 +34,25 @@ def say(line: str) -> None:
     sys.stderr.write(f"{line}\n")
 
 
-def zone(one: Zone, verb: str) -> bool:
-    """All of it; what is wrong is said."""
-    own = config.load(one.name) or config.blank()
-    good = True
-    if verb != "attach" and not zonepath(one, one.path, verb):
-        say(f"could not verify zonepath {one.path} because of the above errors.")
-        good = False
-    good = network(own) and good
-    good = file_systems(own) and good
+def zone(entry: Zone, verb: str) -> bool:
+    """Run all checks and print each error. Return whether the zone passed."""
+    zone_config = config.load(entry.name) or config.blank()
+    passed = True
+    if verb != "attach" and not zonepath(entry, entry.path, verb):
+        say(f"could not verify zonepath {entry.path} because of the above errors.")
+        passed = False
+    passed = network(zone_config) and passed
+    passed = file_systems(zone_config) and passed
     if verb in ("boot", "ready", "reboot"):
         for kind in WITHOUT_EFFECT:
-            if own.all_of(kind):
-                say(f"sunlab: zone '{one.name}': {kind}: not modelled in this lab; it has no effect")
-    if not good:
-        say(f"zoneadm: zone {one.name} failed to verify")
-    return good
+            if zone_config.all_of(kind):
+                say(f"sunlab: zone '{entry.name}': {kind}: not modelled in this lab; it has no effect")
+    if not passed:
+        say(f"zoneadm: zone {entry.name} failed to verify")
+    return passed
 
 
-def zonepath(one: Zone, path: str, verb: str) -> bool:
+def zonepath(entry: Zone, path: str, verb: str) -> bool:
     if not path.startswith("/"):
         say(f"{path} is not an absolute path.")
         return False
@@ -76,15 +76,17 @@ def zonepath(one: Zone, path: str, verb: str) -> bool:
     if os.path.realpath(path) != path:
         say(f"zoneadm: {path}: Resolved path mismatch")
         return False
-    if verb not in ("boot", "reboot", "ready") and not apart(one, path):
+    if verb not in ("boot", "reboot", "ready") and not apart(entry, path):
         return False
-    good = modes(path, MODES) and modes(os.path.dirname(path), PARENT_MODES)
-    return not occupied(one, path, verb) and good
+    passed = modes(path, MODES) and modes(os.path.dirname(path), PARENT_MODES)
+    return not occupied(entry, path, verb) and passed
 
 
-def occupied(one: Zone, path: str, verb: str) -> bool:
-    """A root at the path of a zone that is only configured was detached, or is somebody else's."""
-    if one.state != "configured" or verb == "attach" or not os.path.exists(f"{path}/root"):
+def occupied(entry: Zone, path: str, verb: str) -> bool:
+    """Return whether the root of a merely configured zone is taken: by a detached zone, or by something that is not a
+    directory.
+    """
+    if entry.state != "configured" or verb == "attach" or not os.path.exists(f"{path}/root"):
         return False
     if os.path.exists(f"{path}/SUNWdetached.xml"):
         say(f"Cannot {verb} detached zone.\nUse attach or remove {path} directory.")
@@ -95,39 +97,39 @@ def occupied(one: Zone, path: str, verb: str) -> bool:
     return False
 
 
-def apart(one: Zone, path: str) -> bool:
-    """No zone's path may be below another installed one's."""
+def apart(entry: Zone, path: str) -> bool:
+    """Return whether the zonepath is neither above nor below that of another installed zone."""
     for other in registry.index().values():
-        if other.name == one.name or other.state in ("configured", "incomplete"):
+        if other.name == entry.name or other.state in ("configured", "incomplete"):
             continue
         if not os.path.isdir(other.path):
             sys.stdout.write(
                 f"WARNING: zone {other.name} is installed, but its zonepath {other.path} does not exist.\n"
             )
         elif f"{path}/".startswith(f"{other.path}/") or f"{other.path}/".startswith(f"{path}/"):
-            say(f"{one.name} zonepath ({path}) and {other.name} zonepath ({other.path}) overlap.")
+            say(f"{entry.name} zonepath ({path}) and {other.name} zonepath ({other.path}) overlap.")
             return False
     return True
 
 
-def modes(place: str, wanted: "tuple[tuple[int, bool, str], ...]") -> bool:
-    found = os.stat(place)
-    good = found.st_uid == 0
-    if not good:
-        say(f"{place} is not owned by root.")
-    for bit, on, words in wanted:
-        if bool(found.st_mode & bit) != on:
-            say(f"{place} must {'' if on else 'not '}be {words}.")
-            good = False
-    return good
+def modes(path: str, wanted: "tuple[tuple[int, bool, str], ...]") -> bool:
+    info = os.stat(path)
+    passed = info.st_uid == 0
+    if not passed:
+        say(f"{path} is not owned by root.")
+    for bit, on, description in wanted:
+        if bool(info.st_mode & bit) != on:
+            say(f"{path} must {'' if on else 'not '}be {description}.")
+            passed = False
+    return passed
 
 
-def network(own: ZoneConfig) -> bool:
-    """Only warnings: a zone boots without an interface that is not there."""
-    nets = own.all_of("net")
+def network(zone_config: ZoneConfig) -> bool:
+    """Warn about missing interfaces. This always passes, because a zone boots without them."""
+    nets = zone_config.all_of("net")
     present = objects.links() if nets else {}
     for net in nets:
-        if net.get("physical") not in present and not links.exclusive(own):
+        if net.get("physical") not in present and not links.exclusive(zone_config):
             say(
                 f"WARNING: skipping network interface '{net.get('physical')}' which may not be present/plumbed in the "
                 "global zone."
@@ -135,23 +137,24 @@ def network(own: ZoneConfig) -> bool:
     return True
 
 
-def file_systems(own: ZoneConfig) -> bool:
-    good = True
-    for one in own.all_of("fs"):
-        if one.get("type") != "lofs":
-            say(f"sunlab: fs {one.get('dir')}: type {one.get('type')}: not modelled in this lab")
-            good = False
-        elif not os.path.exists(one.get("special")):
+def file_systems(zone_config: ZoneConfig) -> bool:
+    passed = True
+    for resource in zone_config.all_of("fs"):
+        if resource.get("type") != "lofs":
+            say(f"sunlab: fs {resource.get('dir')}: type {resource.get('type')}: not modelled in this lab")
+            passed = False
+        elif not os.path.exists(resource.get("special")):
             say(
-                f"could not verify fs {one.get('dir')}: could not access {one.get('special')}: No such file or "
+                f"could not verify fs {resource.get('dir')}: could not access {resource.get('special')}: No such "
+                "file or "
                 "directory"
             )
-            good = False
-    for one in own.all_of("dataset"):
-        status, _ = run(["/usr/sbin/zfs", "list", "-H", "-o", "name", one.get("name")])
+            passed = False
+    for resource in zone_config.all_of("dataset"):
+        status, _ = run(["/usr/sbin/zfs", "list", "-H", "-o", "name", resource.get("name")])
         if status:
-            say(f"could not verify zfs dataset {one.get('name')}: dataset does not exist")
+            say(f"could not verify zfs dataset {resource.get('name')}: dataset does not exist")
         else:
-            say(f"sunlab: dataset {one.get('name')}: a delegated dataset is not modelled in this lab")
-        good = False
-    return good
+            say(f"sunlab: dataset {resource.get('name')}: a delegated dataset is not modelled in this lab")
+        passed = False
+    return passed

@@ -1,8 +1,10 @@
-"""The daemon of one zone: takes the zone from state to state, gives birth to its init, serves its console, tidies up.
+"""The daemon of one zone: changes the zone's state, starts its init, serves its console, and cleans up after it.
 
-It starts when it is first needed and ends when its zone is halted and nobody is at the console. Sentences: zoneadmd.c.
-The init of a zone is its own svc.startd in nested namespaces. It ends by SIGHUP when the zone reboots itself
-(reboot(2) in a pid namespace), by anything else when the zone is halted.
+The daemon starts on demand, and exits when its zone is halted and no client is attached to the console. The messages
+are those of zoneadmd.c.
+
+A zone's init is its own svc.startd in nested namespaces. The init dies of SIGHUP when the zone reboots itself
+(reboot(2) in a pid namespace). Any other end means that the zone has halted.
 """
 
 from __future__ import annotations
@@ -21,72 +23,72 @@ from sunlab.zones.install import environment, root
 from sunlab.zones.registry import Running
 
 CONTRACTS = "/system/contract"
-OWN = f"{CONTRACTS}/zoneadmd"  # the daemons' control group: not the contract of whoever called zoneadm
+OWN = f"{CONTRACTS}/zoneadmd"  # the daemons' control group, outside the contract of zoneadm's caller
 LOG = "/var/log/zoneadmd.log"
 BOOT = (
     "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.smf import startd; "
     "startd.run(zone=sys.argv[1], milestone=sys.argv[2])"
 )
 GUEST = "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.zones import guest; guest.main()"
-#: Brands whose init is a guest that the lab does not have.
+#: Brands whose guest the lab replaces with a stand-in -> the name of that process.
 GUESTS = {"lx": "init", "bhyve": "bhyve", "solaris-kz": "kzhost"}
-#: How long a halt waits for a virtual machine to switch itself off (omniosorg/pkg5, bhyve/support).
+#: Seconds that a halt waits for a virtual machine to power itself off (omniosorg/pkg5, bhyve/support).
 MACHINES = {"bhyve": 1800.0}
-#: What the brand's last script takes at least: it starts zfs and beadm.
+#: The minimum run time of the brand's poststate script, which starts zfs and beadm.
 SCRIPT_S = 0.05
 
 
 class ZoneBroken(Exception):
-    """The zone cannot run or cannot end; the text says why."""
+    """The zone cannot be started or stopped. The message gives the reason."""
 
 
 def group(zone: str, part: str = "") -> str:
-    """The zone's control group, or its `init` or `contracts`."""
+    """Return the path of the zone's control group, or of its `init` or `contracts` subgroup."""
     return f"{CONTRACTS}/zone.{zone}/{part}".rstrip("/")
 
 
 def start(zone: str) -> None:
-    """Start the zone's daemon; returns when its door is open. Raises ZoneBroken."""
+    """Start the zone's daemon, and wait until its door is open. Raises ZoneBroken."""
     from sunlab.zones.boot import birth
 
-    for folder in (OWN, group(zone, "init"), group(zone, "contracts"), registry.RUN):
-        os.makedirs(folder, exist_ok=True)
-    heard, tell = os.pipe()
+    for directory in (OWN, group(zone, "init"), group(zone, "contracts"), registry.RUN):
+        os.makedirs(directory, exist_ok=True)
+    read_end, write_end = os.pipe()
     if birth.fork_into(OWN) == 0:
         status = 1
         try:
-            _become_daemon(tell)
+            _become_daemon(write_end)
             daemon = Daemon(zone)
-            os.write(tell, b"open")
-            os.close(tell)
+            os.write(write_end, b"open")
+            os.close(write_end)
             daemon.serve()
             status = 0
-        except Exception as problem:  # noqa: BLE001 - the end of a daemon: all there is to say goes to its log
-            sys.stderr.write(f"zone '{zone}': {problem!r}\n")
+        except Exception as error:  # noqa: BLE001  # the daemon's top level: log every error
+            sys.stderr.write(f"zone '{zone}': {error!r}\n")
             sys.stderr.flush()
         finally:
             os._exit(status)
-    os.close(tell)
-    with os.fdopen(heard, "rb") as pipe:
+    os.close(write_end)
+    with os.fdopen(read_end, "rb") as pipe:
         if pipe.read() != b"open":
             raise ZoneBroken(f"could not start zoneadmd; see {LOG}")
 
 
-def _become_daemon(tell: int) -> None:
-    """Own session, output to the log, nothing inherited but `tell`."""
+def _become_daemon(write_end: int) -> None:
+    """Start a new session, send errors to the log, and close all inherited descriptors except the given one."""
     os.setsid()
     os.chdir("/")
     null = os.open("/dev/null", os.O_RDWR)
     log = os.open(LOG, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
     for descriptor, source in ((0, null), (1, null), (2, log)):
         os.dup2(source, descriptor)
-    os.closerange(3, tell)
-    os.closerange(tell + 1, 256)
+    os.closerange(3, write_end)
+    os.closerange(write_end + 1, 256)
     signal.signal(signal.SIGPIPE, signal.SIG_IGN)
 
 
 def invalid(verb: str, state: str) -> bool:
-    """Is that command none for a zone in this state?"""
+    """Return whether the command is invalid for a zone in this state."""
     if state in ("configured", "incomplete", "unavailable"):
         return True
     if state == "mounted":
@@ -97,7 +99,7 @@ def invalid(verb: str, state: str) -> bool:
 
 
 def run_other(program: str, root: str) -> None:
-    """In the zone: the first process that a boot argument -i names. Raises OSError, ZoneBroken."""
+    """Execute, in the zone, the first process that the boot argument -i names. Raises OSError or ZoneBroken."""
     from sunlab.zones.boot import birth
 
     if not os.path.exists(program):
@@ -115,24 +117,26 @@ class Daemon:
         self.console = console.Console(zone)
         self.lent: list[links.Lent] = []
         self.network = -1  # the network namespace of an exclusive-IP zone
-        self.watch = -1  # readable when the zone's init has ended
-        self.owes_script = False  # the brand's last one, once whoever waits for the state has seen it
-        at = registry.running(zone)
-        if at is not None:  # the daemon before this one died
-            at.daemon = os.getpid()
-            registry.record(zone, at)
-            self.adopt(at)
+        self.watch = -1  # readable when the zone's init has exited
+        self.owes_script = False  # the brand's poststate script is due once the caller has seen the new state
+        run_state = registry.running(zone)
+        if run_state is not None:  # The previous daemon died.
+            run_state.daemon = os.getpid()
+            registry.record(zone, run_state)
+            self.adopt(run_state)
 
-    def adopt(self, at: Running) -> None:
-        if at.state in ("running", "shutting_down") and at.init:
-            self.watch = os.pidfd_open(at.init)
+    def adopt(self, run_state: Running) -> None:
+        if run_state.state in ("running", "shutting_down") and run_state.init:
+            self.watch = os.pidfd_open(run_state.init)
             if links.exclusive(self.own):
-                self.network = os.open(f"/proc/{at.init}/ns/net", os.O_RDONLY)
+                self.network = os.open(f"/proc/{run_state.init}/ns/net", os.O_RDONLY)
 
     def state(self) -> str:
-        at = registry.running(self.zone)
+        run_state = registry.running(self.zone)
         zone = registry.index().get(self.zone)
-        return at.state if at else zone.state if zone else "configured"
+        if run_state:
+            return run_state.state
+        return zone.state if zone else "configured"
 
     # --- the loop
 
@@ -147,7 +151,7 @@ class Daemon:
                     self.answer()
                 elif descriptor == self.watch:
                     self.ended()
-                elif descriptor in self.console.descriptors():  # it may have been closed by what came before
+                elif descriptor in self.console.descriptors():  # An earlier event may have closed it.
                     self.console.ready(descriptor)
             self.reap()
             if self.state() in registry.AT_REST and not self.console.attended() and not self.door.called():
@@ -155,45 +159,48 @@ class Daemon:
                 return
 
     def reap(self) -> None:
-        """Children that only had something to close (net/neighbours.py); the init's end is heard otherwise."""
-        at = registry.running(self.zone)
+        """Reap the children that only had to close a socket (net/neighbours.py).
+
+        The init's exit is handled separately.
+        """
+        run_state = registry.running(self.zone)
         try:
             while True:
                 dead = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
-                if dead is None or at is not None and dead.si_pid == at.init:
+                if dead is None or run_state is not None and dead.si_pid == run_state.init:
                     return
                 os.waitpid(dead.si_pid, 0)
         except ChildProcessError:
             return
 
     def answer(self) -> None:
-        """One command of zoneadm."""
-        words = self.door.accept()
-        if not words:
+        """Serve one command from zoneadm."""
+        args = self.door.accept()
+        if not args:
             return
-        say: list[str] = []
+        messages: list[str] = []
         try:
-            self.command(words[0], words[1:], say)
+            self.command(args[0], args[1:], messages)
             status = 0
-        except (ZoneBroken, OSError) as broken:
-            say.append(str(broken))
+        except (ZoneBroken, OSError) as error:
+            messages.append(str(error))
             status = 1
-        self.door.reply(status, "".join(f"zone '{self.zone}': {line}\n" for line in say))
+        self.door.reply(status, "".join(f"zone '{self.zone}': {line}\n" for line in messages))
         self.last_script()
 
-    def command(self, verb: str, words: list[str], say: list[str]) -> None:
-        """What a command does in each state (server() in zoneadmd.c). Raises ZoneBroken."""
+    def command(self, verb: str, args: list[str], messages: list[str]) -> None:
+        """Run a command according to the zone's state (server() in zoneadmd.c). Raises ZoneBroken."""
         state = self.state()
-        if verb == "mount" and state == "incomplete" and "-f" in words:
+        if verb == "mount" and state == "incomplete" and "-f" in args:
             state = "installed"
         if invalid(verb, state):
             raise ZoneBroken(f"{verb} operation is invalid for zones in state '{state}'")
         if verb in ("halt", "poweroff") and state == "installed":
-            say.append("zone is already halted")
+            messages.append("zone is already halted")
         elif verb == "ready" and state == "ready":
-            say.append("zone is already ready")
+            messages.append("zone is already ready")
         elif verb == "boot" and state in ("running", "shutting_down", "down"):
-            say.append("zone is already booted")
+            messages.append("zone is already booted")
         elif verb in ("halt", "poweroff"):
             self.halt(wait=verb == "halt")
             if verb == "halt":
@@ -202,24 +209,24 @@ class Daemon:
         elif verb == "ready":
             if state != "installed":
                 self.halt()
-            self.make_ready(say)
+            self.make_ready(messages)
             self.console.notice("Zone readied")
         elif verb in ("boot", "reboot"):
             if verb == "reboot":
                 self.console.notice("Zone rebooting")
                 self.halt(again=True)
-            self.boot(say, " ".join(words))
+            self.boot(messages, " ".join(args))
         elif verb == "mount":
             self.mount()
         elif state == "installed":
-            say.append("zone is already unmounted")
+            messages.append("zone is already unmounted")
         else:
             self.unmount()
 
-    # --- from state to state
+    # --- state changes
 
-    def make_ready(self, say: list[str]) -> None:
-        """A zone id and the addresses; no process yet."""
+    def make_ready(self, messages: list[str]) -> None:
+        """Make the zone ready: allocate its ID and bring up its addresses, without starting a process."""
         self.own = config.load(self.zone) or config.blank()
         path = registry.index()[self.zone].path
         environment.mount(path)
@@ -229,20 +236,20 @@ class Daemon:
         unusable = links.unusable(self.own)
         if unusable:
             ondemand.delete(self.own)
-            say.append(unusable)
+            messages.append(unusable)
             raise ZoneBroken("failed to add network device")
-        for folder in ("init", "contracts"):
-            os.makedirs(group(self.zone, folder), exist_ok=True)
-        own = [address for _, address in links.bring_up(self.own, say)]
+        for directory in ("init", "contracts"):
+            os.makedirs(group(self.zone, directory), exist_ok=True)
+        addresses = [address for _, address in links.bring_up(self.own, messages)]
         registry.record(self.zone, Running(registry.next_number(), 0, os.getpid(), "ready"))
-        apart.place(self.zone, *own)
+        apart.place(self.zone, *addresses)
 
     def mount(self) -> None:
-        own = config.load(self.zone) or config.blank()
+        zone_config = config.load(self.zone) or config.blank()
         path = registry.index()[self.zone].path
         environment.mount(path)
         try:
-            scratch.mount(path, own)
+            scratch.mount(path, zone_config)
         except OSError:
             scratch.unmount(path)
             raise
@@ -252,58 +259,58 @@ class Daemon:
         scratch.unmount(registry.index()[self.zone].path)
         registry.record(self.zone, None)
 
-    def boot(self, say: list[str], arguments: str = "") -> None:
+    def boot(self, messages: list[str], arguments: str = "") -> None:
         try:
             if self.state() != "ready":
-                self.make_ready(say)
+                self.make_ready(messages)
             self.console.notice("Zone booting up")
-            self.give_birth(say, self.read_arguments(arguments, say))
+            self.give_birth(messages, self.read_arguments(arguments, messages))
         except (OSError, ZoneBroken):
             self.tidy()
             raise
 
-    def read_arguments(self, arguments: str, say: list[str]) -> BootArguments:
-        """Those given for this boot, else the zone's own; one that is not understood is no error."""
-        found = bootargs.read(arguments or self.own.get("bootargs"))
-        if found.unused:
-            self.console.notice(f"Ignoring invalid boot arguments: {' '.join(found.unused)}")
-        if found.words:
-            say.append(f"WARNING: Unused or invalid boot arguments `{' '.join([*found.unused, *found.words])}'.")
-        return found
+    def read_arguments(self, arguments: str, messages: list[str]) -> BootArguments:
+        """Parse the arguments of this boot, or else the zone's bootargs. Unknown arguments cause only a warning."""
+        parsed = bootargs.read(arguments or self.own.get("bootargs"))
+        if parsed.unused:
+            self.console.notice(f"Ignoring invalid boot arguments: {' '.join(parsed.unused)}")
+        if parsed.words:
+            messages.append(f"WARNING: Unused or invalid boot arguments `{' '.join([*parsed.unused, *parsed.words])}'.")
+        return parsed
 
-    def give_birth(self, say: list[str], arguments: BootArguments) -> None:
-        """Start the zone's init; returns when it has reached its own program. Raises ZoneBroken."""
+    def give_birth(self, messages: list[str], arguments: BootArguments) -> None:
+        """Start the zone's init, and wait until it has executed its program. Raises ZoneBroken."""
         from sunlab.zones.boot import birth
 
-        heard, tell = os.pipe()  # closed by exec: the end of the file means that all went well
+        read_end, write_end = os.pipe()  # Closed on exec, so end of file means success.
         wait, go = os.pipe()
         namespaces = birth.NEWNS | birth.NEWUTS | birth.NEWIPC | birth.NEWPID
-        alone = links.exclusive(self.own)
-        init = birth.fork_into(group(self.zone, "init"), namespaces | (birth.NEWNET if alone else 0))
+        exclusive_ip = links.exclusive(self.own)
+        init = birth.fork_into(group(self.zone, "init"), namespaces | (birth.NEWNET if exclusive_ip else 0))
         if init == 0:
             os.close(go)
-            self.become_init(wait, tell, arguments)
-        os.close(tell)
+            self.become_init(wait, write_end, arguments)
+        os.close(write_end)
         os.close(wait)
-        at = registry.running(self.zone)
-        registry.record(self.zone, Running(at.number if at else 0, init, os.getpid(), "ready"))
+        run_state = registry.running(self.zone)
+        registry.record(self.zone, Running(run_state.number if run_state else 0, init, os.getpid(), "ready"))
         self.watch = os.pidfd_open(init)
         plan = b""
-        if alone:
+        if exclusive_ip:
             self.network = os.open(f"/proc/{init}/ns/net", os.O_RDONLY)
-            self.lent = links.lend(self.zone, registry.index()[self.zone].uuid, self.own, self.network, say)
-            plan = "\n".join(" ".join([one.inside, *one.addresses]) for one in self.lent).encode()
+            self.lent = links.lend(self.zone, registry.index()[self.zone].uuid, self.own, self.network, messages)
+            plan = "\n".join(" ".join([link.inside, *link.addresses]) for link in self.lent).encode()
         os.write(go, plan)
         os.close(go)
-        with os.fdopen(heard, "rb") as pipe:
-            trouble = pipe.read().decode()
-        if trouble:
+        with os.fdopen(read_end, "rb") as pipe:
+            error = pipe.read().decode()
+        if error:
             os.waitpid(init, 0)
-            raise ZoneBroken(trouble)
-        registry.record(self.zone, Running(at.number if at else 0, init, os.getpid()))
+            raise ZoneBroken(error)
+        registry.record(self.zone, Running(run_state.number if run_state else 0, init, os.getpid()))
 
-    def become_init(self, wait: int, tell: int, arguments: BootArguments) -> None:
-        """The child: never returns."""
+    def become_init(self, wait: int, write_end: int, arguments: BootArguments) -> None:
+        """Set up the zone and execute its init. This runs in the child, and never returns."""
         from sunlab.zones.boot import assembly, birth
 
         try:
@@ -311,9 +318,14 @@ class Daemon:
                 lines = [line.split(" ") for line in pipe.read().decode().splitlines()]
             if links.exclusive(self.own):
                 links.settle([links.Lent(line[0], "", line[1:]) for line in lines])
-            path, at = registry.index()[self.zone].path, registry.running(self.zone)
+            path, run_state = registry.index()[self.zone].path, registry.running(self.zone)
             assembly.enter(
-                path, group(self.zone, "contracts"), self.zone, self.own, self.console.name, at.number if at else 0
+                path,
+                group(self.zone, "contracts"),
+                self.zone,
+                self.own,
+                self.console.name,
+                run_state.number if run_state else 0,
             )
             os.mkdir("/run/svc")
             brand = self.own.get("brand")
@@ -325,62 +337,62 @@ class Daemon:
             os.execve(
                 "/usr/bin/python3", ["svc.startd", "-IS", "-c", BOOT, self.zone, arguments.milestone], birth.ENVIRONMENT
             )
-        except Exception as problem:  # noqa: BLE001 - a forked child must not return into its parent's code
-            os.write(tell, str(problem).encode())
+        except Exception as error:  # noqa: BLE001 - a forked child must not return into its parent's code
+            os.write(write_end, str(error).encode())
         finally:
             os._exit(1)
 
     def ended(self) -> None:
-        """The zone's init has gone by itself: by reboot(2), or for good."""
+        """Handle an init that ended by itself, because the zone rebooted (reboot(2)) or halted."""
         status = self.collect()
         self.console.notice("Zone halted" if status != signal.SIGHUP else "Zone rebooting")
         self.tidy(again=status == signal.SIGHUP)
         self.last_script()
         if status != signal.SIGHUP:
             return
-        say: list[str] = []
+        messages: list[str] = []
         try:
-            self.boot(say)
-        except (OSError, ZoneBroken) as broken:
-            say.append(str(broken))
-        sys.stderr.write("".join(f"zone '{self.zone}': {line}\n" for line in say))
+            self.boot(messages)
+        except (OSError, ZoneBroken) as error:
+            messages.append(str(error))
+        sys.stderr.write("".join(f"zone '{self.zone}': {line}\n" for line in messages))
         sys.stderr.flush()
 
     def collect(self) -> int:
-        """The signal that ended the init; 0 where that is not known."""
-        at = registry.running(self.zone)
+        """Reap the init. Return the signal that ended it, or 0 if that is unknown."""
+        run_state = registry.running(self.zone)
         os.close(self.watch)
         self.watch = -1
         try:
-            _, status = os.waitpid(at.init if at else -1, 0)
+            _, status = os.waitpid(run_state.init if run_state else -1, 0)
         except ChildProcessError:
-            return 0  # born to a daemon before this one
+            return 0  # The init is the child of an earlier daemon.
         return os.WTERMSIG(status) if os.WIFSIGNALED(status) else 0
 
     def halt(self, again: bool = False, wait: bool = True) -> None:
-        """Kill the zone's init, and so everything in it. A process that cannot die holds this up, as on Solaris.
+        """Kill the zone's init, and with it all its processes. An unkillable process blocks the halt, as on Solaris.
 
-        `wait`: a virtual machine is told first, and has its time.
+        With `wait`, a virtual machine is first asked to power off, and is given time to do so.
         """
-        at = registry.running(self.zone)
-        if at is not None and self.watch >= 0:
+        run_state = registry.running(self.zone)
+        if run_state is not None and self.watch >= 0:
             if wait and self.own.get("brand") in MACHINES:
-                os.kill(at.init, signal.SIGTERM)
+                os.kill(run_state.init, signal.SIGTERM)
                 select.select([self.watch], [], [], MACHINES[self.own.get("brand")])
-            at.state = "shutting_down"
-            registry.record(self.zone, at)
-            os.kill(at.init, signal.SIGKILL)
+            run_state.state = "shutting_down"
+            registry.record(self.zone, run_state)
+            os.kill(run_state.init, signal.SIGKILL)
             select.select([self.watch], [], [])
             self.collect()
         self.tidy(again)
 
     def tidy(self, again: bool = False) -> None:
-        """After the zone's last process: its links and addresses, its control groups and its run file go.
+        """Remove the zone's links, addresses, control groups and run file, after its last process has exited.
 
-        `again`: it boots at once, and is never seen installed.
+        With `again`, the zone boots again at once, and never appears as installed.
         """
-        at = registry.running(self.zone)
-        number = at.number if at is not None else 0
+        run_state = registry.running(self.zone)
+        number = run_state.number if run_state is not None else 0
         if self.network >= 0:
             links.give_back(self.lent, self.network)
             os.close(self.network)
@@ -390,14 +402,14 @@ class Daemon:
         ondemand.delete(self.own)
         apart.end(self.zone)
         links.take_down(self.own)
-        for folder, _, _ in sorted(os.walk(group(self.zone)), key=lambda entry: len(entry[0]), reverse=True):
+        for directory, _, _ in sorted(os.walk(group(self.zone)), key=lambda entry: len(entry[0]), reverse=True):
             while True:
                 try:
-                    os.rmdir(folder)
+                    os.rmdir(directory)
                     break
                 except FileNotFoundError:
                     break
-                except OSError:  # a process that is dead but not yet counted out
+                except OSError:  # A process has died but is still counted in the group.
                     select.select([], [], [], 0.001)
         apart.enforce()
         self.owes_script = not again and root.dataset_at(registry.index()[self.zone].path) != ""
@@ -406,7 +418,7 @@ class Daemon:
         registry.record(self.zone, Running(number, 0, os.getpid(), "down") if again else None)
 
     def last_script(self) -> None:
-        """The zone counts as installed already (zone_halt in zoneadmd.c)."""
+        """Imitate the brand's poststate script. The zone already counts as installed (zone_halt in zoneadmd.c)."""
         if self.owes_script:
             self.owes_script = False
             select.select([], [], [], SCRIPT_S)

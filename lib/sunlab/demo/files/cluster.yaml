@@ -1,4 +1,4 @@
-# A web shop: its pages are served from a zone, its orders are kept by a database; each has a pool and an address.
+# A web shop. A zone serves the pages, and a database stores the orders. Each group has a pool and a floating IP address.
 cluster: shop
 key_file: /etc/sundog/key
 timing: {timeout: 1s}

@@ -1,4 +1,4 @@
-# Three hosts that share four disks, and a client on the public network.
+# Three nodes that share four disks, and a client on the public network.
 lab: demo
 networks:
   public:  {subnet: 10.77.0.0/24}

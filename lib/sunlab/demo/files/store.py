@@ -1,7 +1,7 @@
 #!/usr/bin/python3 -IS
-"""The shop's service: a page that says who serves it, and a store that acknowledges a write after its fsync.
+"""The shop's service: serves a page with the host's name, and acknowledges each write after an fsync.
 
-usage: store.py PORT FILE. GET / answers the page; POST /N appends N to FILE, fsyncs, and only then answers.
+Usage: store.py PORT FILE. GET / returns the page. POST /N appends N to FILE and calls fsync before it responds.
 """
 
 import os
@@ -12,8 +12,8 @@ import threading
 STORE_LOCK = threading.Lock()
 
 
-def answer(connection: socket.socket, store: int, page: bytes) -> None:
-    """One request, one answer, closed; a client that does not finish its request is dropped after a second."""
+def serve_request(connection: socket.socket, store: int, page: bytes) -> None:
+    """Serve one request and close the connection. A client that stalls for a second is disconnected."""
     with connection:
         connection.settimeout(1)
         request = b""
@@ -30,9 +30,9 @@ def answer(connection: socket.socket, store: int, page: bytes) -> None:
         connection.sendall(b"HTTP/1.0 200 OK\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n" + page)
 
 
-def attend(connection: socket.socket, store: int, page: bytes) -> None:
+def handle_connection(connection: socket.socket, store: int, page: bytes) -> None:
     try:
-        answer(connection, store, page)
+        serve_request(connection, store, page)
     except (OSError, ValueError) as problem:
         print(f"store: {problem}", file=sys.stderr, flush=True)
 
@@ -46,7 +46,7 @@ def main(port: str, path: str) -> None:
     listener.listen(128)
     while True:
         connection, _ = listener.accept()
-        threading.Thread(target=attend, args=(connection, store, page), daemon=True).start()
+        threading.Thread(target=handle_connection, args=(connection, store, page), daemon=True).start()
 
 
 if __name__ == "__main__":

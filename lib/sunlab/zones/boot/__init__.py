@@ -1,1 +1,1 @@
-"""What zoneadmd sets up when a zone boots."""
+"""The setup that zoneadmd does when a zone boots."""

@@ -1,4 +1,4 @@
-"""A zone's view of the machine: its own root, the node's /usr read-only, its own /dev, /proc, /run and /tmp."""
+"""Sets up a zone's mounts: its own root, /dev, /proc, /run and /tmp, and the node's /usr read-only."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from sunlab.zones.config import Resource, ZoneConfig
 DEVICES = ("null", "zero", "full", "random", "urandom", "tty")
 
 
-def enter(zonepath: str, contracts: str, zone: str, own: ZoneConfig, console: str, number: int) -> None:
-    """In the zone's own mount namespace: compose the root and make it /. Raises OSError."""
+def enter(zonepath: str, contracts: str, zone: str, zone_config: ZoneConfig, console: str, number: int) -> None:
+    """Assemble the zone's root and pivot into it. The caller must be in the zone's mount namespace. Raises OSError."""
     root = f"{zonepath}/root"
     linux.mount("none", "/", flags=linux.MS_REC | linux.MS_PRIVATE)
     linux.mount(root, root, flags=linux.MS_BIND)
@@ -23,9 +23,9 @@ def enter(zonepath: str, contracts: str, zone: str, own: ZoneConfig, console: st
     linux.mount("tmpfs", f"{root}/run", "tmpfs", options="mode=755")
     linux.mount("tmpfs", f"{root}/tmp", "tmpfs", options="mode=1777")
     linux.mount(contracts, f"{root}/system/contract", flags=linux.MS_BIND)
-    for one in own.all_of("fs"):
-        add_file_system(root, one)
-    write_hostid(root, own.get("hostid"))
+    for resource in zone_config.all_of("fs"):
+        add_file_system(root, resource)
+    write_hostid(root, zone_config.get("hostid"))
     os.mkdir(f"{root}/run/old")
     linux.pivot_root(root, f"{root}/run/old")
     os.chdir("/")
@@ -35,19 +35,19 @@ def enter(zonepath: str, contracts: str, zone: str, own: ZoneConfig, console: st
     with open("/run/zonename", "w") as file:
         file.write(f"{zone}\n")
     with open("/run/zoneid", "w") as file:
-        file.write(f"{number} {own.get('brand')} {own.get('ip-type')}\n")
+        file.write(f"{number} {zone_config.get('brand')} {zone_config.get('ip-type')}\n")
 
 
-def add_file_system(root: str, one: Resource) -> None:
-    place = f"{root}{one.get('dir')}"
-    os.makedirs(place, exist_ok=True)
-    linux.mount(one.get("special"), place, flags=linux.MS_BIND)
-    if "ro" in one.values:
-        linux.mount("none", place, flags=linux.MS_BIND | linux.MS_REMOUNT | linux.MS_RDONLY)
+def add_file_system(root: str, resource: Resource) -> None:
+    mount_point = f"{root}{resource.get('dir')}"
+    os.makedirs(mount_point, exist_ok=True)
+    linux.mount(resource.get("special"), mount_point, flags=linux.MS_BIND)
+    if "ro" in resource.values:
+        linux.mount("none", mount_point, flags=linux.MS_BIND | linux.MS_REMOUNT | linux.MS_RDONLY)
 
 
 def write_hostid(root: str, hostid: str) -> None:
-    """The zone's own, else that of the node where it runs now."""
+    """Write the zone's /etc/hostid: the configured hostid, or else that of the current node."""
     if hostid:
         raw = int(hostid.removeprefix("0x"), 16).to_bytes(4, "little")
     else:
@@ -58,14 +58,14 @@ def write_hostid(root: str, hostid: str) -> None:
 
 
 def make_devices(dev: str, console: str) -> None:
-    """`console`: the node's name of the terminal that is the zone's console."""
+    """Create the zone's /dev. `console` is the node's path of the terminal that serves as the zone's console."""
     linux.mount("tmpfs", dev, "tmpfs", options="mode=755")
     for name, source in [*((name, f"/dev/{name}") for name in DEVICES), ("console", console)]:
         with open(f"{dev}/{name}", "w"):
             pass
         linux.mount(source, f"{dev}/{name}", flags=linux.MS_BIND)
-    for folder in ("pts", "shm"):
-        os.mkdir(f"{dev}/{folder}")
+    for directory in ("pts", "shm"):
+        os.mkdir(f"{dev}/{directory}")
     linux.mount("devpts", f"{dev}/pts", "devpts", options="newinstance,ptmxmode=0666")
     linux.mount("tmpfs", f"{dev}/shm", "tmpfs", options="mode=1777")
     for name, target in (

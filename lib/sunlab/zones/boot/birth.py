@@ -1,4 +1,4 @@
-"""Processes born into a control group, into fresh namespaces or into a running zone: clone3(2), setns(2)."""
+"""Starts processes in a control group, in new namespaces or in a running zone, with clone3(2) and setns(2)."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ _libc = ctypes.PyDLL(None, use_errno=True)
 
 
 def fork_into(group: str, namespaces: int = 0) -> int:
-    """fork(2) whose child is in the control group `group` and in new `namespaces` from its first instruction.
+    """Fork a child that starts in the control group `group` and in new `namespaces`.
 
-    Moving a process later costs a grace period of the kernel. Returns as fork does. Raises OSError.
+    Moving a process into a group later would cost a kernel grace period. Returns as fork(2) does. Raises OSError.
     """
     descriptor = os.open(group, os.O_RDONLY | os.O_DIRECTORY)
     try:
@@ -38,22 +38,28 @@ def fork_into(group: str, namespaces: int = 0) -> int:
 
 
 def join(process: int, namespaces: int) -> None:
-    """Enter those namespaces of a process, given by its pidfd (NEWPID: our children will be there). Raises OSError."""
+    """Enter the given namespaces of the process with this pidfd.
+
+    NEWPID affects only future children. Raises OSError.
+    """
     if _libc.setns(process, namespaces) != 0:
         raise OSError(ctypes.get_errno(), f"setns: {os.strerror(ctypes.get_errno())}")
 
 
 def run_in(init: int, group: str, login: Login) -> int:
-    """Run a program in the zone whose init is `init`, and wait; its wait status. Raises OSError.
+    """Run a program in the zone whose init has the pid `init`, and return its wait status. Raises OSError.
 
-    Only the child is in the zone's mounts, so nothing keeps them once the zone is dead.
+    Only the child enters the zone's mount namespace, so nothing keeps the mounts alive after the zone has died.
     """
     _, status = os.waitpid(begin_in(init, group, login), 0)
     return status
 
 
 def begin_in(init: int, group: str, login: Login, terminal: str = "") -> int:
-    """The same without waiting; the child's pid. `terminal`: the zone's name of the one that it gets."""
+    """Like `run_in`, but return the child's pid without waiting.
+
+    `terminal` is the path, in the zone, of the child's terminal.
+    """
     process = os.pidfd_open(init)
     join(process, NEWPID)
     pid = fork_into(group)
@@ -63,8 +69,8 @@ def begin_in(init: int, group: str, login: Login, terminal: str = "") -> int:
             if terminal:
                 _take(terminal)
             login.become()
-        except OSError as failed:
-            os.write(2, f"{failed.filename or 'zlogin'}: {failed.strerror}\n".encode())
+        except OSError as error:
+            os.write(2, f"{error.filename or 'zlogin'}: {error.strerror}\n".encode())
         finally:
             os._exit(127)
     os.close(process)
@@ -72,7 +78,7 @@ def begin_in(init: int, group: str, login: Login, terminal: str = "") -> int:
 
 
 def _take(terminal: str) -> None:
-    """Make it our controlling terminal and all three of our descriptors."""
+    """Make `terminal` the controlling terminal, and standard input, output and error."""
     os.setsid()
     descriptor = os.open(terminal, os.O_RDWR)
     for number in (0, 1, 2):
@@ -81,30 +87,33 @@ def _take(terminal: str) -> None:
 
 
 def open_terminal(init: int) -> tuple[int, int, str]:
-    """A new pseudo-terminal of the zone: its two ends, and the zone's name of the second. Raises OSError."""
+    """Open a pseudo-terminal in the zone.
+
+    Return its master, its slave and the slave's path in the zone. Raises OSError.
+    """
     import array
     import socket
 
-    ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_STREAM)
+    parent_end, child_end = socket.socketpair(socket.AF_UNIX, socket.SOCK_STREAM)
     process = os.pidfd_open(init)
     child = os.fork()
     if child == 0:
         try:
             join(process, NEWNS)
             master, slave = os.openpty()
-            theirs.sendmsg(
+            child_end.sendmsg(
                 [os.ttyname(slave).encode()],
                 [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [master, slave]))],
             )
         finally:
             os._exit(0)
-    theirs.close()
-    name, rights, _, _ = ours.recvmsg(256, socket.CMSG_SPACE(8))
+    child_end.close()
+    name, rights, _, _ = parent_end.recvmsg(256, socket.CMSG_SPACE(8))
     os.waitpid(child, 0)
     os.close(process)
     if not rights:
         raise OSError(5, "failed to obtain a pseudo-tty")
     master, slave = array.array("i", rights[0][2][:8])
-    for descriptor in (master, slave):  # what is passed is inherited, unlike what is opened
+    for descriptor in (master, slave):  # Descriptors received over a socket are inheritable by default.
         os.set_inheritable(descriptor, False)
     return master, slave, name.decode()

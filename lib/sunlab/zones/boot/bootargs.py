@@ -1,27 +1,30 @@
-"""Boot arguments of a zone (filter_bootargs in zoneadmd.c, svc.startd(8)). Pure."""
+"""Parses the boot arguments of a zone (filter_bootargs in zoneadmd.c, svc.startd(8))."""
 
 from __future__ import annotations
 
-LONGEST = 255  # BOOTARGS_MAX, less its end
+LONGEST = 255  # BOOTARGS_MAX without the terminating NUL
 SINGLE_USER = "single-user"
-#: What -m may say about messages.
+#: The values of -m that set the verbosity.
 MESSAGES = ("quiet", "verbose", "debug")
 
 
 class BootArguments:
-    """`init`: another first process; `milestone`: where svc.startd stops; `unused`: options and words nobody knows."""
+    """Parsed boot arguments.
+
+    `init` is an alternative first process. `milestone` is the milestone at which svc.startd stops.
+    """
 
     __slots__ = ("init", "milestone", "unused", "words")
 
     def __init__(self) -> None:
         self.init = self.milestone = ""
-        self.unused: list[str] = []  # what zoneadmd does not know, and warns of at the console
-        self.words: list[str] = []  # what is no option at all: said to whoever boots
+        self.unused: list[str] = []  # unknown options, which zoneadmd warns about on the console
+        self.words: list[str] = []  # operands, which are reported to the caller of zoneadm
 
 
 def read(text: str) -> BootArguments:
-    """As getopt reads `fi:m:s`; later options win."""
-    found = BootArguments()
+    """Parse the arguments as getopt does with `fi:m:s`. Later options override earlier ones."""
+    parsed = BootArguments()
     words = text.split()
     while words and words[0].startswith("-") and words[0] != "-":
         word = words.pop(0)
@@ -35,21 +38,21 @@ def read(text: str) -> BootArguments:
                 value = letters or (words.pop(0) if words else "")
                 letters = ""
                 if letter == "i":
-                    found.init = value
+                    parsed.init = value
                 else:
-                    _smf_options(found, value)
+                    _smf_options(parsed, value)
             elif letter == "s":
-                found.milestone = SINGLE_USER
+                parsed.milestone = SINGLE_USER
             elif letter != "f":
-                found.unused.append(f"-{letter}")
-    found.words = words
-    return found
+                parsed.unused.append(f"-{letter}")
+    parsed.words = words
+    return parsed
 
 
-def _smf_options(found: BootArguments, value: str) -> None:
-    for one in value.split(","):
-        name, _, what = one.partition("=")
-        if name == "milestone" and what:
-            found.milestone = what
-        elif one not in MESSAGES:
-            found.unused.append(f"-m {one}")
+def _smf_options(parsed: BootArguments, value: str) -> None:
+    for option in value.split(","):
+        name, _, argument = option.partition("=")
+        if name == "milestone" and argument:
+            parsed.milestone = argument
+        elif option not in MESSAGES:
+            parsed.unused.append(f"-m {option}")

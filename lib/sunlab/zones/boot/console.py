@@ -1,4 +1,4 @@
-"""A zone's console: a terminal that zoneadmd holds, and whoever is at it by `zlogin -C` (zcons.c)."""
+"""A zone's console: a terminal that zoneadmd holds open, and the client that is attached with `zlogin -C` (zcons.c)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def path(zone: str) -> str:
 class Console:
     def __init__(self, zone: str) -> None:
         self.zone = zone
-        self.master, self.slave = os.openpty()  # the slave stays open: the zone may have no process at it
+        self.master, self.slave = os.openpty()  # The slave stays open, because no process of the zone may have it open.
         self.name = os.ttyname(self.slave)
         if os.path.exists(path(zone)):
             os.unlink(path(zone))
@@ -40,7 +40,9 @@ class Console:
             self.typed()
 
     def accept(self) -> None:
-        """The first one gets it; a second one hears who has it."""
+        """Accept a client. If the console is in use, send the new client the ID of the current one and
+        disconnect it.
+        """
         caller, _ = self.socket._accept()  # type: ignore[attr-defined]
         who = os.read(caller, 256).decode().split()
         if self.client >= 0 or len(who) < 2:
@@ -54,7 +56,7 @@ class Console:
     def heard(self) -> None:
         try:
             self.show(os.read(self.master, 4096))
-        except OSError:  # a session has ended, which hangs up on everybody who has it open
+        except OSError:  # A session has ended, which hangs up every open descriptor of the terminal.
             os.close(self.slave)
             self.slave = os.open(self.name, os.O_RDWR | os.O_NOCTTY)
 
@@ -70,12 +72,12 @@ class Console:
             self.client = -1
 
     def show(self, text: bytes) -> None:
-        """What nobody watches is lost, as on a serial line."""
+        """Send output to the client. Without a client the output is lost, as on a serial line."""
         if self.client >= 0:
             try:
                 os.write(self.client, text)
             except OSError:
-                pass  # seen to at its end of file
+                pass  # The client is closed when its end of file is read.
 
     def notice(self, text: str) -> None:
         self.show(f"\r\n[NOTICE: {text}]\r\n".encode())

@@ -1,8 +1,10 @@
-"""The datalinks and addresses of a zone, shared-IP or exclusive-IP, over the node's (vplat.c of zoneadmd).
+"""Sets up the datalinks and addresses of shared-IP and exclusive-IP zones (vplat.c of zoneadmd).
 
-A shared-IP zone has addresses on the node's interfaces. An exclusive-IP zone has a network namespace of its own: a link
-named by `net` is moved into it and comes back when the zone ends; an `anet` is a VNIC made for it and deleted with it.
-Not modelled: default routers, IP and MAC address protection.
+A shared-IP zone has addresses on the node's interfaces. An exclusive-IP zone has its own network namespace. The link of
+a `net` resource moves into that namespace, and returns when the zone halts. An `anet` is a VNIC that is created for the
+zone and deleted when it halts.
+
+Not modelled: default routers, and IP and MAC address protection.
 """
 
 from __future__ import annotations
@@ -18,7 +20,10 @@ IFLA_NET_NS_FD = 28
 
 
 class Lent:
-    """A link of the zone: its name inside, its name in the node ("" for one that was made for the zone)."""
+    """A zone's link, with its name in the zone and on the node.
+
+    `outside` is "" for a link that was created for the zone.
+    """
 
     __slots__ = ("inside", "outside", "addresses")
 
@@ -28,8 +33,8 @@ class Lent:
         self.addresses = addresses
 
 
-def exclusive(own: ZoneConfig) -> bool:
-    return own.get("ip-type") == "exclusive"
+def exclusive(zone_config: ZoneConfig) -> bool:
+    return zone_config.get("ip-type") == "exclusive"
 
 
 def split(address: str) -> tuple[str, int]:
@@ -40,27 +45,30 @@ def split(address: str) -> tuple[str, int]:
 # --- shared
 
 
-def bring_up(own: ZoneConfig, say: list[str]) -> list[tuple[str, str]]:
-    """A shared-IP zone's addresses; those that are up. One in use elsewhere is left out with a warning."""
-    nets = [] if exclusive(own) else own.all_of("net")
+def bring_up(zone_config: ZoneConfig, messages: list[str]) -> list[tuple[str, str]]:
+    """Bring up a shared-IP zone's addresses, and return those that are up.
+
+    An address in use elsewhere is skipped with a warning.
+    """
+    nets = [] if exclusive(zone_config) else zone_config.all_of("net")
     present = objects.links() if nets else {}
-    found = []
+    result = []
     for net in nets:
         interface = net.get("physical")
         plain, bits = split(net.get("address"))
         if interface not in present:
-            say.append(f"WARNING: {interface}: no such interface")
+            messages.append(f"WARNING: {interface}: no such interface")
         elif objects.bring_up(present[interface], plain, bits) == "ok":
-            found.append((interface, plain))
+            result.append((interface, plain))
         else:
-            say.append(f"WARNING: {interface}: {plain} is in use by another machine")
+            messages.append(f"WARNING: {interface}: {plain} is in use by another machine")
         if net.get("defrouter"):
-            say.append(f"sunlab: defrouter {net.get('defrouter')}: not modelled in this lab")
-    return found
+            messages.append(f"sunlab: defrouter {net.get('defrouter')}: not modelled in this lab")
+    return result
 
 
-def take_down(own: ZoneConfig) -> None:
-    nets = [] if exclusive(own) else own.all_of("net")
+def take_down(zone_config: ZoneConfig) -> None:
+    nets = [] if exclusive(zone_config) else zone_config.all_of("net")
     present = objects.links() if nets else {}
     for net in nets:
         if net.get("physical") in present:
@@ -70,9 +78,12 @@ def take_down(own: ZoneConfig) -> None:
 # --- exclusive
 
 
-def unusable(own: ZoneConfig) -> str:
-    """Why a link of a `net` cannot be lent, which fails the boot (configure_exclusive_network_interfaces); or ""."""
-    names = [net.get("physical") for net in own.all_of("net")] if exclusive(own) else []
+def unusable(zone_config: ZoneConfig) -> str:
+    """Return why the link of a `net` cannot be assigned to the zone, or "".
+
+    Such an error fails the boot (configure_exclusive_network_interfaces).
+    """
+    names = [net.get("physical") for net in zone_config.all_of("net")] if exclusive(zone_config) else []
     present = objects.links() if names else {}
     for name in names:
         if name not in present:
@@ -82,45 +93,51 @@ def unusable(own: ZoneConfig) -> str:
     return ""
 
 
-def lend(zone: str, uuid: str, own: ZoneConfig, namespace: int, say: list[str]) -> list[Lent]:
-    """Put the zone's links into its network `namespace` (a descriptor). One that cannot be had is left out."""
+def lend(zone: str, uuid: str, zone_config: ZoneConfig, namespace: int, messages: list[str]) -> list[Lent]:
+    """Move the zone's links into its network `namespace`, a descriptor. Links that are not available are skipped."""
     present = objects.links()
-    lent = []
-    for one in [*own.all_of("net"), *own.all_of("anet")]:
-        addresses = [address for address in one.get("allowed-address").split(",") if address]
-        if one.get("configure-allowed-address") == "false":
+    zone_links = []
+    for resource in [*zone_config.all_of("net"), *zone_config.all_of("anet")]:
+        addresses = [address for address in resource.get("allowed-address").split(",") if address]
+        if resource.get("configure-allowed-address") == "false":
             addresses = []
-        if one.get("defrouter"):
-            say.append(f"sunlab: defrouter {one.get('defrouter')}: not modelled in this lab")
-        found = _net(one, present, say) if one.kind == "net" else _anet(zone, uuid, one, present, say)
-        if found is not None:
-            link, inside, outside = found
+        if resource.get("defrouter"):
+            messages.append(f"sunlab: defrouter {resource.get('defrouter')}: not modelled in this lab")
+        result = (
+            _net(resource, present, messages)
+            if resource.kind == "net"
+            else _anet(zone, uuid, resource, present, messages)
+        )
+        if result is not None:
+            link, inside, outside = result
             if outside:
                 loans.lend(zone, link)
             move(link, inside, namespace)
-            lent.append(Lent(inside, outside, addresses))
-    return lent
+            zone_links.append(Lent(inside, outside, addresses))
+    return zone_links
 
 
-def _net(one: Resource, present: dict[str, netlink.Link], say: list[str]) -> tuple[netlink.Link, str, str] | None:
-    name = one.get("physical")
+def _net(
+    resource: Resource, present: dict[str, netlink.Link], messages: list[str]
+) -> tuple[netlink.Link, str, str] | None:
+    name = resource.get("physical")
     if name not in present:
-        say.append(f"WARNING: unable to find datalink '{name}'")
+        messages.append(f"WARNING: unable to find datalink '{name}'")
         return None
     return present[name], name, name
 
 
 def _anet(
-    zone: str, uuid: str, one: Resource, present: dict[str, netlink.Link], say: list[str]
+    zone: str, uuid: str, resource: Resource, present: dict[str, netlink.Link], messages: list[str]
 ) -> tuple[netlink.Link, str, str] | None:
-    wanted = one.get("lower-link")
-    inside = one.get("linkname")
+    wanted = resource.get("lower-link")
+    inside = resource.get("linkname")
     lower = "net0" if wanted in ("", "auto") else wanted
     if lower not in present:
-        say.append(f"WARNING: anet {inside}: lower-link {lower} does not exist")
+        messages.append(f"WARNING: anet {inside}: lower-link {lower} does not exist")
         return None
-    name = f"z{abs(hash_of(zone + inside)) % 10**8}"  # in the node only until it is moved
-    add_vnic(name, present[lower].index, mac_of(one, uuid, inside))
+    name = f"z{abs(hash_of(zone + inside)) % 10**8}"  # A temporary name, until the link is moved.
+    add_vnic(name, present[lower].index, mac_of(resource, uuid, inside))
     return objects.links()[name], inside, ""
 
 
@@ -130,9 +147,9 @@ def hash_of(text: str) -> int:
     return zlib.crc32(text.encode())
 
 
-def mac_of(one: Resource, uuid: str, inside: str) -> bytes:
-    """Its own one where it is configured; else one that stays the same for this zone, wherever it runs."""
-    given = one.get("mac-address")
+def mac_of(resource: Resource, uuid: str, inside: str) -> bytes:
+    """Return the configured MAC address, or else a derived one that is the same on every node."""
+    given = resource.get("mac-address")
     if given.count(":") == 5:
         return bytes(int(part, 16) for part in given.split(":"))
     seed = hash_of(uuid + inside)
@@ -140,8 +157,8 @@ def mac_of(one: Resource, uuid: str, inside: str) -> bytes:
 
 
 def add_vnic(name: str, over: int, mac: bytes) -> None:
-    """As netlink.add_macvlan, with a MAC address. Raises KernelRefused."""
-    about = netlink.attribute(netlink.KIND, b"macvlan") + netlink.attribute(
+    """Create a VNIC as `netlink.add_macvlan` does, but with a given MAC address. Raises KernelRefused."""
+    link_info = netlink.attribute(netlink.KIND, b"macvlan") + netlink.attribute(
         netlink.KIND_DATA, netlink.attribute(netlink.MACVLAN_MODE, pack("I", netlink.MACVLAN_BRIDGE))
     )
     netlink._ask(
@@ -151,12 +168,12 @@ def add_vnic(name: str, over: int, mac: bytes) -> None:
         + netlink.attribute(netlink.IFLA_IFNAME, name.encode() + b"\0")
         + netlink.attribute(netlink.IFLA_LINK, pack("I", over))
         + netlink.attribute(netlink.IFLA_ADDRESS, mac)
-        + netlink.attribute(netlink.IFLA_LINKINFO, about),
+        + netlink.attribute(netlink.IFLA_LINKINFO, link_info),
     )
 
 
 def move(link: netlink.Link, name: str, namespace: int) -> None:
-    """Into another network namespace, under that name there. Raises KernelRefused."""
+    """Move a link into another network namespace, and give it `name` there. Raises KernelRefused."""
     netlink._ask(
         netlink.NEWLINK,
         netlink.ACK,
@@ -166,20 +183,26 @@ def move(link: netlink.Link, name: str, namespace: int) -> None:
     )
 
 
-def settle(lent: list[Lent]) -> None:
-    """In the zone's namespace, before its init: loopback and links up, the allowed addresses up and announced."""
+def settle(zone_links: list[Lent]) -> None:
+    """Bring up the loopback and the zone's links, then add and announce the allowed addresses.
+
+    This runs in the zone's namespace, before its init.
+    """
     present = objects.links()
     netlink.set_up(present["lo0"].index, True)
-    for one in lent:
-        netlink.set_up(present[one.inside].index, True)
-        for address in one.addresses:
-            objects.bring_up(present[one.inside], *split(address))
-            os.wait()  # for who closes the announcing socket: a guest's init reaps nobody
+    for link in zone_links:
+        netlink.set_up(present[link.inside].index, True)
+        for address in link.addresses:
+            objects.bring_up(present[link.inside], *split(address))
+            os.wait()  # Reap the child that closes the announcement socket. A guest's init would not.
 
 
-def give_back(lent: list[Lent], namespace: int) -> None:
-    """After the zone's last process: its own links go, the node's come home. In a child, for it must enter there."""
-    if not lent:
+def give_back(zone_links: list[Lent], namespace: int) -> None:
+    """Delete the zone's VNICs and return its other links to the node, after the zone's last process has exited.
+
+    A child process does the work, because it must enter the zone's namespace.
+    """
+    if not zone_links:
         return
     home = os.open("/proc/self/ns/net", os.O_RDONLY)
     child = os.fork()
@@ -188,11 +211,11 @@ def give_back(lent: list[Lent], namespace: int) -> None:
         try:
             birth.join(namespace, birth.NEWNET)
             present = objects.links()
-            for one in lent:
-                if one.inside in present and one.outside:
-                    move(present[one.inside], one.outside, home)
-                elif one.inside in present:
-                    netlink.delete_link(present[one.inside].index)
+            for link in zone_links:
+                if link.inside in present and link.outside:
+                    move(present[link.inside], link.outside, home)
+                elif link.inside in present:
+                    netlink.delete_link(present[link.inside].index)
             status = 0
         finally:
             os._exit(status)

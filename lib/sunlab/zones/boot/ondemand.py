@@ -1,7 +1,7 @@
-"""The VNICs that OmniOS's brands make for a `net` with `global-nic` (omniosorg/pkg5, src/brand/shared/vnic.ksh).
+"""The VNICs that OmniOS's brands create for a `net` with `global-nic` (omniosorg/pkg5, src/brand/shared/vnic.ksh).
 
-They are made before the zone is ready and deleted after it has halted. They are persistent, so a host that crashes
-with the zone has them again after its boot.
+They are created before the zone is ready and deleted after it has halted. They are persistent, so a host that crashes
+while the zone runs still has them after its next boot.
 """
 
 from __future__ import annotations
@@ -14,12 +14,15 @@ from sunlab.zones.config import Resource, ZoneConfig
 DLADM = "/usr/sbin/dladm"
 
 
-def nets(own: ZoneConfig) -> list[Resource]:
-    return [net for net in own.all_of("net") if net.get("global-nic") and not net.get("address")]
+def nets(zone_config: ZoneConfig) -> list[Resource]:
+    return [net for net in zone_config.all_of("net") if net.get("global-nic") and not net.get("address")]
 
 
 def lower_link(net: Resource) -> str:
-    """`auto` is the interface of the route to the allowed address. Raises OSError."""
+    """Return the link under the VNIC. For `auto`, this is the interface of the route to the allowed address.
+
+    Raises OSError.
+    """
     if net.get("global-nic") != "auto":
         return net.get("global-nic")
     if not net.get("allowed-address"):
@@ -30,24 +33,27 @@ def lower_link(net: Resource) -> str:
     return route.interface
 
 
-def create(zone: str, own: ZoneConfig) -> None:
-    """A VNIC that exists is used as it is. A random MAC address is saved in the configuration. Raises OSError."""
-    for net in nets(own):
+def create(zone: str, zone_config: ZoneConfig) -> None:
+    """Create the VNICs that do not exist yet.
+
+    A random MAC address is saved in the zone's configuration. Raises OSError.
+    """
+    for net in nets(zone_config):
         name = net.get("physical")
         over = lower_link(net)
         if run([DLADM, "show-vnic", name])[0] == 0:
             continue
         mac = ["-m", net.get("mac-addr")] if net.get("mac-addr") else []
         vlan = ["-v", net.get("vlan-id")] if net.get("vlan-id") not in ("", "0") else []
-        status, said = run([DLADM, "create-vnic", "-l", over, *mac, *vlan, name])
+        status, output = run([DLADM, "create-vnic", "-l", over, *mac, *vlan, name])
         if status:
-            raise OSError(f"{said}ERROR: Could not create VNIC {name}/{over}")
+            raise OSError(f"{output}ERROR: Could not create VNIC {name}/{over}")
         if not mac:
             net.pairs["mac-addr"] = run([DLADM, "show-vnic", "-p", "-o", "macaddress", name])[1].strip()
-            config.save(zone, own)
+            config.save(zone, zone_config)
 
 
-def delete(own: ZoneConfig) -> None:
-    """One that cannot be deleted fails no halt."""
-    for net in nets(own):
+def delete(zone_config: ZoneConfig) -> None:
+    """Delete the VNICs. Errors are ignored, so that they do not fail the halt."""
+    for net in nets(zone_config):
         run([DLADM, "delete-vnic", net.get("physical")])

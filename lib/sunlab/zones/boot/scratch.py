@@ -1,4 +1,4 @@
-"""`zoneadm mount`: the zone's file systems below ZONEPATH/lu/a, with nothing running in them (Z_MNT_UPDATE)."""
+"""`zoneadm mount`: mounts a zone's file systems under ZONEPATH/lu/a without starting any process (Z_MNT_UPDATE)."""
 
 from __future__ import annotations
 
@@ -12,24 +12,24 @@ def place(zonepath: str) -> str:
     return f"{zonepath}/lu/a"
 
 
-def mount(zonepath: str, own: ZoneConfig) -> None:
-    """Raises OSError."""
+def mount(zonepath: str, zone_config: ZoneConfig) -> None:
+    """Mount the zone's root and its `fs` resources. Raises OSError."""
     top = place(zonepath)
     os.makedirs(top, mode=0o755, exist_ok=True)
     linux.mount(f"{zonepath}/root", top, flags=linux.MS_BIND)
-    for one in own.all_of("fs"):
-        below = f"{top}{one.get('dir')}"
-        os.makedirs(below, exist_ok=True)
-        linux.mount(one.get("special"), below, flags=linux.MS_BIND)
+    for resource in zone_config.all_of("fs"):
+        target = f"{top}{resource.get('dir')}"
+        os.makedirs(target, exist_ok=True)
+        linux.mount(resource.get("special"), target, flags=linux.MS_BIND)
 
 
 def unmount(zonepath: str) -> None:
-    """Raises OSError when somebody uses it."""
+    """Unmount the zone's file systems. Raises OSError if one is in use."""
     top = place(zonepath)
     with open("/proc/self/mounts") as file:
         points = [line.split(" ")[1].replace("\\040", " ") for line in file]
-    for point in reversed([one for one in points if one == top or one.startswith(f"{top}/")]):
+    for point in reversed([path for path in points if path == top or path.startswith(f"{top}/")]):
         linux.umount(point)
-    for folder in (top, os.path.dirname(top)):
-        if os.path.isdir(folder):
-            os.rmdir(folder)
+    for directory in (top, os.path.dirname(top)):
+        if os.path.isdir(directory):
+            os.rmdir(directory)

@@ -1,1 +1,1 @@
-"""zonecfg(8): its language, checks and output."""
+"""zonecfg(8): its command language, validation and output."""

@@ -1,4 +1,4 @@
-"""May a zone's property have this value, and is a resource complete? Pure; sentences of zonecfg.c."""
+"""Validates the properties and resources of a zone's configuration. The messages are those of zonecfg.c."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from sunlab.platform import here
 from sunlab.zones import schema
 from sunlab.zones.config import Resource, ZoneConfig
 
-#: Brands that the system has and the lab does not.
+#: Brands that real systems have and the lab does not model.
 ELSEWHERE = (
     "solaris-kz",
     "solaris10",
@@ -26,11 +26,11 @@ OUTSIDE = "sunlab: {}: not modelled in this lab"
 
 
 def scalar(name: str, value: str) -> str | None:
-    """The first objection to a property's value, or None."""
+    """Return the first error in the value of a global property, or None."""
     if name == "zonepath":
         return zonepath(value)
     if name in schema.CHOICES and value not in schema.CHOICES[name]:
-        choices = " or ".join(f"'{one}'" for one in schema.CHOICES[name])
+        choices = " or ".join(f"'{choice}'" for choice in schema.CHOICES[name])
         return f"{name} value must be {choices}."
     if name == "pool" and value.startswith("SUNW"):
         return "pool names starting with SUNW are reserved."
@@ -59,11 +59,15 @@ def zonepath(value: str) -> str | None:
 
 
 def address(value: str, host: bool = False) -> str | None:
-    """ADDRESS[/PREFIX] or a host name (validate_net_address_syntax); several, with commas, in an allowed-address."""
+    """Return the error in ADDRESS[/PREFIX] or a host name, or None (validate_net_address_syntax)."""
     from _socket import AF_INET, AF_INET6, inet_pton
 
     plain, slash, prefix = value.partition("/")
-    bits = int(prefix) if prefix.isdigit() else -1 if slash else 0
+    bits = 0
+    if prefix.isdigit():
+        bits = int(prefix)
+    elif slash:
+        bits = -1
     for family, name, longest in ((AF_INET6, "IPv6", 128), (AF_INET, "IPv4", 32)):
         try:
             inet_pton(family, plain)
@@ -78,10 +82,10 @@ def address(value: str, host: bool = False) -> str | None:
 
 
 def inner(kind: str, name: str, value: str) -> str | None:
-    """The first objection to the value of a resource's property."""
+    """Return the first error in the value of a resource's property, or None."""
     if kind in ("net", "anet") and name in ("address", "allowed-address", "defrouter"):
         each = value.split(",") if name != "address" else [value]
-        return next((wrong for wrong in (address(one, name == "defrouter") for one in each) if wrong), None)
+        return next((error for error in (address(item, name == "defrouter") for item in each) if error), None)
     if (kind, name) in (("net", "physical"), ("anet", "linkname")) and not link_name(value):
         return f"{value}: invalid physical interface name"
     if (kind, name) == ("fs", "type") and (not value or "/" in value or value in (".", "..")):
@@ -113,7 +117,7 @@ def link_name(value: str) -> bool:
 
 
 def cap(name: str, value: str) -> tuple[int, str | None]:
-    """A memory cap in bytes, or what is wrong with it."""
+    """Parse a memory cap. Return its size in bytes, and an error or None."""
     size = schema.in_bytes(value)
     least = {"physical": 1 << 20, "swap": 50 << 20}.get(name, 0)
     if size is None:
@@ -124,15 +128,15 @@ def cap(name: str, value: str) -> tuple[int, str | None]:
     return size, None
 
 
-def attr(one: Resource) -> list[str]:
-    name = one.get("name")
-    kind = one.get("type")
-    value = one.get("value")
-    wrong = []
+def attr(resource: Resource) -> list[str]:
+    name = resource.get("name")
+    kind = resource.get("type")
+    value = resource.get("value")
+    errors = []
     if not name[:1].isalnum():
-        wrong.append(f"Invalid attr name {name}: must start with an alpha-numeric character.")
+        errors.append(f"Invalid attr name {name}: must start with an alpha-numeric character.")
     elif not name.replace("-", "a").replace(".", "a").isalnum():
-        wrong.append(f"Invalid attr name {name}: can only contain alpha-numeric characters, plus '-' and '.'.")
+        errors.append(f"Invalid attr name {name}: can only contain alpha-numeric characters, plus '-' and '.'.")
     fits = {
         "boolean": value in ("true", "false"),
         "int": value.removeprefix("-").isdigit(),
@@ -140,69 +144,72 @@ def attr(one: Resource) -> list[str]:
         "string": True,
     }
     if kind not in fits:
-        wrong.append(f"invalid attr type '{kind}'")
+        errors.append(f"invalid attr type '{kind}'")
     elif not fits[kind]:
-        wrong.append(f"invalid attr value for type={kind}")
-    return wrong
+        errors.append(f"invalid attr value for type={kind}")
+    return errors
 
 
 def rctl_value(value: str) -> list[str]:
-    found = schema.parts(value)
-    wrong = [f"{name} not specified" for name in ("priv", "limit", "action") if not found.get(name)]
-    if not wrong and (
-        found["priv"] not in ("basic", "privileged", "system")
-        or not found["limit"].isdigit()
-        or found["action"].partition("=")[0] not in ("none", "deny", "signal")
+    fields = schema.parts(value)
+    errors = [f"{name} not specified" for name in ("priv", "limit", "action") if not fields.get(name)]
+    if not errors and (
+        fields["priv"] not in ("basic", "privileged", "system")
+        or not fields["limit"].isdigit()
+        or fields["action"].partition("=")[0] not in ("none", "deny", "signal")
     ):
-        wrong.append("Invalid rctl value specification")
-    return wrong
+        errors.append("Invalid rctl value specification")
+    return errors
 
 
-def complete(one: Resource) -> list[str]:
-    """What stands against the end of this resource."""
-    kind = schema.kinds()[one.kind]
-    wrong = [f"{name} not specified" for name in kind.required if not one.get(name)]
-    if one.kind == "attr" and not wrong:
-        wrong += attr(one)
-    if one.kind == "fs":
-        wrong += [
-            f"{name} {one.get(name)} is not an absolute path."
+def complete(resource: Resource) -> list[str]:
+    """Return the errors that prevent `end` for this resource."""
+    kind = schema.kinds()[resource.kind]
+    errors = [f"{name} not specified" for name in kind.required if not resource.get(name)]
+    if resource.kind == "attr" and not errors:
+        errors += attr(resource)
+    if resource.kind == "fs":
+        errors += [
+            f"{name} {resource.get(name)} is not an absolute path."
             for name in ("dir", "raw")
-            if one.get(name) and not one.get(name).startswith("/")
+            if resource.get(name) and not resource.get(name).startswith("/")
         ]
-    if one.kind == "rctl" and not one.values:
-        wrong.append("no value specified")
-    return wrong
+    if resource.kind == "rctl" and not resource.values:
+        errors.append("no value specified")
+    return errors
 
 
 def zone(name: str, config: ZoneConfig) -> tuple[list[str], str]:
-    """What `verify` says about the whole, and the sentence that it ends with; ([], "") when all is well."""
-    wrong: list[str] = []
-    last = ""
+    """Return the errors that `verify` reports for the whole zone, and its closing message.
+
+    A valid zone gives ([], "").
+    """
+    errors: list[str] = []
+    summary = ""
     if not config.get("zonepath"):
-        wrong = ["zonepath cannot be empty."]
-        last = "Required resource missing"
+        errors = ["zonepath cannot be empty."]
+        summary = "Required resource missing"
     if config.get("brand") not in here().brands:
-        return [*wrong, f"{name}: unknown brand."], "Invalid document"
+        return [*errors, f"{name}: unknown brand."], "Invalid document"
     exclusive = config.get("ip-type") == "exclusive"
     for net in config.all_of("net"):
         if exclusive and net.get("address"):
-            wrong.append("net: address cannot be specified for an exclusive IP type")
+            errors.append("net: address cannot be specified for an exclusive IP type")
         elif not exclusive and not net.get("address"):
-            wrong.append("net: address not specified")
+            errors.append("net: address not specified")
         elif not exclusive and net.get("allowed-address"):
-            wrong.append("net: allowed-address cannot be specified for a shared IP type")
+            errors.append("net: allowed-address cannot be specified for a shared IP type")
         elif exclusive and net.get("defrouter") and not net.get("allowed-address"):
-            wrong.append(
+            errors.append(
                 f"net: defrouter for {net.get('physical')} cannot be specified without allowed-address for an "
                 "exclusive IP type"
             )
     if config.all_of("anet") and not exclusive:
-        wrong.append("anet: cannot be specified for a shared IP type")
-    if wrong and not last:
-        last = "Required property missing" if wrong[0].endswith("address not specified") else "Invalid argument"
+        errors.append("anet: cannot be specified for a shared IP type")
+    if errors and not summary:
+        summary = "Required property missing" if errors[0].endswith("address not specified") else "Invalid argument"
     if config.all_of("dedicated-cpu"):
         clash = [control for control in ("zone.cpu-shares", "zone.cpu-cap") if config.control(control)]
-        wrong += [f"rctl {control} and dedicated-cpu are incompatible." for control in clash]
-        last = last or ("Incompatible settings" if clash else "")
-    return wrong, last
+        errors += [f"rctl {control} and dedicated-cpu are incompatible." for control in clash]
+        summary = summary or ("Incompatible settings" if clash else "")
+    return errors, summary

@@ -1,6 +1,6 @@
-"""Changing a configuration within one run of zonecfg(8): its properties, and the resource that is being edited.
+"""The subcommands of zonecfg(8) that change properties and resources.
 
-Which mistakes make the command exit 1 and which do not: zonecfg.c.
+zonecfg.c determines which errors make the command exit with status 1.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ NO_ZONE = "No such zone configured"
 
 
 class Wrong(Exception):
-    """These lines are said; `counts`: and zonecfg exits 1 in the end."""
+    """zonecfg prints these lines. If `counts` is true, it also exits with status 1 at the end."""
 
     def __init__(self, *lines: str, counts: bool = True) -> None:
         super().__init__("\n".join(lines))
@@ -26,21 +26,24 @@ class Wrong(Exception):
 
 
 class Leave(Exception):
-    """zonecfg says this and exits 1 at once; nothing more is saved."""
+    """zonecfg prints this message and exits with status 1 at once, without saving."""
 
 
 class Editing:
-    """`prompt`: may ask whoever sits at the terminal. `interactive`: takes commands from there."""
+    """A zone's configuration while it is being edited.
 
-    def __init__(self, zone: str, own: ZoneConfig | None, prompt: bool, interactive: bool) -> None:
+    `prompt` allows questions on the terminal. `interactive` means that the subcommands are read from the terminal.
+    """
+
+    def __init__(self, zone: str, zone_config: ZoneConfig | None, prompt: bool, interactive: bool) -> None:
         self.zone = zone
         self.saved_as = zone
         self.prompt = prompt
         self.interactive = interactive
-        self.config = own
+        self.config = zone_config
         self.changed = False
-        self.scope: Resource | None = None  # being added or changed
-        self.old: Resource | None = None  # what is selected; None while adding
+        self.scope: Resource | None = None  # the resource that is being added or changed
+        self.old: Resource | None = None  # the original of the selected resource; None while adding
 
     def need(self) -> ZoneConfig:
         if self.config is None:
@@ -71,30 +74,30 @@ class Editing:
 
     # --- properties
 
-    def do_set(self, said: Statement) -> None:
+    def do_set(self, statement: Statement) -> None:
         if self.scope is not None:
-            self.set_inner(self.scope, said)
+            self.set_inner(self.scope, statement)
             return
-        if said.value is None or said.value.shape != "simple":
+        if statement.value is None or statement.value.shape != "simple":
             raise Wrong("A simple value was expected here.")
-        value = said.value.items[0]
-        if said.name == "zonename":
+        value = statement.value.items[0]
+        if statement.name == "zonename":
             self.rename(value)
-        elif said.name in schema.ALIASES:
-            self.set_control(schema.ALIASES[said.name], said.name, value)
-        elif said.name in schema.scalars():
-            self.set_scalar(said.name, value)
+        elif statement.name in schema.ALIASES:
+            self.set_control(schema.ALIASES[statement.name], statement.name, value)
+        elif statement.name in schema.scalars():
+            self.set_scalar(statement.name, value)
         else:
             raise Wrong("Cannot set a resource-specific property from the global scope.")
 
     def set_scalar(self, name: str, value: str) -> None:
-        own = self.need()
+        zone_config = self.need()
         if name in ("zonepath", "brand") and self.installed():
             raise Wrong(f"Zone {self.zone} already installed; set {name} not allowed.", counts=False)
-        objection = checks.scalar(name, value)
-        if objection:
-            raise Wrong(objection)
-        own.scalars[name] = value
+        error = checks.scalar(name, value)
+        if error:
+            raise Wrong(error)
+        zone_config.scalars[name] = value
         self.changed = True
 
     def rename(self, name: str) -> None:
@@ -111,47 +114,50 @@ class Editing:
             self.saved_as = name
 
     def set_control(self, control: str, name: str, value: str) -> None:
-        own = self.need()
-        size = schema.in_bytes(value) if control == "zone.max-shm-memory" else int(value) if value.isdigit() else None
+        zone_config = self.need()
+        if control == "zone.max-shm-memory":
+            size = schema.in_bytes(value)
+        else:
+            size = int(value) if value.isdigit() else None
         if size is None or size < schema.LOWEST.get(control, 0):
             raise Wrong(f"{name} property is out of range.")
-        self.put_control(own, control, size)
+        self.put_control(zone_config, control, size)
 
-    def put_control(self, own: ZoneConfig, control: str, size: int) -> None:
+    def put_control(self, zone_config: ZoneConfig, control: str, size: int) -> None:
         action = "none" if control == "zone.cpu-shares" else "deny"
-        found = own.control(control)
-        if found is None:
-            found = Resource("rctl", {"name": control})
-            own.resources.append(found)
-        found.values = [f"(priv=privileged,limit={size},action={action})"]
+        matching = zone_config.control(control)
+        if matching is None:
+            matching = Resource("rctl", {"name": control})
+            zone_config.resources.append(matching)
+        matching.values = [f"(priv=privileged,limit={size},action={action})"]
         self.changed = True
 
-    def set_inner(self, one: Resource, said: Statement) -> None:
-        kind = schema.kinds()[one.kind]
-        assert said.value is not None
-        if said.name == kind.many:
-            one.values = []
-            self.add_values(one, said)
+    def set_inner(self, resource: Resource, statement: Statement) -> None:
+        kind = schema.kinds()[resource.kind]
+        assert statement.value is not None
+        if statement.name == kind.many:
+            resource.values = []
+            self.add_values(resource, statement)
             return
-        if said.name not in kind.properties:
-            raise Wrong(f"{said.name}: No such property type")
-        if said.value.shape != "simple" and said.name != "allowed-address":
+        if statement.name not in kind.properties:
+            raise Wrong(f"{statement.name}: No such property type")
+        if statement.value.shape != "simple" and statement.name != "allowed-address":
             raise Wrong("A simple value was expected here.")
-        value = ",".join(said.value.items)
-        objection = checks.inner(one.kind, said.name, value)
-        if objection:
-            raise Wrong(objection)
-        if one.kind == "capped-memory":
-            value = self.set_cap(said.name, value)
-        elif one.kind == "capped-cpu":
+        value = ",".join(statement.value.items)
+        error = checks.inner(resource.kind, statement.name, value)
+        if error:
+            raise Wrong(error)
+        if resource.kind == "capped-memory":
+            value = self.set_cap(statement.name, value)
+        elif resource.kind == "capped-cpu":
             value = self.set_cpu(value)
         if value:
-            one.pairs[said.name] = value
+            resource.pairs[statement.name] = value
 
     def set_cap(self, name: str, value: str) -> str:
-        size, objection = checks.cap(name, value)
-        if objection:
-            raise Wrong(objection)
+        size, error = checks.cap(name, value)
+        if error:
+            raise Wrong(error)
         if name == "physical":
             return str(size)
         self.put_control(self.need(), schema.INNER_ALIASES["capped-memory", name], size)
@@ -167,168 +173,182 @@ class Editing:
         self.put_control(self.need(), "zone.cpu-cap", share)
         return ""
 
-    def add_values(self, one: Resource, said: Statement) -> None:
-        assert said.value is not None
-        for value in said.value.items:
-            if one.kind == "rctl":
-                if said.value.shape == "simple":
+    def add_values(self, resource: Resource, statement: Statement) -> None:
+        assert statement.value is not None
+        for value in statement.value.items:
+            if resource.kind == "rctl":
+                if statement.value.shape == "simple":
                     raise Wrong("A complex or list value was expected here.")
-                wrong = checks.rctl_value(value)
-                if wrong:
-                    raise Wrong(*wrong, counts=False)
-            one.values.append(value)
+                errors = checks.rctl_value(value)
+                if errors:
+                    raise Wrong(*errors, counts=False)
+            resource.values.append(value)
 
-    def do_clear(self, said: Statement) -> None:
-        own = self.need()
-        name = said.name
+    def do_clear(self, statement: Statement) -> None:
+        zone_config = self.need()
+        name = statement.name
         if self.scope is not None:
-            self.clear_inner(self.scope, own, name)
+            self.clear_inner(self.scope, zone_config, name)
         elif name in ("zonename", "zonepath", "brand"):
             raise Wrong(f"{name}: Clearing this property is not allowed")
         elif name in schema.ALIASES:
-            self.drop_control(own, schema.ALIASES[name], name)
+            self.drop_control(zone_config, schema.ALIASES[name], name)
         elif name in schema.scalars():
-            own.scalars[name] = schema.defaults().get(name, "")
+            zone_config.scalars[name] = schema.defaults().get(name, "")
         else:
             raise Wrong(f"{name}: No such property type")
         self.changed = True
 
-    def clear_inner(self, one: Resource, own: ZoneConfig, name: str) -> None:
-        control = schema.INNER_ALIASES.get((one.kind, name))
+    def clear_inner(self, resource: Resource, zone_config: ZoneConfig, name: str) -> None:
+        control = schema.INNER_ALIASES.get((resource.kind, name))
         if control:
-            self.drop_control(own, control, name)
-        elif name in schema.kinds()[one.kind].required or name not in schema.kinds()[one.kind].properties:
+            self.drop_control(zone_config, control, name)
+        elif name in schema.kinds()[resource.kind].required or name not in schema.kinds()[resource.kind].properties:
             raise Wrong(f"{name}: Clearing this property is not allowed")
-        one.pairs.pop(name, None)
+        resource.pairs.pop(name, None)
 
-    def drop_control(self, own: ZoneConfig, control: str, name: str) -> None:
-        found = own.control(control)
-        if found is None:
+    def drop_control(self, zone_config: ZoneConfig, control: str, name: str) -> None:
+        matching = zone_config.control(control)
+        if matching is None:
             raise Wrong(f"clear {name}: No such entry")
-        own.resources.remove(found)
+        zone_config.resources.remove(matching)
 
     # --- resources
 
-    def do_add(self, said: Statement) -> None:
-        own = self.need()
+    def do_add(self, statement: Statement) -> None:
+        zone_config = self.need()
         if self.scope is not None:
-            if said.value is None or said.name != schema.kinds()[self.scope.kind].many:
-                raise Wrong(f"{said.name}: No such property type")
-            self.add_values(self.scope, said)
+            if statement.value is None or statement.name != schema.kinds()[self.scope.kind].many:
+                raise Wrong(f"{statement.name}: No such property type")
+            self.add_values(self.scope, statement)
             return
-        if said.value is not None:
+        if statement.value is not None:
             raise SyntaxWrong("", "add")
-        if schema.kinds()[said.name].single and self.single(own, said.name):
-            also = " or a related resource control" if said.name == "capped-memory" else ""
-            raise Wrong(f"The {said.name} resource{also} already exists.", counts=False)
-        self.scope = Resource(said.name, schema.ANET_DEFAULTS if said.name == "anet" else {})
+        if schema.kinds()[statement.name].single and self.single(zone_config, statement.name):
+            also = " or a related resource control" if statement.name == "capped-memory" else ""
+            raise Wrong(f"The {statement.name} resource{also} already exists.", counts=False)
+        self.scope = Resource(statement.name, schema.ANET_DEFAULTS if statement.name == "anet" else {})
         self.old = None
 
-    def single(self, own: ZoneConfig, kind: str) -> bool:
-        """Is there one already, or a resource control that is a part of it?"""
-        return bool(own.all_of(kind)) or any(
-            own.control(control) for (one, _), control in schema.INNER_ALIASES.items() if one == kind
+    def single(self, zone_config: ZoneConfig, kind: str) -> bool:
+        """Return whether the zone already has a resource of this kind, or a resource control that is part of one."""
+        return bool(zone_config.all_of(kind)) or any(
+            zone_config.control(control)
+            for (owner_kind, _), control in schema.INNER_ALIASES.items()
+            if owner_kind == kind
         )
 
-    def chosen(self, own: ZoneConfig, said: Statement) -> list[Resource]:
-        found = own.all_of(said.name)
-        if "" in said.pairs:
-            return found[int(said.pairs[""]) :][:1]
-        return [one for one in found if one.same_as(said.pairs)]
+    def chosen(self, zone_config: ZoneConfig, statement: Statement) -> list[Resource]:
+        matching = zone_config.all_of(statement.name)
+        if "" in statement.pairs:
+            return matching[int(statement.pairs[""]) :][:1]
+        return [resource for resource in matching if resource.same_as(statement.pairs)]
 
-    def do_select(self, said: Statement) -> None:
+    def do_select(self, statement: Statement) -> None:
         if self.scope is not None:
             raise Wrong("The select command only makes sense in the global scope.")
-        own = self.need()
-        if said.name in schema.kinds() and schema.kinds()[said.name].single and self.single(own, said.name):
-            found = own.all_of(said.name) or [Resource(said.name)]
-        elif not said.pairs and not (here().anet and len(own.all_of(said.name)) == 1):
+        zone_config = self.need()
+        if (
+            statement.name in schema.kinds()
+            and schema.kinds()[statement.name].single
+            and self.single(zone_config, statement.name)
+        ):
+            matching = zone_config.all_of(statement.name) or [Resource(statement.name)]
+        elif not statement.pairs and not (here().anet and len(zone_config.all_of(statement.name)) == 1):
             raise SyntaxWrong("", "select")
         else:
-            found = self.chosen(own, said)
-        if not found:
-            raise Wrong(f"select {said.name}: No such resource with that id")
-        if len(found) > 1:
-            raise Wrong(f"select {said.name}: Insufficient specification")
-        self.old = found[0]
-        self.scope = found[0].copy()
+            matching = self.chosen(zone_config, statement)
+        if not matching:
+            raise Wrong(f"select {statement.name}: No such resource with that id")
+        if len(matching) > 1:
+            raise Wrong(f"select {statement.name}: Insufficient specification")
+        self.old = matching[0]
+        self.scope = matching[0].copy()
 
-    def do_remove(self, said: Statement) -> None:
-        own = self.need()
+    def do_remove(self, statement: Statement) -> None:
+        zone_config = self.need()
         if self.scope is not None:
-            self.remove_value(self.scope, said)
+            self.remove_value(self.scope, statement)
             return
-        if said.value is not None:
+        if statement.value is not None:
             raise SyntaxWrong("", "remove")
-        found = self.chosen(own, said)
-        if schema.kinds()[said.name].single:
-            found += [
-                one
-                for one in own.all_of("rctl")
-                if (said.name, one.get("name"))
+        matching = self.chosen(zone_config, statement)
+        if schema.kinds()[statement.name].single:
+            matching += [
+                resource
+                for resource in zone_config.all_of("rctl")
+                if (statement.name, resource.get("name"))
                 in [(kind, control) for (kind, _), control in schema.INNER_ALIASES.items()]
             ]
-        if not found:
-            raise Wrong(f"remove {said.name}: No such {'resource with that id' if said.pairs else 'entry'}")
-        if len(found) > 1 and "-F" not in said.options and not schema.kinds()[said.name].single:
-            if said.pairs:
-                raise Wrong(f"remove {said.name}: Insufficient specification")
+        if not matching:
+            raise Wrong(f"remove {statement.name}: No such {'resource with that id' if statement.pairs else 'entry'}")
+        if len(matching) > 1 and "-F" not in statement.options and not schema.kinds()[statement.name].single:
+            if statement.pairs:
+                raise Wrong(f"remove {statement.name}: Insufficient specification")
             if not self.interactive:
                 raise Wrong(
                     "There are multiple instances of this resource.  Either qualify the resource to\n"
                     "remove a single instance or use the -F option to remove all instances."
                 )
-            if not self.ask(f"Are you sure you want to remove ALL '{said.name}' resources", "Resource"):
+            if not self.ask(f"Are you sure you want to remove ALL '{statement.name}' resources", "Resource"):
                 return
-        own.resources = [one for one in own.resources if one not in found]
+        zone_config.resources = [resource for resource in zone_config.resources if resource not in matching]
         self.changed = True
 
-    def remove_value(self, one: Resource, said: Statement) -> None:
-        if said.value is None or said.name != schema.kinds()[one.kind].many:
-            raise Wrong(f"{said.name}: No such property type")
-        for value in said.value.items:
-            if value not in one.values:
-                raise Wrong(f"{said.name}: No such property with that id")
-            one.values.remove(value)
+    def remove_value(self, resource: Resource, statement: Statement) -> None:
+        if statement.value is None or statement.name != schema.kinds()[resource.kind].many:
+            raise Wrong(f"{statement.name}: No such property type")
+        for value in statement.value.items:
+            if value not in resource.values:
+                raise Wrong(f"{statement.name}: No such property with that id")
+            resource.values.remove(value)
 
-    def do_cancel(self, said: Statement) -> None:
+    def do_cancel(self, statement: Statement) -> None:
         if self.scope is None:
             raise Wrong("The cancel command only makes sense in the resource scope.")
         self.scope = self.old = None
 
-    def do_end(self, said: Statement) -> None:
+    def do_end(self, statement: Statement) -> None:
         if self.scope is None:
             raise Wrong("The end command only makes sense in the resource scope.")
-        own = self.need()
-        one = self.scope
-        wrong = checks.complete(one)
-        if one.kind in ("capped-memory", "capped-cpu") and not one.pairs and not self.single(own, one.kind):
-            wrong.append(
+        zone_config = self.need()
+        resource = self.scope
+        errors = checks.complete(resource)
+        if (
+            resource.kind in ("capped-memory", "capped-cpu")
+            and not resource.pairs
+            and not self.single(zone_config, resource.kind)
+        ):
+            errors.append(
                 "ncpus not specified"
-                if one.kind == "capped-cpu"
+                if resource.kind == "capped-cpu"
                 else "No property was specified.  One of physical, swap or locked is required."
             )
-        if wrong:
-            raise Wrong(*wrong)
-        self.refuse_second(own, one)
-        if self.old is not None and self.old in own.resources:
-            own.resources[own.resources.index(self.old)] = one
-        elif one.kind not in ("capped-memory", "capped-cpu") or one.pairs:
-            own.resources.append(one)
+        if errors:
+            raise Wrong(*errors)
+        self.refuse_second(zone_config, resource)
+        if self.old is not None and self.old in zone_config.resources:
+            zone_config.resources[zone_config.resources.index(self.old)] = resource
+        elif resource.kind not in ("capped-memory", "capped-cpu") or resource.pairs:
+            zone_config.resources.append(resource)
         self.scope = None
         self.old = None
         self.changed = True
 
-    def refuse_second(self, own: ZoneConfig, one: Resource) -> None:
-        unique = schema.kinds()[one.kind].unique
-        same = {name: one.get(name) for name in unique}
-        if not unique or not any(other is not self.old and other.same_as(same) for other in own.all_of(one.kind)):
+    def refuse_second(self, zone_config: ZoneConfig, resource: Resource) -> None:
+        unique = schema.kinds()[resource.kind].unique
+        same = {name: resource.get(name) for name in unique}
+        if not unique or not any(
+            other is not self.old and other.same_as(same) for other in zone_config.all_of(resource.kind)
+        ):
             return
-        if one.kind == "net":
-            second = "address" if one.get("address") else "allowed-address"
+        if resource.kind == "net":
+            second = "address" if resource.get("address") else "allowed-address"
             raise Wrong(
-                f"A net resource with the physical '{one.get('physical')}', and {second} '{one.get(second)}' "
+                f"A net resource with the physical '{resource.get('physical')}', and {second} '{resource.get(second)}' "
                 "already exists."
             )
-        article = "An" if one.kind == "attr" else "A"
-        raise Wrong(f"{article} {one.kind} resource with the {unique[0]} '{one.get(unique[0])}' already exists.")
+        article = "An" if resource.kind == "attr" else "A"
+        raise Wrong(
+            f"{article} {resource.kind} resource with the {unique[0]} '{resource.get(unique[0])}' already exists."
+        )

@@ -1,4 +1,4 @@
-"""The language of zonecfg(8): its words, and the statements that they make (zonecfg_lex.l, zonecfg_grammar.y). Pure."""
+"""The tokenizer and parser for the command language of zonecfg(8) (zonecfg_lex.l, zonecfg_grammar.y)."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ INNER = ("options", "value", "priv", "limit", "action", "zonename")
 
 
 class Word:
-    """`quoted`: stood between quotation marks, so it is never a mark or an option."""
+    """A token. A `quoted` token was in quotation marks, so it is never punctuation or an option."""
 
     __slots__ = ("text", "quoted")
 
@@ -42,7 +42,7 @@ class Word:
 
 
 class SyntaxWrong(Exception):
-    """The token at which reading stopped; `usage`: the verb whose usage is said instead."""
+    """Parsing stopped at `token`. If `usage` names a subcommand, zonecfg prints its usage instead of the token."""
 
     def __init__(self, token: str, usage: str = "") -> None:
         super().__init__(token)
@@ -51,7 +51,7 @@ class SyntaxWrong(Exception):
 
 
 class Value:
-    """`shape`: simple, complex (in parentheses) or list (in brackets)."""
+    """A property value. `shape` is simple, complex (in parentheses) or list (in brackets)."""
 
     __slots__ = ("shape", "items")
 
@@ -74,101 +74,101 @@ class Statement:
 
 
 def property_names() -> set[str]:
-    found = set(schema.scalars()) | set(schema.ALIASES) | set(INNER)
+    result = set(schema.scalars()) | set(schema.ALIASES) | set(INNER)
     for kind in schema.kinds().values():
-        found |= set(kind.properties)
-    return found
+        result |= set(kind.properties)
+    return result
 
 
 def words_of(line: str) -> list[list[Word]]:
-    """A line's statements, as words. Raises SyntaxWrong for a quotation that does not end."""
-    found: list[list[Word]] = [[]]
-    at = 0
-    within = 0
-    while at < len(line):
-        letter = line[at]
-        at += 1
+    """Split a line into statements, each a list of tokens. Raises SyntaxWrong for an unterminated quotation."""
+    result: list[list[Word]] = [[]]
+    index = 0
+    depth = 0
+    while index < len(line):
+        letter = line[index]
+        index += 1
         if letter in " \t":
             continue
-        if letter == "#" and not found[-1]:
+        if letter == "#" and not result[-1]:
             break
         if letter == ";":
-            found.append([])
+            result.append([])
         elif letter == '"':
-            end = line.find('"', at)
+            end = line.find('"', index)
             if end < 0:
                 raise SyntaxWrong("\\n")
-            found[-1].append(Word(line[at:end], True))
-            at = end + 1
-        elif letter in MARKS or letter == "," and within:
-            within += (letter in "[(") - (letter in "])")
-            found[-1].append(Word(letter))
+            result[-1].append(Word(line[index:end], True))
+            index = end + 1
+        elif letter in MARKS or letter == "," and depth:
+            depth += (letter in "[(") - (letter in "])")
+            result[-1].append(Word(letter))
         else:
-            stops = ' \t";=[]()' + ("," if within else "")
-            end = at
+            stops = ' \t";=[]()' + ("," if depth else "")
+            end = index
             while end < len(line) and line[end] not in stops:
                 end += 1
-            found[-1].append(Word(line[at - 1 : end]))
-            at = end
-    return [words for words in found if words]
+            result[-1].append(Word(line[index - 1 : end]))
+            index = end
+    return [tokens for tokens in result if tokens]
 
 
-def token(words: list[Word], at: int = 0) -> str:
-    return words[at].text if at < len(words) else "\\n"
+def token(tokens: list[Word], index: int = 0) -> str:
+    return tokens[index].text if index < len(tokens) else "\\n"
 
 
-def statement(words: list[Word]) -> Statement:
-    """Raises SyntaxWrong."""
-    verb = "help" if words[0].text == "?" else words[0].text
+def statement(tokens: list[Word]) -> Statement:
+    """Parse the tokens of one statement. Raises SyntaxWrong."""
+    verb = "help" if tokens[0].text == "?" else tokens[0].text
     if verb not in VERBS:
         raise SyntaxWrong(verb[:1])
-    made = Statement(verb)
-    rest = words[1:]
+    parsed = Statement(verb)
+    rest = tokens[1:]
     while rest and not rest[0].quoted and rest[0].text.startswith("-"):
-        made.options.append(rest.pop(0).text)
+        parsed.options.append(rest.pop(0).text)
     if verb in ("create", "export") or verb == "help":
-        made.options += [word.text for word in rest]
-        return made
+        parsed.options += [word.text for word in rest]
+        return parsed
     if verb in ("cancel", "commit", "delete", "end", "exit", "revert", "verify"):
         if rest:
             raise SyntaxWrong(rest[0].text, verb)
-        return made
+        return parsed
     if not rest:
         if verb == "info":
-            return made
+            return parsed
         raise SyntaxWrong("", verb)
-    return _named(made, rest)
+    return _named(parsed, rest)
 
 
-def _named(made: Statement, rest: list[Word]) -> Statement:
-    """set, clear, add, remove, select and info of something."""
+def _named(parsed: Statement, rest: list[Word]) -> Statement:
+    """Parse the operands of set, clear, add, remove, select or info."""
     first = rest.pop(0)
-    made.name = first.text
-    if made.verb == "set":
+    parsed.name = first.text
+    if parsed.verb == "set":
         if first.text not in property_names() or token(rest) != "=":
             raise SyntaxWrong(token(rest))
-        made.value = _value(rest[1:])
-        return made
-    if made.verb == "clear":
+        parsed.value = _value(rest[1:])
+        return parsed
+    if parsed.verb == "clear":
         if first.text not in property_names() or rest:
             raise SyntaxWrong(token(rest) if first.text in property_names() else first.text)
-        return made
+        return parsed
     if first.text in schema.kinds():
-        made.pairs = _pairs(rest, made.verb)
-    elif first.text in property_names() and made.verb == "info" and not rest:
+        parsed.pairs = _pairs(rest, parsed.verb)
+    elif first.text in property_names() and parsed.verb == "info" and not rest:
         pass
-    elif first.text in property_names() and made.verb in ("add", "remove") and rest:
-        made.value = _value(rest)
+    elif first.text in property_names() and parsed.verb in ("add", "remove") and rest:
+        parsed.value = _value(rest)
     else:
-        raise SyntaxWrong("", made.verb)
-    return made
+        raise SyntaxWrong("", parsed.verb)
+    return parsed
 
 
 def _pairs(rest: list[Word], verb: str) -> dict[str, str]:
-    """NAME=VALUE …; a number alone is the position of an anet or net, as Solaris counts them."""
+    """Parse NAME=VALUE pairs. A single number is the index of an anet or net, as on Solaris."""
     if len(rest) == 1 and rest[0].text.isdigit() and verb in ("remove", "select"):
         return {"": rest[0].text}
-    found = {}
+    result = {}
     while rest:
         if rest[0].text not in property_names():
             raise SyntaxWrong(rest[0].text)
@@ -176,9 +176,9 @@ def _pairs(rest: list[Word], verb: str) -> dict[str, str]:
             raise SyntaxWrong(token(rest, 1))
         if len(rest) < 3 or rest[2].mark:
             raise SyntaxWrong(token(rest, 2))
-        found[rest[0].text] = rest[2].text
+        result[rest[0].text] = rest[2].text
         rest = rest[3:]
-    return found
+    return result
 
 
 def _value(rest: list[Word]) -> Value:
@@ -186,7 +186,7 @@ def _value(rest: list[Word]) -> Value:
         raise SyntaxWrong("\\n")
     if rest[0].mark and rest[0].text == "(":
         text, rest = _complex(rest)
-        made = Value("complex", [text])
+        parsed = Value("complex", [text])
     elif rest[0].mark and rest[0].text == "[":
         items: list[str] = []
         rest = rest[1:]
@@ -201,21 +201,21 @@ def _value(rest: list[Word]) -> Value:
             else:
                 items.append(_joined(rest))
                 rest = rest[_length(rest) :]
-        made = Value("list", items)
+        parsed = Value("list", items)
         rest = rest[1:]
     elif rest[0].mark:
         raise SyntaxWrong(rest[0].text)
     else:
-        made = Value("simple", [rest[0].text])
+        parsed = Value("simple", [rest[0].text])
         rest = rest[1:]
     if rest:
         raise SyntaxWrong(rest[0].text)
-    return made
+    return parsed
 
 
 def _length(rest: list[Word]) -> int:
-    """How many words until the next mark that ends a list's item."""
-    return next((at for at, word in enumerate(rest) if word.mark and word.text in ",]"), len(rest))
+    """Return the number of tokens before the punctuation that ends a list item."""
+    return next((index for index, word in enumerate(rest) if word.mark and word.text in ",]"), len(rest))
 
 
 def _joined(rest: list[Word]) -> str:
@@ -223,7 +223,7 @@ def _joined(rest: list[Word]) -> str:
 
 
 def _complex(rest: list[Word]) -> tuple[str, list[Word]]:
-    end = next((at for at, word in enumerate(rest) if word.mark and word.text == ")"), -1)
+    end = next((index for index, word in enumerate(rest) if word.mark and word.text == ")"), -1)
     if end < 0:
         raise SyntaxWrong("\\n")
     return "".join(word.text for word in rest[: end + 1]), rest[end + 1 :]

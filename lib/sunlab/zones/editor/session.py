@@ -1,6 +1,6 @@
-"""One run of zonecfg(8): creating, deleting, verifying, saving and showing the whole of a configuration.
+"""One run of zonecfg(8): the subcommands that create, delete, verify, save and show a whole configuration.
 
-Which mistakes make the command exit 1 and which do not, and that what was said before a mistake is kept: zonecfg.c.
+As in zonecfg.c, only some errors make the command exit with status 1, and changes made before an error are kept.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from sunlab.zones.editor.editing import NO_ZONE, Editing, Leave, Wrong
 from sunlab.zones.editor.language import VERBS, Statement, SyntaxWrong
 from sunlab.zones.registry import Zone
 
-READING = ("info", "export", "verify", "help", "exit")  # what a user who may not write the file may do
+READING = ("info", "export", "verify", "help", "exit")  # allowed without write access to the file
 
 
 class Session(Editing):
@@ -25,7 +25,7 @@ class Session(Editing):
         self.leaving = self.forced = False
 
     def run(self, said: Statement) -> None:
-        """Raises Wrong, Leave, SyntaxWrong."""
+        """Run one subcommand. Raises Wrong, Leave or SyntaxWrong."""
         if os.geteuid() != 0 and said.verb not in READING:
             raise Wrong(f"{self.zone}: cannot {said.verb} in read-only mode.")
         getattr(self, "do_" + said.verb)(said)
@@ -36,10 +36,10 @@ class Session(Editing):
         except Leave as leave:
             raise Leave(f"{leave}{verb} command ignored, exiting.") from None
 
-    # --- the whole
+    # --- the whole configuration
 
-    def do_create(self, said: Statement) -> None:
-        force, template, detached = self.create_options(said)
+    def do_create(self, statement: Statement) -> None:
+        force, template, detached = self.create_options(statement)
         if config.load(self.zone) is not None:
             if self.installed():
                 raise Wrong(f"Zone {self.zone} already installed; create not allowed.", counts=False)
@@ -50,27 +50,27 @@ class Session(Editing):
         if detached:
             self.config = self.detached(detached)
         else:
-            if template == "SYSdefault" and here().anet and "-t" not in said.options:
+            if template == "SYSdefault" and here().anet and "-t" not in statement.options:
                 sys.stdout.write("create: Using system default template 'SYSdefault'\n")
-            found = config.template(template)
-            if found is None:
+            loaded = config.template(template)
+            if loaded is None:
                 raise Wrong(f"{template}: {NO_ZONE}")
-            self.config = found
+            self.config = loaded
         self.changed = True
 
-    def create_options(self, said: Statement) -> tuple[bool, str, str]:
+    def create_options(self, statement: Statement) -> tuple[bool, str, str]:
         prefix = "SYS" if here().anet else "SUNW"
         force = False
         template = f"{prefix}default"
         detached = ""
-        words = list(said.options)
-        while words:
-            word = words.pop(0)
-            if word in ("-a", "-t") and words:
-                template, detached = (template, words.pop(0)) if word == "-a" else (words.pop(0), detached)
-            elif word == "-b":
+        args = list(statement.options)
+        while args:
+            arg = args.pop(0)
+            if arg in ("-a", "-t") and args:
+                template, detached = (template, args.pop(0)) if arg == "-a" else (args.pop(0), detached)
+            elif arg == "-b":
                 template = f"{prefix}blank"
-            elif word == "-F":
+            elif arg == "-F":
                 force = True
             else:
                 raise SyntaxWrong("", "create")
@@ -78,16 +78,16 @@ class Session(Editing):
 
     def detached(self, path: str) -> ZoneConfig:
         try:
-            found = config.load_file(f"{path}/SUNWdetached.xml")
+            loaded = config.load_file(f"{path}/SUNWdetached.xml")
         except ValueError:
             raise Wrong("Cannot attach to an earlier release of the operating system", counts=False) from None
-        if found is None:
+        if loaded is None:
             raise Wrong("invalid path to detached zone", counts=False)
-        found.scalars["zonepath"] = path
-        return found
+        loaded.scalars["zonepath"] = path
+        return loaded
 
-    def do_delete(self, said: Statement) -> None:
-        force = only_force(said)
+    def do_delete(self, statement: Statement) -> None:
+        force = only_force(statement)
         if not force:
             self.need()
             if not self.sure(f"Are you sure you want to delete zone {self.zone}", "delete"):
@@ -111,26 +111,26 @@ class Session(Editing):
         self.changed = False
         self.scope = None
 
-    def do_commit(self, said: Statement) -> None:
+    def do_commit(self, statement: Statement) -> None:
         self.verify(save=True)
 
-    def do_verify(self, said: Statement) -> None:
+    def do_verify(self, statement: Statement) -> None:
         self.verify(save=False)
 
     def verify(self, save: bool) -> None:
-        own = self.need()
-        wrong, last = checks.zone(self.zone, own)
+        zone_config = self.need()
+        errors, summary = checks.zone(self.zone, zone_config)
         if self.scope is not None:
-            wrong = [*wrong, "resource specification incomplete"]
-            last = last or "Insufficient specification"
-        if last:
-            failed = [f"Zone {self.zone} failed to verify"] if save else []
-            raise Wrong(*wrong, *failed, f"{self.zone}: {last}")
+            errors = [*errors, "resource specification incomplete"]
+            summary = summary or "Insufficient specification"
+        if summary:
+            failure = [f"Zone {self.zone} failed to verify"] if save else []
+            raise Wrong(*errors, *failure, f"{self.zone}: {summary}")
         if save:
-            self.save(own)
+            self.save(zone_config)
 
-    def save(self, own: ZoneConfig) -> None:
-        config.save(self.zone, own)
+    def save(self, zone_config: ZoneConfig) -> None:
+        config.save(self.zone, zone_config)
         if self.saved_as != self.zone and os.path.exists(config.path_of(self.saved_as)):
             os.unlink(config.path_of(self.saved_as))
         with registry.Changing() as zones:
@@ -138,14 +138,14 @@ class Session(Editing):
             if self.saved_as != self.zone:
                 zones.pop(self.saved_as, None)
             zones[self.zone] = Zone(
-                self.zone, old.state if old else "configured", own.path(self.zone), old.uuid if old else ""
+                self.zone, old.state if old else "configured", zone_config.path(self.zone), old.uuid if old else ""
             )
         if old is not None and old.state in ("installed", "unavailable"):
             instance.add(self.zone)
         self.changed, self.saved_as = False, self.zone
 
-    def do_revert(self, said: Statement) -> None:
-        force = only_force(said)
+    def do_revert(self, statement: Statement) -> None:
+        force = only_force(statement)
         if self.scope is not None:
             raise Wrong(
                 "You can only use revert in the global scope.\nUse 'cancel' to cancel changes to a resource "
@@ -161,8 +161,8 @@ class Session(Editing):
         if self.config is None:
             raise Wrong(f"{self.zone}: no such saved zone to revert to.")
 
-    def do_exit(self, said: Statement) -> None:
-        self.forced = only_force(said)
+    def do_exit(self, statement: Statement) -> None:
+        self.forced = only_force(statement)
         if self.scope is None or self.forced:
             self.leaving = True
             return
@@ -171,47 +171,47 @@ class Session(Editing):
         except Leave as leave:
             raise Leave(f"{leave}exit command ignored, but exiting anyway.") from None
 
-    def do_export(self, said: Statement) -> None:
-        if said.options and (len(said.options) != 2 or said.options[0] != "-f"):
+    def do_export(self, statement: Statement) -> None:
+        if statement.options and (len(statement.options) != 2 or statement.options[0] != "-f"):
             raise SyntaxWrong("", "export")
         text = "\n".join(show.export(self.need())) + "\n"
-        if not said.options:
+        if not statement.options:
             sys.stdout.write(text)
             return
         try:
-            with open(said.options[1], "w") as file:
+            with open(statement.options[1], "w") as file:
                 file.write(text)
-        except OSError as failed:
-            raise Wrong(f"opening file {said.options[1]}: {failed.strerror}", counts=False) from failed
+        except OSError as failure:
+            raise Wrong(f"opening file {statement.options[1]}: {failure.strerror}", counts=False) from failure
 
-    def do_help(self, said: Statement) -> None:
-        wanted = [verb for verb in VERBS if verb in said.options] or list(VERBS)
+    def do_help(self, statement: Statement) -> None:
+        wanted = [verb for verb in VERBS if verb in statement.options] or list(VERBS)
         sys.stdout.write("".join(f"{VERBS[verb]}\n" for verb in wanted))
 
-    def do_info(self, said: Statement) -> None:
-        own = self.need()
-        everything = not here().anet or "-a" in said.options
-        info = show.Info(self.zone, own, everything, self.interactive)
+    def do_info(self, statement: Statement) -> None:
+        zone_config = self.need()
+        everything = not here().anet or "-a" in statement.options
+        info = show.Info(self.zone, zone_config, everything, self.interactive)
         if self.scope is not None:
             lines = [f"{self.scope.kind}:", *info.properties(self.scope)]
             if self.scope.kind in ("capped-memory", "capped-cpu"):
                 lines = info.capped(self.scope.kind)
-        elif not said.name:
+        elif not statement.name:
             lines = info.all()
-        elif said.name == "zonename":
+        elif statement.name == "zonename":
             lines = [f"zonename: {self.zone}"]
-        elif said.name in schema.ALIASES:
-            lines = info.alias(said.name)
-        elif said.name in schema.kinds():
-            lines = info.resources(said.name, said.pairs)
-        elif said.name in schema.scalars():
-            lines = info.scalar(said.name)
+        elif statement.name in schema.ALIASES:
+            lines = info.alias(statement.name)
+        elif statement.name in schema.kinds():
+            lines = info.resources(statement.name, statement.pairs)
+        elif statement.name in schema.scalars():
+            lines = info.scalar(statement.name)
         else:
             raise SyntaxWrong("", "info")
         sys.stdout.write("".join(line + "\n" for line in lines))
 
 
-def only_force(said: Statement) -> bool:
-    if any(option != "-F" for option in said.options):
-        raise SyntaxWrong("", said.verb)
-    return bool(said.options)
+def only_force(statement: Statement) -> bool:
+    if any(option != "-F" for option in statement.options):
+        raise SyntaxWrong("", statement.verb)
+    return bool(statement.options)

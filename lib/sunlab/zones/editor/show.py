@@ -1,4 +1,7 @@
-"""What `zonecfg info` and `zonecfg export` print. Pure. Formats: zonecfg.c; of Solaris 11.4: recorded sessions."""
+"""Formats the output of `zonecfg info` and `zonecfg export`.
+
+The formats come from zonecfg.c, and for Solaris 11.4 from recorded sessions.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,7 @@ from sunlab.platform import here
 from sunlab.zones import schema
 from sunlab.zones.config import Resource, ZoneConfig
 
-#: In this order among the others; resource controls that a property stands for are shown as that.
+#: The order of resources in `info`. A resource control that has an alias is shown as that alias.
 RESOURCES = (
     "fs",
     "net",
@@ -36,7 +39,7 @@ EXPORTED = (
     "smf-dependency",
     "keysource",
 )
-#: What Solaris 11.4 does not show without -a.
+#: Default values that Solaris 11.4 shows only with -a.
 QUIET = {
     "net": {"configure-allowed-address": "true"},
     "anet": {"lower-link": "auto", "link-protection": "mac-nospoof", "mac-address": "auto"},
@@ -49,12 +52,16 @@ def quoted(value: str) -> str:
 
 
 def shown(value: str) -> str:
-    """As quoteit() has it: only a blank needs quotation marks."""
+    """Quote a value as quoteit() does: only if it contains a space."""
     return f'"{value}"' if " " in value else value
 
 
 class Info:
-    """`everything`: what `info` shows on illumos and `info -a` on Solaris 11.4. `numbered`: in an interactive one."""
+    """Formats `zonecfg info`.
+
+    `everything` selects the full output: `info` on illumos, or `info -a` on Solaris 11.4. `numbered` numbers the
+    resources, as in an interactive session.
+    """
 
     def __init__(self, zone: str, config: ZoneConfig, everything: bool, numbered: bool = False) -> None:
         self.zone = zone
@@ -88,41 +95,44 @@ class Info:
     def resources(self, kind: str, pairs: dict[str, str]) -> list[str]:
         if kind in ("capped-memory", "capped-cpu"):
             return self.capped(kind)
-        found = [one for one in self.config.all_of(kind) if one.same_as(pairs)]
-        if pairs and not found:
+        matching = [resource for resource in self.config.all_of(kind) if resource.same_as(pairs)]
+        if pairs and not matching:
             return [f"No such {kind} resource."]
         lines = []
-        for number, one in enumerate(found):
-            lines += [f"{kind} {number}:" if self.numbered and here().anet else f"{kind}:", *self.properties(one)]
+        for number, resource in enumerate(matching):
+            lines += [f"{kind} {number}:" if self.numbered and here().anet else f"{kind}:", *self.properties(resource)]
         return lines
 
-    def properties(self, one: Resource) -> list[str]:
-        kind = schema.kinds()[one.kind]
+    def properties(self, resource: Resource) -> list[str]:
+        kind = schema.kinds()[resource.kind]
         lines = []
         for name in kind.properties:
-            value = one.get(name)
+            value = resource.get(name)
             if value:
-                if self.everything or QUIET.get(one.kind, {}).get(name) != value:
+                if self.everything or QUIET.get(resource.kind, {}).get(name) != value:
                     lines.append(f"\t{name}: {shown(value)}")
-            elif self.everything and one.kind != "dedicated-cpu" and name not in schema.ON_DEMAND:
+            elif self.everything and resource.kind != "dedicated-cpu" and name not in schema.ON_DEMAND:
                 lines.append(f"\t{name} not specified")
-        if one.kind == "fs":
-            options = ",".join(f'"{option}"' if "=" in option else option for option in one.values)
+        if resource.kind == "fs":
+            options = ",".join(f'"{option}"' if "=" in option else option for option in resource.values)
             lines += [f"\toptions: [{options}]"] if options or self.everything else []
-        lines += [f"\tvalue: {value}" for value in one.values if one.kind == "rctl"]
+        lines += [f"\tvalue: {value}" for value in resource.values if resource.kind == "rctl"]
         return lines
 
     def capped(self, kind: str) -> list[str]:
-        """What is kept as resource controls, and the cap of physical memory."""
+        """Format capped-memory or capped-cpu.
+
+        Apart from the physical memory cap, their values are stored as resource controls.
+        """
         lines = [
-            f"\tphysical: {schema.in_units(int(one.get('physical')))}"
-            for one in self.config.all_of(kind)
-            if one.get("physical")
+            f"\tphysical: {schema.in_units(int(resource.get('physical')))}"
+            for resource in self.config.all_of(kind)
+            if resource.get("physical")
         ]
         for (inner, name), control in schema.INNER_ALIASES.items():
-            found = self.config.control(control) if inner == kind else None
-            if found is not None and found.values:
-                value = f"{int(schema.limit(found.values[0])) / 100:.2f}" if name == "ncpus" else scaled(found)
+            matching = self.config.control(control) if inner == kind else None
+            if matching is not None and matching.values:
+                value = f"{int(schema.limit(matching.values[0])) / 100:.2f}" if name == "ncpus" else scaled(matching)
                 lines.append(f"\t[{name}: {value}]")
         return [f"{kind}:", *lines] if lines else []
 
@@ -133,25 +143,27 @@ def scaled(control: Resource) -> str:
 
 
 def export(config: ZoneConfig) -> list[str]:
-    """Subcommands that make this configuration on another host."""
+    """Return the subcommands that recreate this configuration on another host."""
     lines = ["create -b"]
     names = ("brand", "zonepath") if here().anet else ("zonepath", "brand")
-    for name in (*names, *(one for one in schema.scalars() if one not in names)):
+    for name in (*names, *(item for item in schema.scalars() if item not in names)):
         if config.get(name):
             lines.append(f"set {name}={quoted(config.get(name))}")
     for kind in EXPORTED:
-        for one in config.all_of(kind):
-            lines += [f"add {kind}", *_exported(one), "end"]
+        for item in config.all_of(kind):
+            lines += [f"add {kind}", *_exported(item), "end"]
     return lines
 
 
-def _exported(one: Resource) -> list[str]:
+def _exported(resource: Resource) -> list[str]:
     lines = []
-    for name in schema.kinds()[one.kind].properties:
-        value = one.get(name)
+    for name in schema.kinds()[resource.kind].properties:
+        value = resource.get(name)
         if value:
-            lines.append(f"set {name}={schema.in_units(int(value)) if one.kind == 'capped-memory' else quoted(value)}")
-    many = schema.kinds()[one.kind].many
-    for value in one.values:
+            lines.append(
+                f"set {name}={schema.in_units(int(value)) if resource.kind == 'capped-memory' else quoted(value)}"
+            )
+    many = schema.kinds()[resource.kind].many
+    for value in resource.values:
         lines.append(f"add {many} {value if many == 'value' else quoted(value)}")
     return lines

@@ -1,1 +1,1 @@
-"""A zone's files: root, boot environments, and what its brand does to them."""
+"""A zone's files: its root, its boot environments, and the brand's operations on them."""

@@ -1,6 +1,6 @@
-"""What the scripts of a zone's brand do at attach and detach: its root, its packages, and their complaints.
+"""The brand scripts that zoneadm runs, mainly at attach and detach: root datasets, package checks and error messages.
 
-Of illumos: omniosorg/pkg5, src/brand. Of Solaris 11.4: Oracle's manuals.
+Sources: omniosorg/pkg5, src/brand for illumos, and Oracle's manuals for Solaris 11.4.
 """
 
 from __future__ import annotations
@@ -29,48 +29,58 @@ NO_DATASET = (
 
 
 class Refused(Exception):
-    """Exit 1 with `zoneadm: zone 'N': TEXT`; without a text all is said already."""
+    """zoneadm prints `zoneadm: zone 'N': TEXT` and exits with status 1.
+
+    An empty text means that the error is already printed.
+    """
 
 
-def extended(words: list[str]) -> list[str]:
-    """The options of -x, which may be given several times."""
-    return [words[at + 1] for at, word in enumerate(words[:-1]) if word == "-x"]
+def extended(args: list[str]) -> list[str]:
+    """Return the values of -x, which may be given several times."""
+    return [args[at + 1] for at, word in enumerate(args[:-1]) if word == "-x"]
 
 
 def known(zone: Zone, options: list[str]) -> tuple[str, ...]:
-    """The words by which a zone of this brand may be given them."""
-    own = config.load(zone.name) or config.blank()
-    own_options = {"solaris": zbe.OPTIONS, hostdata.BRAND: (hostdata.FORCE,)}.get(own.get("brand"), ())
+    """Return -x and the given options if the zone's brand supports all of them, and otherwise ()."""
+    zone_config = config.load(zone.name) or config.blank()
+    own_options = {"solaris": zbe.OPTIONS, hostdata.BRAND: (hostdata.FORCE,)}.get(zone_config.get("brand"), ())
     return ("-x", *options) if not set(options) - set(own_options) else ()
 
 
 def needs_datasets(zone: Zone) -> bool:
-    """Do the brand's scripts look for datasets? A zone on the node's root, which is no pool, goes without them."""
-    own = config.load(zone.name) or config.blank()
-    return not here().zone_unavailable and own.get("brand") in environment.BRANDS and not root.on_node_root(zone.path)
+    """Return whether the brand's scripts require datasets.
+
+    They do not for a zone on the node's root, which is not a pool.
+    """
+    zone_config = config.load(zone.name) or config.blank()
+    return (
+        not here().zone_unavailable
+        and zone_config.get("brand") in environment.BRANDS
+        and not root.on_node_root(zone.path)
+    )
 
 
 def install(zone: Zone) -> None:
-    """create_active_ds wants the zonepath to be a dataset, and does not look at its parent. Raises Refused."""
+    """Require the zonepath to be a dataset, as create_active_ds does. Its parent is not checked. Raises Refused."""
     if needs_datasets(zone) and not root.dataset_at(zone.path):
         sys.stderr.write(NO_DATASET)
         raise Refused("")
 
 
 def attach(zone: Zone, update: bool, options: list[str]) -> None:
-    """Raises Refused; everything is as before then."""
-    own = config.load(zone.name) or config.blank()
-    if own.get("brand") == hostdata.BRAND:
-        take(zone, own, options)
+    """Run the brand's attach script. On failure, undo the changes and raise Refused."""
+    zone_config = config.load(zone.name) or config.blank()
+    if zone_config.get("brand") == hostdata.BRAND:
+        take(zone, zone_config, options)
         return
     if not os.path.isdir(zone.path):
-        return  # said when the zonepath is verified
+        return  # The verification of the zonepath reports this.
     if needs_datasets(zone) and not root.dataset_at(os.path.dirname(zone.path)):
         raise complaint(zone, NO_DATASET)
     try:
         undo = environment.attach(zone.path, options)
-    except environment.NoRoot as broken:
-        raise complaint(zone, f"{broken}\n") from broken
+    except environment.NoRoot as error:
+        raise complaint(zone, f"{error}\n") from error
     try:
         fit(zone, update)
     except Refused:
@@ -79,37 +89,43 @@ def attach(zone: Zone, update: bool, options: list[str]) -> None:
         raise
 
 
-def take(zone: Zone, own: config.ZoneConfig, options: list[str]) -> None:
-    """A kernel zone's system is on its own disk. Raises Refused; the zone is unavailable then."""
-    wrong = hostdata.objection(zone.name, own)
-    if wrong and not (hostdata.FORCE in options and "in use by host" in wrong):
+def take(zone: Zone, zone_config: config.ZoneConfig, options: list[str]) -> None:
+    """Attach a kernel zone, whose system is on its own disk.
+
+    On failure, mark the zone unavailable and raise Refused.
+    """
+    error = hostdata.objection(zone.name, zone_config)
+    if error and not (hostdata.FORCE in options and "in use by host" in error):
         registry.set_state(zone.name, "unavailable")
-        raise complaint(zone, wrong)
+        raise complaint(zone, error)
     if not root.present(zone.path):
         root.lay_down(zone.path, zone.name)
-    hostdata.write(own, os.uname().nodename)
+    hostdata.write(zone_config, os.uname().nodename)
 
 
 def fit(zone: Zone, update: bool) -> None:
-    """Are there packages, and as the host's? `update`: bring them up to those. Raises Refused."""
+    """Check that the zone's packages exist and match the host's.
+
+    With `update`, update them to match. Raises Refused.
+    """
     if not root.present(zone.path):
         raise complaint(zone, f"ERROR: Missing /etc at {zone.path}/root.\n")
-    own = config.load(zone.name) or config.blank()
-    if own.get("brand") not in root.PACKAGED:
+    zone_config = config.load(zone.name) or config.blank()
+    if zone_config.get("brand") not in root.PACKAGED:
         return
     if root.linked_elsewhere(zone.path):
         raise complaint(zone, "pkg: what the zone's image knows of its host is another host's\n")
     if not here().zone_unavailable:
         publishers.refresh()
-    has = root.release(zone.path)
-    host = here().version
-    if has != host:
+    zone_version = root.release(zone.path)
+    host_version = here().version
+    if zone_version != host_version:
         if not update:
-            raise complaint(zone, OUT_OF_SYNC.format(host=host, zone=has, name=zone.name))
-        if numbers(has) > numbers(host):
+            raise complaint(zone, OUT_OF_SYNC.format(host=host_version, zone=zone_version, name=zone.name))
+        if numbers(zone_version) > numbers(host_version):
             raise complaint(zone, "ERROR: Could not update attaching zone\n")
         root.set_release(zone.path)
-    if own.get("brand") in root.LINKING:
+    if zone_config.get("brand") in root.LINKING:
         root.link(zone.path)
 
 
@@ -118,7 +134,10 @@ def numbers(version: str) -> list[int]:
 
 
 def complaint(zone: Zone, text: str) -> Refused:
-    """On illumos these scripts write into a log file alone (shared/log.ksh)."""
+    """Report a brand script's error, and return the exception to raise.
+
+    On illumos it goes only to a log file (shared/log.ksh).
+    """
     if here().zone_unavailable:
         sys.stderr.write(text)
     else:
@@ -128,9 +147,9 @@ def complaint(zone: Zone, text: str) -> Refused:
 
 
 def sysboot(zone: Zone) -> None:
-    """ipkg/prestate: a zone whose pool is not there has that told in its zonepath, on the host's own file system."""
-    own = config.load(zone.name) or config.blank()
-    if here().zone_unavailable or own.get("brand") not in environment.BRANDS or root.dataset_at(zone.path):
+    """Log a missing pool in the zonepath, which is then on the host's own file system (ipkg/prestate)."""
+    zone_config = config.load(zone.name) or config.blank()
+    if here().zone_unavailable or zone_config.get("brand") not in environment.BRANDS or root.dataset_at(zone.path):
         return
     os.makedirs(f"{zone.path}/log", exist_ok=True)
     with open(f"{zone.path}/log/zone.log", "a") as file:
@@ -138,14 +157,17 @@ def sysboot(zone: Zone) -> None:
 
 
 def detach(zone: Zone, last_script: bool) -> None:
-    """`last_script`: the one that follows a halt still mounts and unmounts the root. Raises Refused, NoRoot."""
-    own = config.load(zone.name) or config.blank()
-    if own.get("brand") == hostdata.BRAND:
-        hostdata.write(own, "-")
+    """Run the brand's detach script. Raises Refused or NoRoot.
+
+    `last_script` is true while the script that follows a halt is still mounting and unmounting the root.
+    """
+    zone_config = config.load(zone.name) or config.blank()
+    if zone_config.get("brand") == hostdata.BRAND:
+        hostdata.write(zone_config, "-")
         return
-    above = environment.top(zone.path)
-    if last_script and above:
-        sys.stderr.write(f"ERROR: Failed to configure dataset {above}: could not set zoned=off.\n")
+    parent_dataset = environment.top(zone.path)
+    if last_script and parent_dataset:
+        sys.stderr.write(f"ERROR: Failed to configure dataset {parent_dataset}: could not set zoned=off.\n")
         raise Refused("")
     environment.detach(zone.path)
     root.unlink(zone.path)

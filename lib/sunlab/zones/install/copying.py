@@ -13,19 +13,21 @@ ZFS = "/usr/sbin/zfs"
 
 
 class CopyFailed(OSError):
-    """The files could not be copied or cloned; the text is the command's."""
+    """The files could not be copied or cloned. The message is the command's output."""
 
 
 def must(*argv: str) -> None:
-    status, said = run(list(argv))
+    status, output = run(list(argv))
     if status:
-        raise CopyFailed(said.strip())
+        raise CopyFailed(output.strip())
 
 
-def clone_words(words: list[str]) -> tuple[str, str, str]:
-    """The method ("" for the best one), the snapshot to clone ("": a new one) and the source; no source: misuse."""
+def clone_words(args: list[str]) -> tuple[str, str, str]:
+    """Return the method ("" for the best one), the snapshot ("" for a new one) and the source zone ("" for a usage
+    error).
+    """
     method = snapshot = ""
-    rest = list(words)
+    rest = list(args)
     while rest and rest[0].startswith("-"):
         if len(rest) < 2 or rest[0] not in ("-m", "-s") or rest[0] == "-m" and rest[1] != "copy":
             return "", "", ""
@@ -40,7 +42,7 @@ def say(line: str) -> None:
 
 
 def snapshot_of(dataset: str) -> str:
-    """Take the next one that is a zone's. Raises CopyFailed."""
+    """Take the dataset's next free SUNWzone snapshot, and return its name. Raises CopyFailed."""
     number = 1
     while run([ZFS, "list", "-H", f"{dataset}@SUNWzone{number}"])[0] == 0:
         number += 1
@@ -49,17 +51,17 @@ def snapshot_of(dataset: str) -> str:
 
 
 def clone(source: str, zone: Zone, copy: bool, snapshot: str = "") -> None:
-    """A ZFS clone where the source is a dataset of its own, else a copy. Raises CopyFailed, NoRoot."""
+    """Make a ZFS clone if the source has its own dataset, and otherwise a copy. Raises CopyFailed or NoRoot."""
     zonepath = zone.path
-    above = environment.top(source)
-    dataset = environment.active(above) if above else root.dataset_at(source)
+    parent_dataset = environment.top(source)
+    dataset = environment.active(parent_dataset) if parent_dataset else root.dataset_at(source)
     if snapshot:
         must(ZFS, "list", "-H", "-t", "snapshot", snapshot)
     if snapshot or dataset and not copy:
         snapshot = snapshot or snapshot_of(dataset)
         dataset = snapshot.partition("@")[0]
         say(f"Cloning snapshot {snapshot}")
-        if above:
+        if parent_dataset:
             root.make_dataset(zonepath)
             environment.create(zone.name, zonepath, snapshot)
         else:
@@ -78,7 +80,7 @@ def clone(source: str, zone: Zone, copy: bool, snapshot: str = "") -> None:
 
 
 def move(old: str, new: str) -> None:
-    """Raises CopyFailed."""
+    """Move a zone's files to a new zonepath. Raises CopyFailed."""
     dataset = root.dataset_at(old)
     if dataset:
         if root.dataset_at(f"{old}/root"):

@@ -1,8 +1,12 @@
-"""A zone's root as a file system of the host's boot environment: ipkg, lipkg, sparse (omniosorg/pkg5, src/brand/ipkg).
+"""A zone's root as a dataset of the host's boot environment, for ipkg, lipkg and sparse (omniosorg/pkg5,
+src/brand/ipkg).
 
-ZONEPATH's dataset has it at ROOT/zbe. `parentbe` says whose it is, by the node's name here and by a uuid there; an
-attached one is mounted by the brand only, a detached one by ZFS. A zone whose zonepath is no dataset has none. Brand
-solaris has them at rpool/ROOT/solaris, mounted by nobody while detached, and chooses among them (zbe.py).
+The root is ROOT/zbe below ZONEPATH's dataset. Its `parentbe` property names the owning host: by node name in the lab,
+and by a UUID on a real system. Only the brand mounts an attached root, and ZFS mounts a detached one. A zone whose
+zonepath is not a dataset has no root dataset.
+
+Brand solaris keeps its roots at rpool/ROOT/solaris, leaves them unmounted while the zone is detached, and chooses among
+them (zbe.py).
 """
 
 from __future__ import annotations
@@ -21,34 +25,34 @@ ACTIVE = "org.opensolaris.libbe:active"
 
 
 class NoRoot(OSError):
-    """The brand's script ended with an error; the text is what it said."""
+    """A brand script failed. The message is its output."""
 
 
 def must(*argv: str) -> None:
-    status, said = run(list(argv))
+    status, output = run(list(argv))
     if status:
-        raise NoRoot(said.strip())
+        raise NoRoot(output.strip())
 
 
 def top(zonepath: str) -> str:
-    """The dataset above the zone's roots; "" where it has none."""
+    """Return the parent dataset of the zone's roots, or "" if there is none."""
     dataset = root.dataset_at(zonepath)
-    above = f"{dataset}/{here().zone_roots}"
-    return above if dataset and run([ZFS, "list", "-H", above])[0] == 0 else ""
+    parent_dataset = f"{dataset}/{here().zone_roots}"
+    return parent_dataset if dataset and run([ZFS, "list", "-H", parent_dataset])[0] == 0 else ""
 
 
 def create(zone: str, zonepath: str, snapshot: str = "") -> None:
-    """create_active_ds: an empty root, or a clone, mounted. Raises NoRoot."""
-    own = config.load(zone)
+    """Create and mount an empty root or a clone (create_active_ds). Raises NoRoot."""
+    zone_config = config.load(zone)
     dataset = root.dataset_at(zonepath)
-    if not dataset or own is None or own.get("brand") not in BRANDS:
+    if not dataset or zone_config is None or zone_config.get("brand") not in BRANDS:
         return
-    above = f"{dataset}/{here().zone_roots}"
-    for name in [*([os.path.dirname(above)] if "/" in here().zone_roots else ()), above]:
+    parent_dataset = f"{dataset}/{here().zone_roots}"
+    for name in [*([os.path.dirname(parent_dataset)] if "/" in here().zone_roots else ()), parent_dataset]:
         must(ZFS, "create", "-o", "mountpoint=legacy", "-o", "zoned=on", name)
-    made = ["clone", "-o", "canmount=noauto", snapshot] if snapshot else ["create", "-o", "canmount=noauto"]
-    must(ZFS, *made, f"{above}/{here().zone_root}")
-    own_it(f"{above}/{here().zone_root}")
+    create_args = ["clone", "-o", "canmount=noauto", snapshot] if snapshot else ["create", "-o", "canmount=noauto"]
+    must(ZFS, *create_args, f"{parent_dataset}/{here().zone_root}")
+    own_it(f"{parent_dataset}/{here().zone_root}")
     os.makedirs(f"{zonepath}/root", exist_ok=True)
     mount(zonepath)
 
@@ -58,49 +62,52 @@ def own_it(name: str) -> None:
     must(ZFS, "set", f"{ACTIVE}=on", name)
 
 
-def active(above: str) -> str:
-    """get_active_ds: the one root that this node's boot environment mounts. Raises NoRoot."""
-    _, said = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", f"name,{PARENT},{ACTIVE}", above])
-    rows = [line.split("\t") for line in said.splitlines()]
-    found = [
+def active(parent_dataset: str) -> str:
+    """Return the one root that this node's boot environment mounts (get_active_ds). Raises NoRoot."""
+    _, output = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", f"name,{PARENT},{ACTIVE}", parent_dataset])
+    rows = [line.split("\t") for line in output.splitlines()]
+    active_roots = [
         name
         for name, parent, on in rows
-        if name.rpartition("/")[0] == above and on == "on" and parent == os.uname().nodename
+        if name.rpartition("/")[0] == parent_dataset and on == "on" and parent == os.uname().nodename
     ]
-    if len(found) != 1:
-        raise NoRoot(f"ERROR: {'multiple active datasets' if found else 'no active dataset'}.")
-    return found[0]
+    if len(active_roots) != 1:
+        raise NoRoot(f"ERROR: {'multiple active datasets' if active_roots else 'no active dataset'}.")
+    return active_roots[0]
 
 
 def mount(zonepath: str) -> None:
-    """mount_active_ds: before a zone is ready. Raises NoRoot."""
-    above = top(zonepath)
-    if not above:
+    """Mount the active root before the zone becomes ready (mount_active_ds). Raises NoRoot."""
+    parent_dataset = top(zonepath)
+    if not parent_dataset:
         return
     if root.dataset_at(f"{zonepath}/root"):
         must("/usr/sbin/umount", f"{zonepath}/root")
-    name = active(above)
+    name = active(parent_dataset)
     must("/usr/sbin/mount", "-F", "zfs", name, f"{zonepath}/root")
     if here().zone_unavailable:
         zbe.stamp(name)
 
 
 def reachable(zonepath: str) -> bool:
-    """Solaris 11.4: is the zone's root there, mounted or not?"""
+    """Return whether the zone's root exists, mounted or not (Solaris 11.4)."""
     return root.present(zonepath) or bool(top(zonepath))
 
 
 def attach(zonepath: str, options: list[str]) -> list[list[str]]:
-    """What is mounted becomes this node's, or what the brand chooses; the commands that undo it. Raises NoRoot."""
-    above = top(zonepath)
-    if not above:
+    """Claim the mounted root for this node, or on Solaris 11.4 the root that the brand chooses.
+
+    Return the commands that undo the change. Raises NoRoot.
+    """
+    parent_dataset = top(zonepath)
+    if not parent_dataset:
         return []
     if here().zone_unavailable:
-        undo = zbe.attach(above, options)
+        undo = zbe.attach(parent_dataset, options)
         if root.dataset_at(f"{zonepath}/root"):
             must("/usr/sbin/umount", f"{zonepath}/root")
         os.makedirs(f"{zonepath}/root", exist_ok=True)
-        must("/usr/sbin/mount", "-F", "zfs", active(above), f"{zonepath}/root")
+        must("/usr/sbin/mount", "-F", "zfs", active(parent_dataset), f"{zonepath}/root")
         return [["/usr/sbin/umount", f"{zonepath}/root"], *undo]
     name = root.dataset_at(f"{zonepath}/root")
     if not name:
@@ -118,21 +125,21 @@ def attach(zonepath: str, options: list[str]) -> list[list[str]]:
 
 
 def detach(zonepath: str) -> None:
-    """ZFS mounts it from now on, wherever the pool is imported. Raises NoRoot."""
-    above = top(zonepath)
-    if above and here().zone_unavailable:
+    """Release the root. On illumos, ZFS then mounts it wherever the pool is imported. Raises NoRoot."""
+    parent_dataset = top(zonepath)
+    if parent_dataset and here().zone_unavailable:
         if root.dataset_at(f"{zonepath}/root"):
             must("/usr/sbin/umount", f"{zonepath}/root")
-    elif above:
-        name = active(above)
+    elif parent_dataset:
+        name = active(parent_dataset)
         for value in ("zoned=off", "canmount=on", f"mountpoint={zonepath}/root"):
             must(ZFS, "set", value, name)
 
 
 def destroy(zonepath: str) -> None:
-    """Raises NoRoot."""
-    above = top(zonepath)
-    if above:
+    """Destroy the zone's root datasets. Raises NoRoot."""
+    parent_dataset = top(zonepath)
+    if parent_dataset:
         if root.dataset_at(f"{zonepath}/root"):
             must("/usr/sbin/umount", f"{zonepath}/root")
         must(ZFS, "destroy", "-r", f"{root.dataset_at(zonepath)}/{here().zone_roots.partition('/')[0]}")

@@ -1,6 +1,6 @@
-"""What a kernel zone keeps on its boot disk about its host (Creating and Using Oracle Solaris Kernel Zones, Host Data).
+"""The host data on a kernel zone's boot disk (Creating and Using Oracle Solaris Kernel Zones, Host Data).
 
-In the disk's first sector, readable only with the key of the zone's configuration.
+The lab stores it in the disk's first sector. It is accepted only with the key in the zone's configuration.
 """
 
 from __future__ import annotations
@@ -22,32 +22,37 @@ zone '{zone}': error:    zoneadm -z {zone} attach -x force-takeover
 FOREIGN = "zone '{zone}': error: its host data was not written with the key of this configuration\n"
 
 
-def disk(own: ZoneConfig) -> str:
-    """`dev:dsk/c0t1d0s0`, or with the whole path; "" for none."""
-    storage = next((one.get("storage") for one in own.all_of("device") if one.get("bootpri")), "")
+def disk(zone_config: ZoneConfig) -> str:
+    """Return the path of the boot disk, which is configured as `dev:dsk/c0t1d0s0` or with a full path.
+
+    Return "" if there is none.
+    """
+    storage = next(
+        (resource.get("storage") for resource in zone_config.all_of("device") if resource.get("bootpri")), ""
+    )
     path = storage.removeprefix("dev:")
     return path if path.startswith("/") or not path else f"/dev/{path}"
 
 
-def key(own: ZoneConfig) -> str:
-    return next((one.get("raw") for one in own.all_of("keysource")), "")
+def key(zone_config: ZoneConfig) -> str:
+    return next((resource.get("raw") for resource in zone_config.all_of("keysource")), "")
 
 
-def write(own: ZoneConfig, host: str) -> None:
-    """`host`: who has the zone; "-" for none."""
-    file = os.open(disk(own), os.O_WRONLY | os.O_DSYNC)
+def write(zone_config: ZoneConfig, host: str) -> None:
+    """Record `host` as the zone's owner. "-" means that it has no owner."""
+    file = os.open(disk(zone_config), os.O_WRONLY | os.O_DSYNC)
     try:
-        os.pwrite(file, f"hostdata {key(own)} {host}\n".encode().ljust(SECTOR, b"\0"), 0)
+        os.pwrite(file, f"hostdata {key(zone_config)} {host}\n".encode().ljust(SECTOR, b"\0"), 0)
     finally:
         os.close(file)
 
 
-def objection(zone: str, own: ZoneConfig) -> str:
-    """Why the zone cannot be this host's as it is; "" for nothing."""
-    with open(disk(own), "rb", buffering=0) as file:
-        words = file.read(SECTOR).rstrip(b"\0").decode("latin-1").split()
-    if words[:1] != ["hostdata"] or words[1] != key(own):
+def objection(zone: str, zone_config: ZoneConfig) -> str:
+    """Return why this host cannot use the zone, or "" if it can."""
+    with open(disk(zone_config), "rb", buffering=0) as file:
+        fields = file.read(SECTOR).rstrip(b"\0").decode("latin-1").split()
+    if fields[:1] != ["hostdata"] or fields[1] != key(zone_config):
         return FOREIGN.format(zone=zone)
-    if words[2] in ("-", os.uname().nodename):
+    if fields[2] in ("-", os.uname().nodename):
         return ""
-    return IN_USE.format(zone=zone, host=words[2], hostid="848611d4")
+    return IN_USE.format(zone=zone, host=fields[2], hostid="848611d4")

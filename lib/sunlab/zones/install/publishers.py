@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 
-STATE = "/var/pkg/state"  # of sunlab.ips.installation, which is too slow to load for each attach
+STATE = "/var/pkg/state"  # as in sunlab.ips.installation, which is too slow to import for each attach
 DEFAULTS = {"PKG_CLIENT_MAX_TIMEOUT": 4, "PKG_CLIENT_CONNECT_TIMEOUT": 60, "PKG_CLIENT_LOWSPEED_TIMEOUT": 30}
 
 
@@ -18,7 +18,7 @@ def setting(name: str) -> int:
 
 
 def origins() -> list[str]:
-    """The origins of the host's publishers that are servers."""
+    """Return the HTTP and HTTPS origins of the host's publishers."""
     import json
 
     try:
@@ -26,11 +26,16 @@ def origins() -> list[str]:
             publishers = json.load(file).get("publishers", {})
     except FileNotFoundError:
         return []
-    return [url for one in publishers.values() for url in one["origins"] if url.startswith(("http://", "https://"))]
+    return [
+        url
+        for publisher in publishers.values()
+        for url in publisher["origins"]
+        if url.startswith(("http://", "https://"))
+    ]
 
 
 def answers(origin: str) -> bool:
-    """One try: connect, send a request and wait for the first byte."""
+    """Return whether the server responds to a single attempt: connect, send a request and wait for the first byte."""
     import socket
     from urllib.parse import urlsplit
 

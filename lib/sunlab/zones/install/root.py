@@ -1,7 +1,7 @@
-"""A zone's root: what `install` lays down at ZONEPATH/root, and the dataset that it makes for ZONEPATH.
+"""A zone's root: the files that `install` creates in ZONEPATH/root, and the dataset that it creates for ZONEPATH.
 
-The system's programs are the node's own /usr, read-only, as in a sparse zone; /etc, /var and the rest are the zone's
-and stay on its file system. A zone of a whole-root brand remembers which system it was installed from.
+As in a sparse zone, the system's programs are the node's own /usr, mounted read-only. /etc, /var and the rest belong to
+the zone and are on its file system. A zone of a whole-root brand records the release from which it was installed.
 """
 
 from __future__ import annotations
@@ -38,23 +38,23 @@ FROM_NODE = (
 )
 RELEASE = "etc/release"
 LOGIN = "/usr/lib/sunlab/console-login.xml"
-#: Brands whose zones have packages of their own, which must fit the host's.
+#: Brands whose zones have their own packages, which must match the host's.
 PACKAGED = ("ipkg", "lipkg", "sparse", "solaris")
-#: What pkg(7) keeps of the host in a zone of these; one host's is of no use to another (ipkg/detach).
+#: pkg(7) stores data about the host here in zones of the linked brands. It is invalid on any other host (ipkg/detach).
 LINKED = "var/pkg/linked"
 LINKING = ("ipkg", "lipkg")
 STANDARD = ("dev", "lastexited", "lu", "root", "SUNWattached.xml", "SUNWdetached.xml")
 
 
 def lay_down(zonepath: str, zone: str) -> None:
-    """A fresh root. Raises OSError when the zonepath's parent is not there or something is in the way."""
-    import shutil  # not at the top: attach needs `present` only, and soon
+    """Create a new root. Raises OSError if the zonepath's parent is missing or a file is in the way."""
+    import shutil  # Imported here because attach needs only `present`, and must start quickly.
 
     os.makedirs(zonepath, exist_ok=True)
     os.chmod(zonepath, 0o700)
     root = f"{zonepath}/root"
-    for folder in OWN + MOUNTED:
-        os.makedirs(f"{root}/{folder}")
+    for directory in OWN + MOUNTED:
+        os.makedirs(f"{root}/{directory}")
     os.symlink("/run", f"{root}/var/run")
     for name in LINKS:
         if os.path.islink(f"/{name}"):
@@ -68,7 +68,7 @@ def lay_down(zonepath: str, zone: str) -> None:
         shutil.copy(LOGIN, f"{root}/var/svc/manifest/system/console-login.xml")
     set_release(zonepath)
     with open(f"{root}/etc/shadow", "w", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
-        file.write("root::::::::\n")  # a fresh zone's root has no password until somebody gives it one
+        file.write("root::::::::\n")  # In a new zone, root has no password.
     with open(f"{root}/etc/nodename", "w") as file:
         file.write(f"{zone}\n")
 
@@ -78,7 +78,7 @@ def present(zonepath: str) -> bool:
 
 
 def release(zonepath: str) -> str:
-    """The version of the system that the zone's packages are of; the host's where the zone says nothing."""
+    """Return the release of the zone's packages, or the host's release if the zone does not record one."""
     try:
         with open(f"{zonepath}/root/{RELEASE}") as file:
             return file.read().strip()
@@ -95,23 +95,23 @@ def set_release(zonepath: str) -> None:
 
 
 def mounts() -> list[tuple[str, str]]:
-    """(dataset or device, mount point) of what is mounted in this node."""
+    """Return (dataset or device, mount point) for each mount on this node."""
     with open("/proc/self/mounts") as file:
         rows = [line.split(" ") for line in file]
     return [(row[0], row[1].replace("\\040", " ")) for row in rows]
 
 
-def below(place: str) -> list[str]:
-    return [point for _, point in mounts() if point.startswith(f"{place}/")]
+def below(path: str) -> list[str]:
+    return [point for _, point in mounts() if point.startswith(f"{path}/")]
 
 
-def dataset_at(place: str) -> str:
-    """The dataset that is mounted there; "" for none."""
+def dataset_at(path: str) -> str:
+    """Return the dataset that is mounted at the path, or "" if there is none."""
     return next(
         (
             source
             for source, point in mounts()
-            if point == place
+            if point == path
             and not source.startswith("/")
             and source not in ("none", "tmpfs", "overlay", "proc", "sysfs", "devpts", "cgroup2")
         ),
@@ -119,13 +119,16 @@ def dataset_at(place: str) -> str:
     )
 
 
-def on_node_root(place: str) -> bool:
-    """Is nothing mounted at the place, or above it, but the node's root?"""
-    return not any(point != "/" and f"{place}/".startswith(f"{point}/") for _, point in mounts())
+def on_node_root(path: str) -> bool:
+    """Return whether the path is on the node's root file system."""
+    return not any(point != "/" and f"{path}/".startswith(f"{point}/") for _, point in mounts())
 
 
 def make_dataset(zonepath: str) -> bool:
-    """Make the zonepath a dataset, where its parent is one's mount point (create_zfs_zonepath)."""
+    """Create a dataset for the zonepath if its parent is a dataset's mount point (create_zfs_zonepath).
+
+    Return whether it did.
+    """
     parent = dataset_at(os.path.dirname(zonepath))
     if not parent or dataset_at(zonepath) or os.path.isdir(zonepath) and os.listdir(zonepath):
         return False
@@ -136,19 +139,19 @@ def make_dataset(zonepath: str) -> bool:
 
 
 def clean_up(zonepath: str) -> str:
-    """Remove a zone's files (cleanup_zonepath): a warning where others stay, else ""."""
+    """Remove a zone's files (cleanup_zonepath). Return a warning if other files remain, and otherwise ""."""
     import shutil
 
     if not os.path.isdir(zonepath):
         return ""
-    strange = [name for name in os.listdir(zonepath) if name not in STANDARD and name != ".zfs"]
+    extra_entries = [name for name in os.listdir(zonepath) if name not in STANDARD and name != ".zfs"]
     for name in STANDARD:
-        place = f"{zonepath}/{name}"
-        if os.path.isdir(place) and not os.path.islink(place):
-            shutil.rmtree(place)
-        elif os.path.lexists(place):
-            os.unlink(place)
-    if strange:
+        path = f"{zonepath}/{name}"
+        if os.path.isdir(path) and not os.path.islink(path):
+            shutil.rmtree(path)
+        elif os.path.lexists(path):
+            os.unlink(path)
+    if extra_entries:
         return (
             f"WARNING: Unable to completely remove {zonepath}\nbecause it contains additional user data.  Only the "
             "standard directory\nentries have been removed."
@@ -161,7 +164,7 @@ def clean_up(zonepath: str) -> str:
     return ""
 
 
-# --- what a linked image knows of its host
+# --- linked images
 
 
 def link(zonepath: str) -> None:

@@ -1,8 +1,9 @@
-"""Which of its boot environments a zone of brand solaris is attached with: file systems ZONEPATH/rpool/ROOT/NAME.
+"""Chooses the boot environment (ZONEPATH/rpool/ROOT/NAME) with which a zone of brand solaris is attached.
 
-As Oracle's manuals have it (Creating and Using Oracle Solaris Zones, About Orphaned Zone Boot Environments; Zone
-Migration and Package Updates): one that belongs to this host's boot environment is taken as it is, however old it is;
-else the one last booted is cloned, and the original stays. attach-last-booted-zbe and deny-zbe-clone change that.
+The rules follow Oracle's manuals (Creating and Using Oracle Solaris Zones, About Orphaned Zone Boot Environments; Zone
+Migration and Package Updates). A zone boot environment that belongs to this host's boot environment is used as it is,
+however old. Otherwise the last booted one is cloned, and the original is kept. The options attach-last-booted-zbe and
+deny-zbe-clone change these rules.
 """
 
 from __future__ import annotations
@@ -15,12 +16,12 @@ from sunlab.spawn import run
 ZFS = "/usr/sbin/zfs"
 PARENT = "org.opensolaris.libbe:parentbe"
 ACTIVE = "org.opensolaris.libbe:active"
-BOOTED = "sunlab:booted"  # when; the real one's name is nowhere told
+BOOTED = "sunlab:booted"  # time of the last boot; the real property's name is not documented
 LAST_BOOTED = "attach-last-booted-zbe"
 DENY = "deny-zbe-clone"
 FORCE = "force-zbe-clone"
 DESTROY = "destroy-orphan-zbes"
-OPTIONS = (LAST_BOOTED, DENY)  # that the lab knows
+OPTIONS = (LAST_BOOTED, DENY)  # the options that the lab models
 
 
 class Environment:
@@ -34,46 +35,53 @@ class Environment:
 
 
 def must(*argv: str) -> None:
-    status, said = run(list(argv))
+    status, output = run(list(argv))
     if status:
-        raise OSError(said.strip())
+        raise OSError(output.strip())
 
 
-def all_of(above: str) -> list[Environment]:
-    _, said = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", f"name,{PARENT},{ACTIVE},{BOOTED}", above])
-    rows = [line.split("\t") for line in said.splitlines()]
-    return [Environment(*row) for row in rows if row[0].rpartition("/")[0] == above]
+def all_of(parent_dataset: str) -> list[Environment]:
+    _, output = run(
+        [ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", f"name,{PARENT},{ACTIVE},{BOOTED}", parent_dataset]
+    )
+    rows = [line.split("\t") for line in output.splitlines()]
+    return [Environment(*row) for row in rows if row[0].rpartition("/")[0] == parent_dataset]
 
 
 def stamp(name: str) -> None:
-    """It is being booted."""
+    """Record that the boot environment is being booted now."""
     must(ZFS, "set", f"{BOOTED}={time.time_ns()}", name)
 
 
-def chosen(found: list[Environment], here: str, options: list[str]) -> Environment:
-    own = [one for one in found if one.parent == here]
-    return max(found if LAST_BOOTED in options or not own else own, key=lambda one: one.booted)
+def chosen(environments: list[Environment], node: str, options: list[str]) -> Environment:
+    local = [environment for environment in environments if environment.parent == node]
+    return max(
+        environments if LAST_BOOTED in options or not local else local, key=lambda environment: environment.booted
+    )
 
 
-def attach(above: str, options: list[str]) -> list[list[str]]:
-    """Have one belong to this host, and no other of it be active here; the commands that undo it. Raises OSError."""
-    found = all_of(above)
-    here = os.uname().nodename
-    if not found:
+def attach(parent_dataset: str, options: list[str]) -> list[list[str]]:
+    """Make one boot environment this host's only active one.
+
+    Return the commands that undo the change. Raises OSError.
+    """
+    environments = all_of(parent_dataset)
+    node = os.uname().nodename
+    if not environments:
         raise OSError("ERROR: no zone boot environment")
-    one = chosen(found, here, options)
-    undo = [[ZFS, "set", f"{PARENT}={one.parent}", one.name]]
-    name = one.name
-    if one.parent != here and DENY not in options:
-        number = next(n for n in range(1, 1000) if all(e.name != f"{above}/solaris-{n}" for e in found))
-        name = f"{above}/solaris-{number}"
-        snapshot = f"{one.name}@solaris-{number}"
+    environment = chosen(environments, node, options)
+    undo = [[ZFS, "set", f"{PARENT}={environment.parent}", environment.name]]
+    name = environment.name
+    if environment.parent != node and DENY not in options:
+        number = next(n for n in range(1, 1000) if all(e.name != f"{parent_dataset}/solaris-{n}" for e in environments))
+        name = f"{parent_dataset}/solaris-{number}"
+        snapshot = f"{environment.name}@solaris-{number}"
         must(ZFS, "snapshot", snapshot)
         must(ZFS, "clone", "-o", "canmount=noauto", snapshot, name)
         undo = [[ZFS, "destroy", name], [ZFS, "destroy", snapshot]]
-    must(ZFS, "set", f"{PARENT}={here}", name)
+    must(ZFS, "set", f"{PARENT}={node}", name)
     must(ZFS, "set", f"{ACTIVE}=on", name)
-    for other in found:
-        if other.name != name and other.parent == here and other.active:
+    for other in environments:
+        if other.name != name and other.parent == node and other.active:
             must(ZFS, "set", f"{ACTIVE}=off", other.name)
     return undo

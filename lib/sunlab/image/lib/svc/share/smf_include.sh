@@ -1,5 +1,5 @@
 #!/sbin/sh
-# What SMF methods share (smf_method(7)): source it with `. /lib/svc/share/smf_include.sh`.
+# Shared definitions for SMF methods (smf_method(7)): source it with `. /lib/svc/share/smf_include.sh`.
 
 smf_present () {
 	[ -S /var/run/svc/door ]
@@ -47,7 +47,7 @@ smf_is_system_labeled () {
 }
 
 # smf_kill_contract CONTRACT SIGNAL [WAIT] [TIMEOUT]: WAIT 1 waits until the contract is empty, TIMEOUT seconds at most
-# (0: for ever). Returns 0, 1 (bad contract or arguments) or 2 (still there at the time-out). Signals again every 5 s.
+# (0: for ever). Returns 0, 1 (bad contract or arguments) or 2 (not empty at the timeout). Signals again every 5 s.
 smf_kill_contract () {
 	_ctid=$1 _signal=$2 _wait=${3:-0} _limit=${4:-0}
 	_members=/system/contract/$_ctid/cgroup.procs
