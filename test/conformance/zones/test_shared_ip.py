@@ -20,7 +20,7 @@ ASK = "/usr/bin/python3 -c 'import socket; socket.create_connection((\"{}\", {})
 
 @pytest.fixture
 def shared(host: Target, zone: Zone) -> Iterator[Zone]:
-    """The zone with ip-type=shared, which is not the default everywhere."""
+    """The zone with ip-type=shared, which is not the default on every platform."""
     before = host.do(f"zonecfg -z {zone.name} info ip-type").partition(":")[2].strip()
     host.do(f"zonecfg -z {zone.name} set ip-type=shared")
     yield zone
@@ -30,13 +30,13 @@ def shared(host: Target, zone: Zone) -> Iterator[Zone]:
 
 @pytest.fixture
 def interface(host: Target) -> str:
-    """One with an address of the host's own."""
+    """An interface that has one of the host's own addresses."""
     return host.do("ipadm show-addr -p -o addrobj,addr | grep -v '^lo0' | grep '\\.' | head -1").partition("/")[0]
 
 
 @pytest.fixture
 def address(host: Target, interface: str) -> Iterator[str]:
-    """A second address of the interface, not used by anybody: its object's name."""
+    """The name of the address object of a second, unused address on the interface."""
     own = host.do("ipadm show-addr -p -o addr | grep '\\.' | grep -v '^127' | head -1").strip()
     host.do(f"ipadm create-addr -t -T static -a {own.rpartition('.')[0]}.241/{own.partition('/')[2]} {interface}/conf")
     yield f"{interface}/conf"

@@ -1,4 +1,4 @@
-"""Zones that move: zoneadm detach and attach (zoneadm(8), brands(7))."""
+"""Zone migration: zoneadm detach and attach (zoneadm(8), brands(7))."""
 
 from conformance.rows import both, illumos, row
 from conformance.target import Target

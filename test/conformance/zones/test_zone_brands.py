@@ -1,4 +1,4 @@
-"""What the scripts of a zone's brand do when it is attached, halted and detached."""
+"""The behaviour of a zone's brand scripts at attach, halt and detach."""
 
 import re
 from contextlib import contextmanager
@@ -22,7 +22,7 @@ class Pooled(Zone):
         self.path = f"/conf-zp/{name}"
 
     def on(self, host: Target) -> "Pooled":
-        """Detached, its pool taken over, and configured there."""
+        """Detach the zone, import its pool on the other host, and configure the zone there."""
         self.host.do("zpool export conf-zp")
         host.do("zpool import -o cachefile=none conf-zp")
         there = Pooled(host, self.host, self.name)
@@ -42,7 +42,7 @@ class Pooled(Zone):
 
 @contextmanager
 def exclusive_net(zone: Zone, properties: str) -> Iterator[None]:
-    """The zone has an IP stack of its own meanwhile, with one `net`."""
+    """Temporarily make the zone exclusive-IP, with one `net`."""
     zone.host.do(f"zonecfg -z {zone.name} 'set ip-type=exclusive; add net; {properties}; end'")
     try:
         yield

@@ -1,4 +1,4 @@
-"""zoneadm: what it lists, the life of a zone, boot arguments, errors (zoneadm(8))."""
+"""zoneadm: listing, the life cycle of a zone, boot arguments and errors (zoneadm(8))."""
 
 import re
 
@@ -107,7 +107,7 @@ def test_misuse_is_exit_2(host: Target, zone: Zone) -> None:
     host.fails("zoneadm list -x", 2)
 
 
-# ---- life
+# ---- life cycle
 
 
 @both

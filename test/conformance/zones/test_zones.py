@@ -1,4 +1,4 @@
-"""Zones and the rest of the host: zlogin, SMF, what is seen from inside (zlogin(1), svcs(1))."""
+"""Zones and the rest of the host: zlogin, SMF, and the view from inside a zone (zlogin(1), svcs(1))."""
 
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target

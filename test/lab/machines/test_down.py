@@ -103,5 +103,5 @@ def test_two_labs_with_the_same_hosts_and_addresses_do_not_meet() -> None:
         other.kill("n2")
         assert one.exec("n1", ["ping", "-c1", "-W2", "10.0.0.2"]).returncode == 0
         assert {one.spec.lab, other.spec.lab} <= set(labs())
-        with pytest.raises(LabError, match="exists already"):
+        with pytest.raises(LabError, match="already exists"):
             Lab.up({**plan("sa"), "lab": one.spec.lab})

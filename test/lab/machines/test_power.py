@@ -67,7 +67,7 @@ def test_a_host_that_resets_itself_is_on_already_for_who_switches_it_on_just_the
     old = lab.pid("n1")
     lab.exec("n1", ["uadmin", "2", "1"], check=False)
     until(lambda: lab.init_pids().get("n1") != old, "the old init to be gone")
-    with pytest.raises(LabError, match="n1 is on already"):
+    with pytest.raises(LabError, match="n1 is already on"):
         lab.boot("n1")
     lab.wait_booted("n1")
 
@@ -125,7 +125,7 @@ def test_a_host_that_resets_itself_just_before_it_is_frozen_boots(lab: Lab, monk
         pause(*arguments)
 
     monkeypatch.setattr(network, "pause", late)
-    with pytest.raises(LabError, match="n1 has just gone off or reset itself"):
+    with pytest.raises(LabError, match="n1 has just powered off or reset itself"):
         lab.freeze("n1")
     lab.wait_booted("n1")
 

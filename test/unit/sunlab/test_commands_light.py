@@ -1,4 +1,4 @@
-"""A command of the lab is a new process each time, on the product's way through a failover: it may not load much."""
+"""Lab commands import no slow modules: each call starts a new process, and a failover waits for these calls."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""The demonstration's figures are of what they say."""
+"""The demo measures the outage correctly."""
 
 import json
 import time
@@ -9,7 +9,7 @@ from sunlab.demo.main import Demo
 
 
 class DyingHost:
-    """A lab whose host answers one more poll while its power is being cut; another host answers a second later."""
+    """A lab whose node answers one more poll while its power is being cut. Another node answers a second later."""
 
     init_pids = dict
 

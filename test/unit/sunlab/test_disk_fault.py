@@ -1,4 +1,4 @@
-"""A disk's faults: how they are written, and what waits when one takes the place of another."""
+"""Disk faults: their syntax, and the effect of a change of fault on pending requests."""
 
 import math
 import struct
@@ -26,7 +26,7 @@ def test_what_is_no_fault_is_told(text: str) -> None:
 
 
 class Asked:
-    """In the kernel's place: requests to the driver, and its answers."""
+    """Stands in for the kernel: sends requests to the driver and records its replies."""
 
     def __init__(self, folder: Path) -> None:
         image = folder / "image"

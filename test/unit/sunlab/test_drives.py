@@ -1,4 +1,4 @@
-"""The marks of faulty disks, which a node reads as it boots."""
+"""The fault files of disks, which a node reads when it boots."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Mount table, vfstab, options, superblock and columns of file systems: what is decided without a kernel."""
+"""The file system logic that needs no kernel: mount table, vfstab, options, superblock and output columns."""
 
 import struct
 from pathlib import Path

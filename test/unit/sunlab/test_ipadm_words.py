@@ -1,4 +1,4 @@
-"""The lab's ipadm: its columns, its addresses, and the frames by which hosts ask and tell about addresses."""
+"""The lab's ipadm: output columns, address parsing, ARP and neighbour discovery frames, and IPMP."""
 
 import socket
 import struct

@@ -1,4 +1,6 @@
-"""What the client saw is counted right: gaps, first answers, acknowledged writes, double holders; and what it costs."""
+"""The lab's measurements: downtime, first response, acknowledged writes, resources active on two nodes, and process
+usage.
+"""
 
 import os
 import subprocess
@@ -60,6 +62,6 @@ def test_a_process_costs_what_the_kernel_says() -> None:
     subprocess.run([sys.executable, "-c", "import time\nwhile time.process_time() < 0.1: pass"], check=True)
     assert children_cpu_s(pid) >= spent + 0.07
     assert abs(cpu_s(pid) - time.process_time()) < 0.1
-    # The kernel keeps the quicker count a little behind.
+    # The kernel's faster counter lags slightly.
     assert abs(resident_mb(pid) - memory_mb(pid, "Rss:")) < 2
     assert 0 < memory_mb(pid, "Private_") <= memory_mb(pid, "Pss:") <= memory_mb(pid, "Rss:")

@@ -1,4 +1,4 @@
-"""What the lab asks of the kernel that all its hosts share."""
+"""The limits of the kernel's neighbour tables, which all lab hosts share."""
 
 from pathlib import Path
 

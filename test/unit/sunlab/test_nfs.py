@@ -1,4 +1,4 @@
-"""The NFS client's parts: XDR, RPC records, attributes and options; and the lab's NAS as its file has it."""
+"""The NFS client's XDR, RPC records, attributes and options, and the `nas` section of the lab file."""
 
 import errno
 import struct
@@ -107,10 +107,10 @@ def test_a_lab_file_has_a_nas(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("old", "new", "said"),
     [
-        ("filer:", "n1:", "lab.yaml:4:11: error: a NAS's name is"),
-        (", exports: [/export/home]", "", "lab.yaml:4:14: error: a NAS exports a list of paths"),
-        ("[/export/home]", "[home]", "lab.yaml:4:54: error: 'home' is no path to export"),
-        ("10.0.0.9", "10.0.0.1", "lab.yaml:4:30: error: 10.0.0.1 is taken already"),
+        ("filer:", "n1:", "lab.yaml:4:11: error: a NAS name must be unique"),
+        (", exports: [/export/home]", "", "lab.yaml:4:14: error: exports must be a list of paths"),
+        ("[/export/home]", "[home]", "lab.yaml:4:54: error: 'home' is not a valid export path"),
+        ("10.0.0.9", "10.0.0.1", "lab.yaml:4:30: error: 10.0.0.1 is already in use"),
     ],
 )
 def test_mistakes_about_a_nas_are_told_with_their_place(tmp_path: Path, old: str, new: str, said: str) -> None:

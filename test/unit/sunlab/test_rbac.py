@@ -1,4 +1,4 @@
-"""What the lab's databases of rights give a user: matching, profiles, fragments, and SMF's rules on top."""
+"""The lab's RBAC databases: authorisation matching, profiles, fragments, and SMF's rules that use them."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Scenario files: every mistake with its place and what to do, and how a step is judged."""
+"""Scenario files: errors are reported with their position, and a step's result is checked."""
 
 from pathlib import Path
 
@@ -19,10 +19,10 @@ LAB = (
     [
         ("  - up:\n  - kill: n9\n", "4:11: error: the lab has no node 'n9'; it has n1"),
         ("  - up:\n  - burn: n1\n", "4:5: error: unknown key 'burn'; allowed here: up,"),
-        ("  - kill: n1\n", "3:5: error: the first step is `up:`"),
+        ("  - kill: n1\n", "3:5: error: the first step must be `up:`"),
         ("  - up:\n  - exec: {on: n1}\n", "4:11: error: 'run' is missing"),
-        ("  - up:\n  - expect: {on: n1, run: a, output: '('}\n", "4:38: error: output is a regular expression"),
-        ("  - up:\n  - sleep: long\n", "4:12: error: a time is a number of seconds"),
+        ("  - up:\n  - expect: {on: n1, run: a, output: '('}\n", "4:38: error: output must be a regular expression"),
+        ("  - up:\n  - sleep: long\n", "4:12: error: a time must be a number of seconds"),
         ("  - up:\n  - cut: {node: n1, network: q}\n", "4:30: error: the lab has no network 'q'"),
         (
             "  - up:\n  - disk: {node: n1, disk: c0t2d0s0, fault: hang}\n",
@@ -33,7 +33,7 @@ LAB = (
             "4:45: error: 'slow' is no fault of a disk; say",
         ),
         ("  - up:\n  - disk: {node: n1, fault: ok}\n", "4:11: error: 'disk' is missing"),
-        ("  - up:\n  - heal: n1\n", "4:11: error: 'heal' takes nothing"),
+        ("  - up:\n  - heal: n1\n", "4:11: error: 'heal' takes no arguments"),
         ("  up\n", "3:3: error: expected a list of steps"),
     ],
 )

@@ -1,4 +1,4 @@
-"""The lab file: what it may say, and that every mistake in it is said with its place."""
+"""The lab file: valid settings are parsed, and every error is reported with its position."""
 
 from pathlib import Path
 
@@ -59,7 +59,7 @@ def test_what_a_lab_remembers_is_what_it_was_built_from(folder: Path) -> None:
 @pytest.mark.parametrize(
     ("old", "new", "said"),
     [
-        ("lab: demo", "lab: Demo!", "lab.yaml:1:6: error: a lab's name is"),
+        ("lab: demo", "lab: Demo!", "lab.yaml:1:6: error: a lab name must"),
         ("clients:", "purple: 1\nclients:", "lab.yaml:7:1: error: unknown key 'purple'; allowed here: lab, networks,"),
         ("size: 128M", "size: lots", "lab.yaml:3:26: error: a size needs a number and a unit"),
         (
@@ -67,23 +67,27 @@ def test_what_a_lab_remembers_is_what_it_was_built_from(folder: Path) -> None:
             "array: san",
             "lab.yaml:3:61: error: disk c0t2d0s0 is on array 'san', which is not in `clients`",
         ),
-        ("faults: true", "faults: maybe", "lab.yaml:3:62: error: faults is true or false"),
+        ("faults: true", "faults: maybe", "lab.yaml:3:62: error: faults must be true or false"),
         ("10.0.0.1/24", "10.0.0.300/24", "is not ADDRESS/PREFIX"),
         ("10.0.0.1/24", "10.0.1.1/24", "is not in the network's subnet 10.0.0.0/24"),
-        ("10.0.0.2/24", "10.0.0.1/24", "lab.yaml:6:28: error: 10.0.0.1 is taken already"),
+        ("10.0.0.2/24", "10.0.0.1/24", "lab.yaml:6:28: error: 10.0.0.1 is already in use"),
         ("10.0.0.0/24", "10.0.0.1/24", "is not NETWORK/PREFIX"),
-        ("{client:", "{n1:", "a client's name is"),
+        ("{client:", "{n1:", "a client name must be unique"),
         ("{public: 10.0.0.2/24}", "{pubic: 10.0.0.2/24}", "lab.yaml:6:27: error: network 'pubic' is not in `networks`"),
         ("disks: [c0t2d0s0]", "disks: [c9t9d9s9]", "disk 'c9t9d9s9' is not in `disks`"),
-        ("disks: [c0t2d0s0]", "controllers: {c0: three}", "error: controllers are c0, c1 and so on"),
-        ("solaris11.4", "hpux", "platform is one of illumos, solaris11.4"),
-        ("7.101/24}}", "7.101/24}, user: a b}", "lab.yaml:5:117: error: a controller's user is up to 16 letters"),
-        ("bmc: {address: {private: 192.168.7.101/24}}", "bmc: {address: {}}", "give its address on one network"),
-        ("192.168.7.101", "192.168.7.1", "192.168.7.1 is taken already"),
-        ("1845715f", "xyz", "a hostid is a number of base 16"),
+        ("disks: [c0t2d0s0]", "controllers: {c0: three}", "error: controllers must be named c0, c1 and so on"),
+        ("solaris11.4", "hpux", "platform must be one of illumos, solaris11.4"),
+        ("7.101/24}}", "7.101/24}, user: a b}", "lab.yaml:5:117: error: a bmc user must have at most 16"),
+        (
+            "bmc: {address: {private: 192.168.7.101/24}}",
+            "bmc: {address: {}}",
+            "needs an address on exactly one network",
+        ),
+        ("192.168.7.101", "192.168.7.1", "192.168.7.1 is already in use"),
+        ("1845715f", "xyz", "a hostid must be a base-16 number"),
         ("from: key", "from: nokey", "lab.yaml:9:20: error: there is no file"),
         ("/etc/sundog/key:", "etc/key:", "must be an absolute path on the node"),
-        ("lab: demo", "lab: [demo", "error: this is not YAML"),
+        ("lab: demo", "lab: [demo", "error: invalid YAML"),
     ],
 )
 def test_a_mistake_is_said_with_its_place(folder: Path, old: str, new: str, said: str) -> None:
@@ -99,11 +103,11 @@ def test_all_mistakes_are_said_in_one_run(folder: Path) -> None:
 @pytest.mark.parametrize(
     ("lines", "said"),
     [
-        ("{n1: a, n2: a}", "serial is a list of lines"),
-        ("[{n1: a}]", "lab.yaml:1:10: error: a line has two ends"),
+        ("{n1: a, n2: a}", "serial must be a list of lines"),
+        ("[{n1: a}]", "lab.yaml:1:10: error: a serial line must have two ends"),
         ("[{n1: a, n9: a}]", "there is no node 'n9'"),
-        ("[{n1: a, n2: ttyb}]", "a port is a letter, as in /dev/term/a, not 'ttyb'"),
-        ("[{n1: a, n2: a}, {n2: b, n1: a}]", "port a of n1 is taken already"),
+        ("[{n1: a, n2: ttyb}]", "a port must be a letter, as in /dev/term/a, not 'ttyb'"),
+        ("[{n1: a, n2: a}, {n2: b, n1: a}]", "port a of n1 is already in use"),
     ],
 )
 def test_a_serial_line_that_makes_no_sense_is_said(folder: Path, lines: str, said: str) -> None:

@@ -1,4 +1,4 @@
-"""What syslogd of a node makes of a message and of its configuration."""
+"""A node's syslogd: message formatting and syslog.conf."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Which svc.startd a command of the lab asks: what -z names, and nothing that is no name of a zone."""
+"""The -z option of the SMF commands selects a zone's svc.startd, and rejects invalid zone names."""
 
 from typing import Optional
 

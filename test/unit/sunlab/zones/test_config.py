@@ -1,4 +1,4 @@
-"""What zonecfg keeps, reads back, shows and exports, and how zoneadm lists it."""
+"""How zonecfg stores, reads, shows and exports a configuration, and how zoneadm lists zones."""
 
 from pathlib import Path
 
@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 from sundog.solaris.columns import fields
 from sunlab import platform
 from sunlab.commands import zonecfg
-from sunlab.zones import config, listing, registry, schema
+from sunlab.zones import config, instance, listing, registry, schema
 from sunlab.zones.config import Resource, ZoneConfig
-from sunlab.zones.editor import checks, show
+from sunlab.zones.editor import checks, editing, session, show
 from sunlab.zones.install import root
 from sunlab.zones.registry import Zone
 from sunlab.zones.terminal import Keys
@@ -51,10 +51,8 @@ def node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.fixture
 def solaris(node: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    for module in (schema, config, checks, show, listing, root):
+    for module in (schema, config, checks, show, listing, root, session, editing, instance):
         monkeypatch.setattr(module, "here", lambda: platform.SOLARIS)
-    for name in ("session", "editing", "instance"):
-        monkeypatch.setattr(f"sunlab.zones.{name}.here", lambda: platform.SOLARIS)
     return node
 
 

@@ -1,4 +1,4 @@
-"""What the zones' restarter of Solaris 11.4 makes of a zone's instance (svc.zones(8))."""
+"""The state machine of a zone's SMF instance on Solaris 11.4 (svc.zones(8))."""
 
 from sunlab.zones.keeper import Keeper
 
