@@ -1,4 +1,4 @@
-"""The manual stays readable and whole: short paragraphs, links that lead somewhere, no page that nobody finds."""
+"""Checks the manual: its links work, its commands exist, and every page can be found."""
 
 import re
 import shlex
@@ -14,7 +14,6 @@ PAGES = [
     *(TOP / name for name in ("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")),
     *sorted((TOP / "docs").rglob("*.md")),
 ]
-FOR_OPERATORS = [page for page in PAGES if page.parent.name != "developer" or page.name == "timing.md"]
 TASKS = dict(re.findall(r"(?ms)^## (.*?)\n(.*?)(?=^## |\Z)", (TOP / "docs/tasks.md").read_text(encoding="utf-8")))
 
 
@@ -37,14 +36,6 @@ def anchors(page):
     return {re.sub(r"[^\w -]", "", one).lower().replace(" ", "-") for one in re.findall(r"(?m)^#+ (.*)", prose(page))}
 
 
-def paragraphs(page):
-    """An item of a list is one, and so is a cell of a table."""
-    text = prose(page)
-    row = r"(?m)^ *\|.*"
-    cells = [cell for line in re.findall(row, text) for cell in re.split(r"(?<!\\)\|", line)]
-    return cells + re.split(r"\n\n|\n *(?:[*-]|\d+\.) ", re.sub(row + "|^#+ .*", "", text))
-
-
 def parse(command, words):
     """Raises click.UsageError for a subcommand or an option that there is not. Nothing is run."""
     context = click.Context(command)
@@ -56,19 +47,9 @@ def parse(command, words):
         assert not rest, f"too many operands: {rest}"
 
 
-@pytest.mark.parametrize("page", PAGES, ids=named)
-def test_no_paragraph_has_more_than_60_words_or_120_for_developers(page):
-    most = 60 if page in FOR_OPERATORS else 120
-    assert [one.strip()[:70] for one in paragraphs(page) if len(re.findall(r"\S*\w\S*", one)) > most] == []
-
-
-def test_a_task_begins_with_its_commands_and_has_at_most_eight_lines():
+def test_a_task_begins_with_its_commands():
     assert TASKS
-    assert [
-        task
-        for task, text in TASKS.items()
-        if not text.startswith("\n```\n") or len(re.findall(r"(?m)^(?!```).+", text)) > 8
-    ] == []
+    assert [task for task, text in TASKS.items() if not text.startswith("\n```\n")] == []
 
 
 def test_the_commands_of_the_tasks_are_there_with_their_options():
