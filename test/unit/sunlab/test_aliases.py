@@ -1,8 +1,18 @@
 """Programs that import the lab's classes by their released names get the very same classes."""
 
-from importlib import import_module
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
+
+LIBRARY = Path(__file__).parents[3] / "lib"
+
+
+def run_python(statement):
+    """Run a statement in a new process, because aliases are disabled in the tests' own."""
+    program = f"import sys; sys.path.insert(0, {str(LIBRARY)!r}); from importlib import import_module; {statement}"
+    return subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False)
 
 
 @pytest.mark.parametrize(
@@ -14,9 +24,9 @@ import pytest
     ],
 )
 def test_a_released_module_name_gives_the_module(released, now):
-    assert import_module(released) is import_module(now)
+    result = run_python(f"assert import_module({released!r}) is import_module({now!r})")
+    assert result.returncode == 0, result.stderr
 
 
-def test_a_name_that_never_was_is_not_found():
-    with pytest.raises(ModuleNotFoundError):
-        import_module("sunlab.machine")
+def test_unknown_module_name_is_not_found():
+    assert "ModuleNotFoundError: No module named 'sunlab.machine'" in run_python("import sunlab.machine").stderr
