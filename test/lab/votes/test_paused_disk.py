@@ -102,7 +102,7 @@ def test_a_root_disk_may_hang_for_longer_than_a_lease_within_its_own_limit(site:
         site.until("the probe hangs", lambda: site.waits_for_disk("n1", "sundog.daemon.start"))
         time.sleep(RESTARTS_WITHIN_S + 3)
         assert site.lab.init_pids() == site.inits
-        assert "no answer" in site.status("n1")["host"]["root_disk"]
+        assert "does not respond" in site.status("n1")["host"]["root_disk"]
     finally:
         site.lab.disk("n1", VAR_DISK, "ok")
     site.until("the disk is healthy again", lambda: site.status("n1")["host"]["root_disk"] == "well")
