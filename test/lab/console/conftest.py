@@ -1,4 +1,4 @@
-"""One browser for each file: Playwright's event loop must be gone before other tests run theirs."""
+"""One browser for each test file, because Playwright's event loop must end before other tests start theirs."""
 
 import pytest
 
@@ -19,7 +19,7 @@ def logged_in(browser, console):
 
 @pytest.fixture
 def window(logged_in):
-    """At the first page. The tests of a file share one window, as a new one takes a second."""
+    """Yield a window at the first page. The tests of a file share one window, because opening one takes a second."""
     yield logged_in
     logged_in.page.keyboard.press("Escape")
     logged_in.go("")

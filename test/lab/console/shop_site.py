@@ -1,4 +1,4 @@
-"""The demonstration's shop with a monitor and an alert, for a console outside of the lab."""
+"""The demo cluster "shop" with a monitor and an alert, for a console outside the lab."""
 
 import os
 from contextlib import contextmanager
@@ -16,7 +16,7 @@ ALERT = "alerts:\n  log: {type: syslog}\n"
 
 @contextmanager
 def running(folder, timeout="3s", more=MONITOR + ALERT):
-    """The default time-out lets the hosts live through a browser that takes all processors."""
+    """Start the cluster. The default timeout lets the nodes survive a browser that uses all processors."""
     description = shop.lay_out(folder)
     configuration = folder / "cluster.yaml"
     description.write_text(description.read_text().replace("lab: demo", f"lab: ui{os.getpid()}"))
@@ -32,7 +32,7 @@ def running(folder, timeout="3s", more=MONITOR + ALERT):
 
 
 def owner(lab, group):
-    """Where it is online, once it is, as every host says."""
+    """Wait until all nodes agree that the group is online, and return its owner."""
     site = Site(lab, shop.NODES, group)
     return site.until(
         f"{group} is online", lambda: len(said := set(map(site.owner, site.nodes))) == 1 and said.pop(), 120

@@ -1,4 +1,4 @@
-"""A stand-in for a coordinator's socket, for clusters that no lab can be: very large, or with impossible names."""
+"""A fake control socket, for clusters that the lab cannot provide: very large ones, or ones with invalid names."""
 
 import json
 import socketserver
@@ -9,7 +9,7 @@ LINKS = ("private", "public")
 
 
 def status_of(name, hosts, groups):
-    """All is well, and the groups are spread evenly."""
+    """Return the status of a healthy cluster whose groups are spread evenly."""
     return {
         "cluster": name,
         "node": hosts[0],
@@ -45,7 +45,7 @@ def status_of(name, hosts, groups):
 
 
 class StandIn(socketserver.ThreadingUnixStreamServer):
-    """`asked` has every request; with `status` None it hangs up on everybody."""
+    """A fake coordinator. `asked` records every request. If `status` is None, it closes every connection."""
 
     daemon_threads = True
     request_queue_size = 64

@@ -1,4 +1,4 @@
-"""Alerts arrive once, and are resolved, although the node that should send them cannot. Two nodes and a witness."""
+"""Alerts arrive once and are resolved, even if the node that should send them cannot. Two nodes and a witness vote."""
 
 import json
 import os
@@ -19,7 +19,7 @@ NET = 223
 WITHIN_S = 240
 WITNESS = f"10.{NET}.0.9"
 RESOURCE = "exec, start: /usr/bin/sleep 100000 &, probe: /usr/bin/test ! -e /tmp/broken, watch: {every: 3s}"
-#: Without restarts and failovers a failure lasts.
+#: Restarts and failovers are off, so that a failure persists.
 MORE = """    recovery: {restarts: 0, moves: 0}
 alerts:
   ops: {type: command, run: /usr/bin/sh /opt/keep /tmp/alerts}
@@ -35,7 +35,7 @@ class Alerting(Site):
         return f"/proc/{self.lab.pid(node)}/root{inside}"
 
     def received(self, node, name="alerts"):
-        """What a node has sent since the test began."""
+        """Return the alerts that a node has sent since the test began."""
         with open(self.path(node, f"/tmp/{name}")) as file:
             return [json.loads(line) for line in file if line.endswith("\n")]
 
@@ -44,7 +44,7 @@ class Alerting(Site):
             open(self.path(node, f"/tmp/{name}"), "w").close()
 
     def about(self, topic, nodes=NODES):
-        """The alerts about the problem with this code; "": about incidents."""
+        """Return the alerts about the problem with this code, or about incidents if `topic` is ""."""
         return [
             one
             for node in nodes
@@ -56,7 +56,10 @@ class Alerting(Site):
         return self.until(f"{topic or 'the incident'} is sent", lambda: self.about(topic, nodes), WITHIN_S)[0]
 
     def until_resolved(self, opened):
-        """Wait for the end, and until no node has anything to send. Each of the two was then sent once."""
+        """Wait until the alert is resolved and all queues are empty.
+
+        Check that it was opened once and resolved once.
+        """
 
         def messages():
             return [one for node in NODES for one in self.received(node) if one["key"] == opened["key"]]

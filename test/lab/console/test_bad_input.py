@@ -1,4 +1,4 @@
-"""What goes wrong around the console is said in words; nothing is lost, and text stays text."""
+"""The console explains failures, keeps the user's input, and never interprets text as markup."""
 
 import re
 
@@ -41,7 +41,7 @@ def test_a_name_with_markup_stays_text_in_the_page_the_command_and_the_request(w
     window.chip("n1", MARKUP).click()
     expect(window.main.locator("h2").first).to_have_text(MARKUP)
     expect(window.page.locator("img[src=x]")).to_have_count(0)
-    # Had it become an element, axe would have said so too.
+    # Check that axe would have reported the markup if it had become an element.
     window.main.evaluate("(main) => main.append(new Image(9, 9))")
     assert "image-alt" in "".join(window.findings())
 

@@ -71,14 +71,14 @@ def ask(console):
 
 @pytest.fixture(scope="module")
 def alert(ask):
-    """No sooner than it is needed: with it every host starts a process for each thing that happens."""
+    """Add an alert as late as possible: with it, every node starts a process for each event."""
     now = ask("export")
     assert ask("apply", source=now["source"] + shop_site.ALERT, files=now["files"])["ok"]
     until(lambda: ask("export")["version"] > now["version"])
 
 
 def commands_are_understood(place):
-    """`sundog` itself parses each command line that is shown."""
+    """Check that `sundog` can parse each command line that the page shows."""
     for line in place.locator(".command code").all_inner_texts():
         command = sundog
         words = shlex.split(line)[1:]

@@ -1,4 +1,4 @@
-"""In each kind of trouble, every node, the console's API and /metrics give one answer.
+"""For each kind of failure, every node, the console's API and /metrics report the same health.
 
 Three nodes, a witness and a quorum disk vote. Every test begins and ends with a healthy cluster and the group on n2.
 """
@@ -29,7 +29,7 @@ QUORUM = f"""quorum:
     w1: {{type: witness, address: {WITNESS}}}
     disk1: {{type: disk, device: /dev/rdsk/{DISK}}}
 """
-#: It answers 403 while its page is missing, as nginx does for an empty folder.
+#: The server returns 403 while its page is missing, as nginx does for an empty directory.
 SERVER = """import os, socket
 with socket.create_server(("127.0.0.1", 8080)) as listener:
     while True:
@@ -45,8 +45,8 @@ RESOURCE = (
     "exec, start: /usr/bin/python3 /opt/server.py &, probe: /usr/bin/test ! -e /tmp/broken, "
     "watch: {every: 2s, standby: off}"
 )
-#: Without restarts and failovers a failure lasts, so that all nodes can be asked.
-#: One check that takes most of its `within` is a warning for a day, and the cluster would never be ok again.
+#: Restarts and failovers are off, so that a failure persists while all nodes are queried. A check that takes most of
+#: its `within` causes a warning for a day, and the cluster would not become ok again.
 MORE = """    recovery: {restarts: 0, moves: 0}
     monitors:
       page: {type: http, url: "http://127.0.0.1:8080/", every: 1s, within: 1m, start_wait: 1m, tries: 1}
@@ -113,12 +113,12 @@ def monitor_state(site):
 
 
 def serving(site, nodes=NODES):
-    """What the nodes say of the group, as a set."""
+    """Return the set of values that the nodes report for the group's `serving`."""
     return {site.status(node)["groups"]["tcp"]["serving"] for node in nodes}
 
 
 def signal_monitord(site, number):
-    """Also the parent on n2, which would otherwise replace a child that hangs."""
+    """Signal monitord on n2, including its parent, which would otherwise replace a hung child."""
     for pid in processes(site.lab, "n2"):
         if "sundog.monitord.main" in command_line(pid):
             with suppress(ProcessLookupError):
@@ -126,7 +126,7 @@ def signal_monitord(site, number):
 
 
 def run(site, node, line):
-    """For a command that waits for the cluster."""
+    """Run a command that waits for the cluster."""
     site.lab.exec(node, ["/bin/sh", "-c", line], timeout=WITHIN_S)
 
 
@@ -217,7 +217,7 @@ def test_the_results_of_a_hung_monitord_are_unknown_and_not_good(observer, site)
 
 
 def test_a_full_var_sundog_is_shown_on_every_node(observer, site):
-    # It goes on filling, as the coordinator may give up the space that it holds in reserve.
+    # Keep filling the disk, because the coordinator may release its reserved space.
     fill = "while [ ! -e /tmp/enough ]; do cat /dev/zero >> /var/sundog/filler 2> /dev/null; sleep 1; done"
     with site.lab.popen("n1", ["/bin/sh", "-c", f"{fill}; rm /var/sundog/filler /tmp/enough"]):
         try:

@@ -1,4 +1,4 @@
-"""Debian's Chromium with the console in it, driven as a person would: by roles and labels."""
+"""Drives the console in Debian's Chromium as a user would: by roles and labels."""
 
 from contextlib import contextmanager
 
@@ -10,7 +10,8 @@ from unit.console.served import PASSWORD, USER
 PATIENCE_MS = 60_000
 DESKTOP = {"width": 1360, "height": 860}
 PHONE = {"width": 360, "height": 740}
-#: The pages of the address bar take half of an idle browser's time. The rest is of Playwright's list, which this hides.
+#: The address bar's pages use half of an idle browser's CPU time. The other entries repeat Playwright's list, which
+#: this option overrides.
 UNWANTED = (
     "WebUIOmniboxPopup",
     "WebUIOmniboxAimPopup",
@@ -31,7 +32,7 @@ UNWANTED = (
 
 @contextmanager
 def chromium():
-    """It reaches loopback only. The consoles of tests make their own certificates."""
+    """Start a browser that can reach only loopback, and accepts the self-signed certificates of test consoles."""
     expect.set_options(timeout=PATIENCE_MS)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
@@ -52,7 +53,7 @@ def chromium():
 
 @contextmanager
 def opened(browser, console, user=USER, **options):
-    """A window after the login. A script error or a breach of the content policy fails the test."""
+    """Yield a logged-in window. A script error or a violation of the content security policy fails the test."""
     with browser.new_context(**{"viewport": DESKTOP, "locale": "en-GB", **options}) as context:
         context.set_default_timeout(PATIENCE_MS)
         page = context.new_page()
@@ -85,7 +86,7 @@ class Window:
         expect(self.page.locator("[name=password]")).to_have_count(0)
 
     def go(self, place):
-        """Returns when the view is drawn with all its answers."""
+        """Open a view, and wait until it is drawn with all its replies."""
         self.page.evaluate(
             """(hash) => location.hash === hash || new Promise((drawn) => {
             addEventListener("hashchange", () => setTimeout(drawn), {once: true});
@@ -132,7 +133,7 @@ class Window:
         raise AssertionError(f"the Tab key does not reach {target}")
 
     def findings(self):
-        """Of axe-core with all its default rules, and a page that is wider than its window."""
+        """Return the violations of axe-core's default rules, and an entry if the page is wider than its window."""
         if not self.page.evaluate("'axe' in window"):
             self.page.evaluate(Axe().axe_script)
         return self.page.evaluate("""async () => [

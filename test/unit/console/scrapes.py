@@ -1,4 +1,4 @@
-"""The answers of a coordinator with one group, one alert and a monitor each of group and host, and their scrape."""
+"""A coordinator's replies with one group, one alert, a group monitor and a host monitor, and their metric samples."""
 
 from sundog.console.metrics import Scrape
 from sundog.health.problem import Problem, verdict
@@ -44,5 +44,5 @@ def samples(**clusters):
 
 
 def values(parts, name):
-    """The metric's value by the values of its labels after `cluster`."""
+    """Return a metric's values, keyed by its labels after `cluster`."""
     return {tuple(one.labels.values())[1:]: one.value for one in samples(shop=parts) if one.name == f"sundog_{name}"}

@@ -1,4 +1,4 @@
-"""A real console on a free port of loopback, in a thread, and a client for it. Only PAM is replaced."""
+"""Runs a real console in a thread, on a free loopback port, and provides a client for it. Only PAM is replaced."""
 
 import asyncio
 import http.client
@@ -18,7 +18,7 @@ from sundog.console.settings import Settings
 from sundog.console.state import Console
 from sundog.journal.writer import Journal
 
-#: Every user has this password; a coordinator gives root all rights.
+#: Every user has this password. A coordinator gives root all rights.
 USER = "root"
 PASSWORD = "correct horse"
 
@@ -26,7 +26,7 @@ PASSWORD = "correct horse"
 def until(test, within_s=60):
     deadline = time.monotonic() + within_s
     while not (found := test()):
-        assert time.monotonic() < deadline, "it did not come about"
+        assert time.monotonic() < deadline, "the condition was not met in time"
         time.sleep(0.02)
     return found
 
@@ -42,7 +42,7 @@ class Reply(NamedTuple):
 
 
 class Browser:
-    """Keeps cookies and the CSRF token, and checks the certificate."""
+    """An HTTPS client that keeps cookies and the CSRF token, and verifies the certificate."""
 
     def __init__(self, port, certificate, token=""):
         self.port = port
@@ -86,7 +86,7 @@ class Browser:
 
     @contextmanager
     def events(self):
-        """An iterator of (event, its JSON), without `alive`."""
+        """Yield an iterator of (event name, parsed JSON), without the `alive` events."""
         with self.open("GET", "/api/v1/events") as response:
             assert response.status == 200
             yield (
@@ -126,7 +126,9 @@ async def passwords(user, password, address):
 
 @contextmanager
 def serve(clusters, folder, listener=None, **settings):
-    """`clusters`: name -> control sockets or Endpoints. Each has answered or failed once when this yields."""
+    """Run a console. `clusters` maps names to control sockets or endpoints; each has replied or failed once
+    on entry.
+    """
     with listener or listen("127.0.0.1", 0) as listener:
         port = listener.getsockname()[1]
         served = Served(Path(folder) / f"console-{port}", port)

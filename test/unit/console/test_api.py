@@ -1,4 +1,4 @@
-"""The web API and its entry, over real HTTPS and the daemon's real control socket."""
+"""The web API and its authentication, over real HTTPS and the coordinator's real control socket."""
 
 import ctypes
 import socket
@@ -45,7 +45,7 @@ def console(shop, tmp_path):
 
 
 def first(events, test):
-    return next(told for _, told in events if test(told))
+    return next(data for _, data in events if test(data))
 
 
 def test_an_action_is_done_with_the_user_s_rights_and_is_in_both_journals(console, shop):
@@ -66,7 +66,7 @@ def test_an_action_is_done_with_the_user_s_rights_and_is_in_both_journals(consol
 def test_wrong_requests_are_refused_in_words(console, shop):
     root = console.browser()
     path = "/api/v1/clusters/shop/request"
-    for reply, status, said in (
+    for reply, status, message in (
         (root.ask("maintain", request="suspend", grup="web"), 400, "unknown field 'grup'"),
         (root.ask("request", request="move"), 400, "group is missing"),
         (root.ask("log", follow=True), 400, "follow"),
@@ -79,7 +79,7 @@ def test_wrong_requests_are_refused_in_words(console, shop):
         (root.send("POST", path, headers={"Content-Length": "99999999"}), 413, "larger than"),
     ):
         assert (reply.status, reply.headers["Content-Type"]) == (status, "application/json")
-        assert said in reply.json["error"]
+        assert message in reply.json["error"]
     assert shop.requests == []
 
 

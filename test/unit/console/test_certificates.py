@@ -1,4 +1,4 @@
-"""The dates of the console's certificates, and the addresses in the one that it makes."""
+"""The dates of the console's certificates, and the addresses in its self-signed certificate."""
 
 import json
 import ssl
@@ -42,7 +42,7 @@ def make(folder, from_day, to_day, name="certificate.pem", is_authority=False):
 
 @pytest.fixture
 def check(tmp_path, capsys, monkeypatch):
-    """Runs `sundog-console --check --json`; gives its exit status and each problem as "severity: text"."""
+    """Return a function that runs `sundog-console --check --json`, and returns its exit status and its problems."""
 
     def run(text, ca_file=""):
         (tmp_path / "token").touch(0o600)

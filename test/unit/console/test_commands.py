@@ -1,4 +1,4 @@
-"""What `sundog` can do, the console can, or its manual says why not."""
+"""Every `sundog` command is available in the console, or the manual explains why not."""
 
 import re
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The fields that the console adds for a coordinator of an earlier version equal those of today's."""
+"""The fields that the console adds for a coordinator of an earlier version equal those of the current version."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The API's health is the coordinator's while that answers, and unknown otherwise."""
+"""The API reports the coordinator's health while the coordinator responds, and unknown otherwise."""
 
 from sundog.console import feed
 from unit.console.scrapes import problem
@@ -15,7 +15,8 @@ def test_the_health_follows_even_without_a_watch_event_and_is_unknown_without_a_
         def cluster():
             return browser.get("/api/v1/clusters").json["clusters"][0]
 
-        assert (cluster()["reachable"], cluster()["health"]) == (True, "unknown")  # as of an earlier version
+        # like a coordinator of an earlier version
+        assert (cluster()["reachable"], cluster()["health"]) == (True, "unknown")
         shop.becomes(health="ok", problems=[])
         until(lambda: cluster()["health"] == "ok")
         with browser.events() as events:

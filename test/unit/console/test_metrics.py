@@ -1,4 +1,4 @@
-"""What Prometheus is told where a cluster tells little; the lab's test has a whole one."""
+"""The Prometheus metrics, especially for clusters that report little. The lab tests cover a complete cluster."""
 
 import asyncio
 import json

@@ -90,7 +90,7 @@ def console(tmp_path_factory):
 
 
 def at_the_provider(console, **changes):
-    """A browser that has logged in there, and the address to which it is sent back."""
+    """Return a browser that has logged in at the provider, and the URL to which it is redirected back."""
     browser = console.stranger()
     console.console.attempts = Attempts()
     location = browser.get(browser.get("/api/v1/session").json["oidc"]).headers["Location"]

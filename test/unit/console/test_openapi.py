@@ -1,4 +1,4 @@
-"""The OpenAPI description. The lab's tests hold real answers against its types."""
+"""The OpenAPI description. The lab tests validate real replies against its types."""
 
 import jsonschema
 

@@ -1,4 +1,4 @@
-"""The alert rules and the dashboard in the real promtool, on series that the console's own exporter gives."""
+"""Tests the alert rules and the dashboard with the real promtool, on series from the console's own exporter."""
 
 import json
 import subprocess
@@ -23,7 +23,7 @@ DRAINED = problem("maintenance", "node n1", "n1", planned=True)
 EARLIER = answers()
 del EARLIER["status"]["health"], EARLIER["status"]["problems"]
 
-#: Name -> the clusters' answers at a minute, the minutes at which to look, and the alerts that fire at them.
+#: For each scenario: the clusters' replies at a given minute, the minutes to evaluate, and the alerts that fire then.
 SCENARIOS = {
     "healthy": (lambda minute: {"shop": answers()}, (3, 20), []),
     "never scraped": (lambda minute: {}, (3,), ["SundogMetricsAbsent"]),
@@ -52,7 +52,7 @@ SCENARIOS = {
         ["SundogClusterUnstable"],
     ),
     "vote lost": (lambda minute: {"shop": answers(VOTE_LOST)}, (6,), ["SundogProblem"]),
-    "a monitor cannot tell": (
+    "unknown check result": (
         lambda minute: {"shop": answers(problem("check-unknown", "web.page"), page="unknown")},
         (6,),
         ["SundogProblem"],
@@ -76,7 +76,7 @@ def promtool(*words, text=None):
 
 
 def input_series(clusters_at, minutes):
-    """As two consoles export them. A series that a scrape lacks is stale, as in Prometheus."""
+    """Return the series as two consoles export them. A series missing from a scrape is stale, as in Prometheus."""
     found = defaultdict(lambda: ["stale"] * (minutes + 1))
     for minute in range(minutes + 1):
         for sample in samples(**clusters_at(minute)):
@@ -166,7 +166,7 @@ def test_an_alert_names_the_problem(tmp_path):
     ],
 )
 def test_every_panel_has_data_and_counts_a_cluster_once(tmp_path, parts, counts):
-    # n3 is down in every status here, and so the state of its host monitor is unknown, as is that of n2's.
+    # n3 is down in every status here, so the state of its host monitor is unknown, as is that of n2.
     counts = {**counts, "Nodes down": 1, "Monitors unknown": counts.get("Monitors unknown", 0) + 2}
     checks = []
     for panel in dashboard()["panels"]:

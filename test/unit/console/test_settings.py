@@ -1,4 +1,4 @@
-"""console.yaml: the manual's examples are taken, and mistakes are named at their place."""
+"""console.yaml: the manual's examples are accepted, and errors are reported with their position."""
 
 import re
 import shutil
@@ -9,6 +9,7 @@ import pytest
 
 from sundog.config.problems import ConfigError
 from sundog.console import settings, tls
+from sundog.console.endpoints import Local, Remote
 
 MANUAL = (Path(__file__).parents[3] / "docs/reference/console.md").read_text(encoding="utf-8")
 
@@ -32,7 +33,7 @@ def load(tmp_path_factory):
 
 def test_the_manual_s_examples_are_taken_as_windows_saves_them(load):
     given = load("\ufeff" + "".join(re.findall(r"```yaml\n(.*?)```", MANUAL, re.DOTALL)).replace("\n", "\r\n"))
-    assert [type(one).__name__ for one in given.clusters["shop"]] == ["Local", "Remote", "Remote"]
+    assert [type(endpoint) for endpoint in given.clusters["shop"]] == [Local, Remote, Remote]
     assert (given.address, given.logins) == ("0.0.0.0", ("password", "oidc"))
     assert given.tokens[1] == ("deploy", "deploy.token" * 4, "user", "ann")
 

@@ -1,4 +1,4 @@
-"""Holds an answer of the web API against the type that the OpenAPI description gives it."""
+"""Validates a reply of the web API against its type in the OpenAPI description."""
 
 from functools import lru_cache
 

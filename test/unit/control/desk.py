@@ -1,4 +1,4 @@
-"""The daemon's real control socket, in a thread, before a desk that a test drives; and users with authorisations."""
+"""Runs the real control socket in a thread, in front of a fake daemon, and provides users with authorisations."""
 
 import asyncio
 import threading
@@ -25,7 +25,7 @@ UIDS = {name: 7000 + number for number, name in enumerate(HELD)}
 
 
 def users(monkeypatch):
-    """Name -> authorisations, which a test may change at any time."""
+    """Install the test users, and return their authorisations by name. A test may change them at any time."""
     held = dict(HELD)
     names = {uid: name for name, uid in UIDS.items()}
     monkeypatch.setattr(callers, "account", lambda who: (names.get(who, who), held.get(names.get(who, who), [])))
@@ -62,7 +62,7 @@ class Shop:
         return ""
 
     async def links(self):
-        """Stands for a defect in a handler."""
+        """Simulate a bug in a handler."""
         raise NotImplementedError
 
     def becomes(self, **changes):
@@ -85,7 +85,7 @@ class Shop:
 
 @contextmanager
 def coordinator(folder, name="n1"):
-    """Fails if anything has happened that would end a daemon."""
+    """Run a fake daemon. Fail if an error occurred that would have ended a real one."""
     shop = Shop(folder, name)
     defects = []
     shop.loop.set_exception_handler(lambda loop, context: defects.append(context))

@@ -1,4 +1,4 @@
-"""A request to another node that is cancelled leaves no error behind: that would end the coordinator."""
+"""A cancelled request to another node leaves no unhandled error, which would end the coordinator."""
 
 import asyncio
 import gc

@@ -1,4 +1,4 @@
-"""The lean JSON of a connection is that of the json module."""
+"""The connection's lightweight JSON codec behaves like the json module."""
 
 import json
 import subprocess
@@ -33,10 +33,10 @@ def test_what_is_no_object_is_no_answer(line):
 
 def test_it_is_so_too_where_json_was_never_imported():
     code = (
-        "import sys; from sundog.control.connection import NoAnswer, object_in\n"
+        f"from sundog.control.connection import {NoAnswer.__name__} as Malformed, {object_in.__name__} as decode\n"
         f"for line in {NO_OBJECTS}:\n"
-        "    try: object_in(line)\n"
-        "    except NoAnswer: print('refused')\n"
+        "    try: decode(line)\n"
+        "    except Malformed: print('refused')\n"
     )
     done = subprocess.run([sys.executable, "-S", "-c", code], capture_output=True, text=True, check=True)
     assert done.stdout.split() == ["refused"] * len(NO_OBJECTS)

@@ -1,4 +1,4 @@
-"""What the command makes of a control socket that does not answer as a coordinator does."""
+"""The client's errors for a socket that does not reply like a coordinator."""
 
 import socket
 import threading
@@ -22,12 +22,12 @@ def test_who_hangs_up_is_told_from_who_speaks_another_protocol(
     tmp_path: Path, said: bytes, what: str, remedy: str
 ) -> None:
     path = str(tmp_path / "control")
-    with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as door:
-        door.bind(path)
-        door.listen()
+    with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as listener:
+        listener.bind(path)
+        listener.listen()
 
         def answer() -> None:
-            client, _ = door.accept()
+            client, _ = listener.accept()
             with client:
                 client.recv(4096)
                 client.sendall(said)

@@ -1,4 +1,4 @@
-"""The control socket and the daemon's side of failfast, over real sockets."""
+"""The control socket and the coordinator's connection to failfast, over real sockets."""
 
 import asyncio
 import json
@@ -18,7 +18,7 @@ from sundog.journal.writer import Journal
 
 
 class Counter:
-    """A desk that says what it was asked."""
+    """A fake daemon that records its calls."""
 
     def __init__(self) -> None:
         self.outcomes: list[Any] = []
@@ -26,7 +26,7 @@ class Counter:
         self.said: list[Any] = []
         self.again = True
         self.state = "offline"
-        self.looks = 0  # at the status; every age in it grows by a second with each
+        self.looks = 0  # the number of status calls; every age in the status grows by a second with each
 
     def tell(self, *what: Any) -> None:
         self.said.append(what)
@@ -87,7 +87,7 @@ class Call:
 
 
 def serve(tmp_path, scene: Callable[[Call, Counter, Control, Journal], Any]) -> list[Any]:
-    """What reached the loop's exception handler, which ends the daemon."""
+    """Run the scene. Return the errors that reached the loop's exception handler, which would end the daemon."""
     defects: list[Any] = []
 
     async def run() -> None:
@@ -286,7 +286,7 @@ def test_the_log_is_given_and_followed(tmp_path):
 
 
 class Failfast:
-    """Failfast's socket, answered when the test says so."""
+    """A failfast socket that replies only when the test calls `reply`."""
 
     def __init__(self, tmp_path: Any) -> None:
         self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -361,7 +361,7 @@ def test_an_answer_that_nobody_waits_for_is_found_with_the_next_deadline(tmp_pat
             assert not keeper.loop.remove_reader(keeper._sock.fileno()), "the answer would wake the daemon"
             await failfast.reply()
             assert not keeper.acknowledged
-            await asyncio.sleep(0.05)  # in all longer than failfast may be silent
+            await asyncio.sleep(0.05)  # in total, longer than failfast may be silent
         assert told == []
         assert await keeper.confirmed(0.0)
 

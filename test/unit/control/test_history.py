@@ -1,4 +1,4 @@
-"""The log of the whole cluster, last words, and the status of another host: commands against three real daemons."""
+"""The merged journal, final log lines and another node's status: commands against three real coordinators."""
 
 import asyncio
 import json

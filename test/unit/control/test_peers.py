@@ -1,4 +1,4 @@
-"""Coordinators ask each other over sealed connections."""
+"""Requests between coordinators over authenticated connections."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The reply types, their schemas, and the check that holds every real coordinator's replies against them."""
+"""The reply types, their schemas, and the validation of every real coordinator's replies against them."""
 
 import asyncio
 import subprocess

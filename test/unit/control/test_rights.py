@@ -1,4 +1,4 @@
-"""Who may do what: the rules, and the control socket that keeps them."""
+"""Access control: the rules, and their enforcement on the control socket."""
 
 import asyncio
 import json

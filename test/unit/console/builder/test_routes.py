@@ -1,4 +1,4 @@
-"""The builder's API: checks, merges, and files as people save them."""
+"""The configuration builder's API: checks, merges, imports and exports."""
 
 import base64
 
