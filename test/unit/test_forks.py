@@ -8,7 +8,7 @@ import re
 
 import pytest
 
-from unit.test_floors import SUNDOG, sources
+from unit.test_layers import SUNDOG, sources
 
 #: Functions and modules that start a process, or wait for one as for a child of this process.
 FORKS = re.compile(

@@ -1,0 +1,216 @@
+"""The structure of lib/: which layer may import which, no import cycles, and rules that apply to every file.
+
+A layer is a package or module directly below lib/sundog.
+"""
+
+import ast
+import re
+from collections import defaultdict
+from functools import lru_cache
+from graphlib import TopologicalSorter
+from os.path import commonprefix
+from pathlib import Path
+from typing import Iterator, NamedTuple
+
+import pytest
+
+TOP = Path(__file__).parents[2]
+LIB = TOP / "lib"
+SUNDOG = LIB / "sundog"
+
+#: The modules that every layer may import.
+SHARED = "errors fmris folders json_types kinds text version words".split()
+#: The layers that import no other layer, except those in SHARED.
+INDEPENDENT = "aliases bytecode codes config control dns_messages failfast language launch".split()
+#: Each remaining layer, and the layers that it may import. An indented line continues the line above.
+DEPENDENCIES = """
+core:      config
+secret:    config
+health:    config core
+solaris:   config failfast
+incident:  codes config core
+journal:   incident
+terminal:  core health language solaris
+link:      config core secret solaris
+witness:   config core link solaris
+fence:     config core link solaris
+resource:  config control core dns_messages solaris
+monitor:   config dns_messages link solaris
+alert:     config link monitor solaris
+method:    config control resource solaris
+peers:     config control link resource
+trial:     config resource solaris
+rehearsal: config core incident resource
+joining:   config control link resource secret solaris
+alertd:    alert config control incident resource solaris
+monitord:  config control core incident monitor resource solaris
+console:   alert codes config control core journal language link monitor resource solaris
+support:   alert config control core fence incident joining link monitor peers resource solaris terminal trial
+daemon:    alert alertd config control core failfast fence health incident journal link monitor monitord peers resource
+           secret solaris witness
+backup:    config control core daemon journal link peers resource secret solaris
+cli:       alert alertd backup codes config control core fence health incident joining language link monitor monitord
+           peers rehearsal resource secret solaris support terminal trial
+"""
+LAYERS = {layer: [] for layer in SHARED + INDEPENDENT} | {
+    layer: imported.split() for layer, imported in re.findall(r"(?m)^(\w+):(.*(?:\n .*)*)", DEPENDENCIES)
+}
+#: The standard modules that give access to I/O, clocks, threads or random numbers.
+IMPURE = """
+asyncio datetime io logging multiprocessing os pathlib random secrets select shutil signal socket ssl subprocess sys
+tempfile threading time uuid
+""".split()
+
+PathParts = tuple[str, ...]
+
+
+class Import(NamedTuple):
+    """One imported name. `from a import b` has the module "a" and the name "a.b"; in `import a` both are "a"."""
+
+    line: int
+    module: str
+    name: str
+
+
+class Source(NamedTuple):
+    """The facts that these tests need about one file."""
+
+    is_documented: bool
+    imports: list[Import]  # including imports inside functions, and those for type checking
+    nested_conditional_lines: list[int]
+
+
+@lru_cache(maxsize=None)
+def sources(top: Path) -> list[Path]:
+    return sorted(path for path in top.rglob("*.py") if "__pycache__" not in path.parts)
+
+
+@lru_cache(maxsize=None)
+def read_source(path: Path) -> Source:
+    """Parse a file. Raise SyntaxError if Python 3.9 cannot parse it."""
+    text = path.read_text(encoding="utf-8")
+    tree = ast.parse(text, str(path), feature_version=(3, 9))
+    nodes = list(ast.walk(tree))
+    return Source(
+        is_documented=not text.strip() or bool(ast.get_docstring(tree)),
+        imports=list(find_imports(path, nodes)),
+        nested_conditional_lines=[node.lineno for node in nodes if is_nested_conditional(node)],
+    )
+
+
+def find_imports(path: Path, nodes: list[ast.AST]) -> Iterator[Import]:
+    for node in nodes:
+        if isinstance(node, ast.Import):
+            yield from (Import(node.lineno, alias.name, alias.name) for alias in node.names)
+        elif isinstance(node, ast.ImportFrom):
+            assert node.level == 0, f"{path}:{node.lineno}: relative import"
+            yield from (Import(node.lineno, str(node.module), f"{node.module}.{alias.name}") for alias in node.names)
+
+
+def is_nested_conditional(node: ast.AST) -> bool:
+    return isinstance(node, ast.IfExp) and any(isinstance(child, ast.IfExp) for child in ast.iter_child_nodes(node))
+
+
+def imports_of_packages(paths: list[Path], packages: list[str]) -> list[str]:
+    """Return the location of each import of one of the top-level `packages` in these files."""
+    return [
+        f"{path.relative_to(TOP)}:{line}: {name}"
+        for path in paths
+        for line, _, name in read_source(path).imports
+        if name.split(".")[0] in packages
+    ]
+
+
+@lru_cache(maxsize=None)
+def layer_of(path: Path) -> str:
+    return path.relative_to(SUNDOG).parts[0].removesuffix(".py")
+
+
+@pytest.mark.parametrize("layer", sorted({layer_of(path) for path in sources(SUNDOG)} - {"__init__"}))
+def test_layer_imports_only_the_layers_listed_for_it(layer: str) -> None:
+    allowed = {layer, *SHARED, *LAYERS[layer]}
+    if layer == "kinds":
+        allowed.remove("words")
+    for path in (path for path in sources(SUNDOG) if layer_of(path) == layer):
+        for line, _, name in read_source(path).imports:
+            parts = name.split(".")
+            if parts[0] == "sundog" and len(parts) > 1:
+                assert parts[1] in allowed, f"{path.relative_to(TOP)}:{line}: {layer} imports {name}"
+
+
+def test_daemon_names_no_cli_module_in_a_string() -> None:
+    """The daemon runs functions in child processes by name, which the check of imports cannot see."""
+    mentions = [
+        f"{path.relative_to(TOP)}:{number}"
+        for path in sources(SUNDOG / "daemon")
+        for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1)
+        if re.search(r"sundog[./]cli\b|[\"']\.?cli[.\"']", line)
+    ]
+    assert mentions == []
+
+
+def test_core_and_health_use_no_io_clock_or_randomness() -> None:
+    assert imports_of_packages(sources(SUNDOG / "core") + sources(SUNDOG / "health"), IMPURE) == []
+
+
+def test_product_does_not_import_the_lab() -> None:
+    assert imports_of_packages(sources(SUNDOG), ["sunlab"]) == []
+
+
+def test_lab_does_not_import_the_product() -> None:
+    assert imports_of_packages(sources(LIB / "sunlab"), ["sundog"]) == []
+
+
+def test_every_file_parses_as_python_3_9_and_has_a_docstring() -> None:
+    assert [str(path.relative_to(TOP)) for path in sources(LIB) if not read_source(path).is_documented] == []
+
+
+def test_no_conditional_expression_is_nested() -> None:
+    nested = [
+        f"{path.relative_to(TOP)}:{line}"
+        for path in sources(LIB)
+        for line in read_source(path).nested_conditional_lines
+    ]
+    assert nested == []
+
+
+@pytest.mark.parametrize(("package", "largest"), [("sundog", 1), ("sunlab", 2)])
+def test_modules_have_no_import_cycle(package: str, largest: int) -> None:
+    """`largest` is the number of modules that may import each other."""
+    files = {".".join(path.relative_to(LIB).with_suffix("").parts): path for path in sources(LIB / package)}
+    edges = {
+        importer: {target for _, module, name in read_source(path).imports for target in (module, name)} & files.keys()
+        for importer, path in files.items()
+    }
+
+    @lru_cache(maxsize=None)
+    def reachable_from(module: str) -> frozenset:
+        seen = set()
+        frontier = {module}
+        while frontier:
+            seen |= frontier
+            frontier = {target for importer in frontier for target in edges[importer]} - seen
+        return frozenset(seen)
+
+    cycles = {frozenset(other for other in reachable_from(name) if name in reachable_from(other)) for name in files}
+    assert [sorted(cycle) for cycle in cycles if len(cycle) > largest] == []
+
+
+def outermost_package(file: PathParts, excluded: PathParts) -> PathParts:
+    """Return the largest package that contains `file` but not `excluded`, or `file` itself if there is none."""
+    return file[: len(commonprefix([file, excluded])) + 1]
+
+
+def test_modules_and_subpackages_of_each_package_have_no_import_cycle() -> None:
+    paths = (path.relative_to(LIB).parts for path in sources(SUNDOG))
+    files = {".".join(file).removesuffix(".py").removesuffix(".__init__"): file for file in paths}
+    edges: dict[PathParts, set[PathParts]] = defaultdict(set)
+    for file in files.values():
+        for _, module, name in read_source(LIB.joinpath(*file)).imports:
+            if name.split(".")[0] != "sundog":
+                continue
+            target = files.get(name) or files[module]
+            if target != file:
+                edges[outermost_package(file, target)].add(outermost_package(target, file))
+    assert edges
+    TopologicalSorter(edges).prepare()  # raises CycleError, which names the cycle
