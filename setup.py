@@ -1,4 +1,4 @@
-"""Packaging of Sundog and of the lab that rehearses it."""
+"""Python packaging of Sundog and of sunlab, its test lab."""
 
 import re
 import runpy
@@ -13,7 +13,7 @@ VERSION = runpy.run_path(str(HERE / "lib/sundog/version.py"))["VERSION"]
 
 
 class Build(build_py):
-    """Adds what is no Python: the files of the console and the lab, and the other parts of the IPS package."""
+    """Also copies the data files of the console and the lab, and the other parts of the IPS package."""
 
     def run(self) -> None:
         super().run()

@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- The web console, configured by /etc/sundog/console.yaml. Nothing depends on it. It gives up root by itself. -->
+<!-- The web console, configured by /etc/sundog/console.yaml. No service depends on it. It drops root privileges itself. -->
 <service_bundle type='manifest' name='sundog:console'>
 <service name='system/sundog/console' type='service' version='1'>
 	<create_default_instance enabled='false'/>
@@ -11,7 +11,7 @@
 	<dependency name='network' grouping='require_all' restart_on='none' type='service'>
 		<service_fmri value='svc:/milestone/network:default'/>
 	</dependency>
-	<!-- The method returns when the port is open, so that a wrong file leads to maintenance and shows in svcs -x. -->
+	<!-- The method returns when the port is open, so an invalid configuration leads to maintenance and shows in svcs -x. -->
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-console' timeout_seconds='180'/>
 	<exec_method type='method' name='stop' exec=':kill' timeout_seconds='60'/>
 	<property_group name='general' type='framework'>

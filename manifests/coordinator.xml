@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- sundogd. It is a child of svc.startd: killed, it is back at once, and no stop method runs. -->
+<!-- sundogd. It runs as a child of svc.startd, which restarts it at once if it dies, without running the stop method. -->
 <service_bundle type='manifest' name='sundog:coordinator'>
 <service name='system/sundog/coordinator' type='service' version='1'>
 	<create_default_instance enabled='false'/>
@@ -15,10 +15,10 @@
 		<service_fmri value='svc:/milestone/network:default'/>
 	</dependency>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundogd' timeout_seconds='0'/>
-	<!-- Told to end, it stops the groups of this host first, and waits for those that somebody uses. If svc.startd killed it
-	     the host would be reset. What hangs is ended by failfast, see protection.shutdown.
-	     The method does the waiting, and is not :kill. While svc.startd itself waits for a contract, one more event for that
-	     instance blocks it for all services, so the groups would never stop. It names no file, which a downgrade could remove. -->
+	<!-- On SIGTERM the coordinator first stops this node's groups, and waits for groups that are in use. If svc.startd killed
+	     the coordinator, the host would be reset. Failfast ends a shutdown that hangs; see protection.shutdown.
+	     The method itself waits, instead of being :kill. While svc.startd waits for a contract, another event for that instance
+	     blocks all services, so the groups would never stop. The method uses no file of Sundog, which a downgrade could remove. -->
 	<exec_method type='method' name='stop' exec='/sbin/sh -c "/usr/bin/pkill -TERM -c %{restarter/contract} || kill %{restarter/start_pid}; while kill -0 %{restarter/start_pid} 2>/dev/null; do sleep 0.1; done"' timeout_seconds='86400'/>
 	<property_group name='general' type='framework'>
 		<propval name='action_authorization' type='astring' value='solaris.sundog.configure'/>

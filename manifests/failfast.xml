@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- sundog-failfast: holds the deadline by which this host is reset if the coordinator does not move it. -->
+<!-- sundog-failfast. It resets this host if the coordinator does not extend the deadline in time. -->
 <service_bundle type='manifest' name='sundog:failfast'>
 <service name='system/sundog/failfast' type='service' version='1'>
 	<create_default_instance enabled='false'/>
@@ -9,8 +9,8 @@
 		<service_fmri value='svc:/system/filesystem/minimal:default'/>
 	</dependency>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-failfast' timeout_seconds='0'/>
-	<!-- Told to end for good, it holds its deadlines to their end first: until nothing is active on this host.
-	     That needs svc.startd to go on working, so the method waits and is not :kill; see coordinator.xml. -->
+	<!-- When the service is disabled, failfast keeps enforcing its deadlines until no group is active on this host.
+	     svc.startd must keep working meanwhile, so the method itself waits, instead of being :kill; see coordinator.xml. -->
 	<exec_method type='method' name='stop' exec='/sbin/sh -c "/usr/bin/pkill -TERM -c %{restarter/contract} || kill %{restarter/start_pid}; while kill -0 %{restarter/start_pid} 2>/dev/null; do sleep 0.1; done"' timeout_seconds='0'/>
 	<property_group name='general' type='framework'>
 		<propval name='action_authorization' type='astring' value='solaris.sundog.configure'/>

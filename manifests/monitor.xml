@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- sundog-monitord. The coordinator enables it once, at its first start on a host: what is disabled later stays so. -->
+<!-- sundog-monitord. The coordinator enables it only once, at its first start on a host. If disabled later, it stays disabled. -->
 <service_bundle type='manifest' name='sundog:monitor'>
 <service name='system/sundog/monitor' type='service' version='1'>
 	<create_default_instance enabled='false'/>

@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- All that a host of a cluster runs, under one name: svcadm enable -r sundog, svcadm disable sundog. -->
+<!-- One name for all services of a cluster node: svcadm enable -r sundog, svcadm disable sundog. -->
 <service_bundle type='manifest' name='sundog'>
 <service name='system/sundog' type='service' version='1'>
 	<create_default_instance enabled='false'/>
@@ -14,7 +14,7 @@
 		<service_fmri value='svc:/system/sundog/upgrade:default'/>
 	</dependency>
 	<exec_method type='method' name='start' exec=':true' timeout_seconds='0'/>
-	<!-- The coordinator takes its time: it moves the groups of this host first, and waits for those that somebody uses. -->
+	<!-- Stopping can take long: the coordinator first moves this node's groups away, and waits for groups that are in use. -->
 	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog' timeout_seconds='0'/>
 	<property_group name='general' type='framework'>
 		<propval name='action_authorization' type='astring' value='solaris.sundog.configure'/>

@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- A witness: votes for clusters whose groups this host does not run. Configured by /etc/sundog/witness.yaml. -->
+<!-- A witness: a quorum device for clusters of which this host is not a node. Configured by /etc/sundog/witness.yaml. -->
 <service_bundle type='manifest' name='sundog:witness'>
 <service name='system/sundog/witness' type='service' version='1'>
 	<create_default_instance enabled='false'/>

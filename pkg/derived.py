@@ -1,4 +1,4 @@
-"""What is written from the product itself: SMF manifests of the types, and the tables of the reference."""
+"""Generates the files that are derived from the source: SMF manifests of resource types, and reference tables."""
 
 import sys
 from pathlib import Path
@@ -21,7 +21,7 @@ from sundog.kinds import ALERTS, FENCES, MONITORS, Family  # noqa: E402
 from sundog.resource import RESOURCES  # noqa: E402
 from sundog.resource.parts.instances import method_line  # noqa: E402
 
-#: Page -> the types whose table it has, between these two lines.
+#: Each reference page, and the plugin category whose table it has between `BEGIN` and `END`.
 PAGES = {
     "docs/reference/resources.md": RESOURCES,
     "docs/reference/monitors.md": MONITORS,
@@ -59,20 +59,22 @@ MANIFEST = """\
 
 
 def files() -> dict[Path, str]:
-    """Path -> what it is to hold."""
-    manifests = {TOP / f"manifests/resource-{name}.xml": manifest(name) for name in RESOURCES.names()}
-    pages = {TOP / page: within(TOP / page, BEGIN, table(family)) for page, family in PAGES.items()}
+    """Return the expected content of each generated file, by path."""
+    manifests = {TOP / f"manifests/resource-{name}.xml": render_manifest(name) for name in RESOURCES.names()}
+    pages = {
+        TOP / page: replace_section(TOP / page, BEGIN, render_type_table(family)) for page, family in PAGES.items()
+    }
     return {
         **manifests,
         **pages,
-        EVENTS: within(EVENTS, BEGIN_EVENTS, codes()),
-        CONTROL: within(CONTROL, BEGIN_OPERATIONS, operations()),
+        EVENTS: replace_section(EVENTS, BEGIN_EVENTS, render_codes()),
+        CONTROL: replace_section(CONTROL, BEGIN_OPERATIONS, render_operations()),
         TOP / "docs/reference/replies.md": render_page(),
-        TOP / "docs/reference/commands.md": COMMANDS + "".join(commands(sundog, "sundog")),
+        TOP / "docs/reference/commands.md": COMMANDS + "".join(render_commands(sundog, "sundog")),
     }
 
 
-def manifest(name: str) -> str:
+def render_manifest(name: str) -> str:
     keys = ("group", "resource", *RESOURCES.module(name).Params.__annotations__)
     methods = zip(("start", "stop"), RESOURCES.trait(name, "METHODS_S"))
     return MANIFEST.format(
@@ -90,45 +92,48 @@ def manifest(name: str) -> str:
     )
 
 
-def within(page: Path, mark: str, lines: Iterator[str]) -> str:
-    """The page with `lines` between `mark` and END."""
+def replace_section(page: Path, mark: str, lines: Iterator[str]) -> str:
+    """Return the text of a page, with the lines between `mark` and `END` replaced by `lines`."""
     before, begin, rest = page.read_text(encoding="utf-8").partition(mark)
     _, end, after = rest.partition(END)
     if not begin or not end:
-        raise SystemExit(f"{page} has no place for its table")
+        raise SystemExit(f"{page} lacks the comments that mark where its generated table goes")
     return before + mark + "".join(line + "\n" for line in lines) + END + after
 
 
-def operations() -> Iterator[str]:
-    yield "| op | from | right | needed words | optional words | purpose | reply |"
+def render_operations() -> Iterator[str]:
+    yield "| op | from | right | required fields | optional fields | purpose | reply |"
     yield "| --- | --- | --- | --- | --- | --- | --- |"
-    for name, one in OPERATIONS.items():
-        needed = named({key: word for key, word in one.words.items() if word.default is NEEDED})
-        optional = named({key: word for key, word in one.words.items() if word.default is not NEEDED})
+    for name, operation in OPERATIONS.items():
+        required = render_fields({key: field for key, field in operation.words.items() if field.default is NEEDED})
+        optional = render_fields({key: field for key, field in operation.words.items() if field.default is not NEEDED})
         reply = render_type(REPLY_TYPES[name], "replies.md")
-        yield f"| `{name}` | {one.who} | {one.right} | {needed} | {optional} | {one.description} | {reply} |"
+        yield (
+            f"| `{name}` | {operation.who} | {operation.right} | {required} | {optional} | {operation.description} | "
+            f"{reply} |"
+        )
 
 
-def named(words: dict[str, Word]) -> str:
-    return ", ".join(f"`{key}`{described(word)}" for key, word in words.items()) or "–"
+def render_fields(fields: dict[str, Word]) -> str:
+    return ", ".join(f"`{key}`{render_field_type(field)}" for key, field in fields.items()) or "–"
 
 
-def described(word: Word) -> str:
-    """What is to be said of a word beside its name."""
-    kinds = {
+def render_field_type(field: Word) -> str:
+    """Return the type and the allowed values of a request field in parentheses, or nothing for free text."""
+    notes_by_kind = {
         "text": [],
-        "texts": ["names and texts"],
+        "texts": ["map of strings"],
         "flag": ["true or false"],
         "number": ["number"],
         "real": ["number"],
         "list": ["list"],
     }
-    said = kinds[word.kind]
-    said += [" or ".join(word.allowed)] if word.allowed else []
-    return f" ({', '.join(said)})" if said else ""
+    notes = notes_by_kind[field.kind]
+    notes += [" or ".join(field.allowed)] if field.allowed else []
+    return f" ({', '.join(notes)})" if notes else ""
 
 
-def codes() -> Iterator[str]:
+def render_codes() -> Iterator[str]:
     for section, listed in SECTIONS.items():
         yield from (
             f"## {section}",
@@ -143,59 +148,69 @@ def codes() -> Iterator[str]:
         yield ""
 
 
-def commands(command: click.Command, path: str) -> Iterator[str]:
-    """The help of a command, and of all below it."""
+def render_commands(command: click.Command, path: str) -> Iterator[str]:
+    """Yield the help of a command and of all its subcommands, in Markdown."""
     context = click.Context(command, info_name=path, terminal_width=72)
-    grouped = isinstance(command, click.Group)
+    is_group = isinstance(command, click.Group)
     formatter = context.make_formatter()
     command.format_help_text(context, formatter)
     if command is sundog or command.epilog != sundog.epilog:
         command.format_epilog(context, formatter)
-    operands = ["COMMAND"] if grouped else [operand(one) for one in command.params if isinstance(one, click.Argument)]
+    operands = (
+        ["COMMAND"]
+        if is_group
+        else [render_operand(param) for param in command.params if isinstance(param, click.Argument)]
+    )
     yield f"\n## {path}\n\n```\n{' '.join([path, '[OPTIONS]', *operands])}\n\n{formatter.getvalue().rstrip()}\n```\n"
-    options = [one for one in command.params if isinstance(one, click.Option) and not one.hidden]
+    options = [param for param in command.params if isinstance(param, click.Option) and not param.hidden]
     if options:
         yield "\n| option | meaning |\n| --- | --- |\n"
-        yield from map(option, options)
+        yield from map(render_option, options)
     if isinstance(command, click.Group):
         for name in command.list_commands(context):
-            below = command.get_command(context, name)
-            if below is not None and not below.hidden:
-                yield from commands(below, f"{path} {name}")
+            subcommand = command.get_command(context, name)
+            if subcommand is not None and not subcommand.hidden:
+                yield from render_commands(subcommand, f"{path} {name}")
 
 
-def operand(argument: click.Argument) -> str:
+def render_operand(argument: click.Argument) -> str:
     name = argument.human_readable_name
     return argument.metavar or (name if argument.required else f"[{name}]") + "..." * (argument.nargs < 0)
 
 
-def option(one: click.Option) -> str:
-    """A row that is the same for every version of click, whose own wording changes."""
-    value = "" if one.is_flag else one.metavar or "|".join(getattr(one.type, "choices", ())) or str(one.name).upper()
+def render_option(option: click.Option) -> str:
+    """Return the table row of an option. The row does not use click's own wording, which differs between versions."""
+    value = (
+        ""
+        if option.is_flag
+        else option.metavar or "|".join(getattr(option.type, "choices", ())) or str(option.name).upper()
+    )
     cells = (
-        f"`{' '.join([', '.join([*one.opts, *one.secondary_opts]), value]).strip()}`",
-        (one.help or "") + (f" Default: {one.default}." if one.show_default else "") + " Required." * one.required,
+        f"`{' '.join([', '.join([*option.opts, *option.secondary_opts]), value]).strip()}`",
+        (option.help or "")
+        + (f" Default: {option.default}." if option.show_default else "")
+        + " Required." * option.required,
     )
     return "| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |\n"
 
 
-def table(family: Family) -> Iterator[str]:
-    yield "| type | key | what it is | write | if left out |"
+def render_type_table(family: Family) -> Iterator[str]:
+    yield "| type | key | meaning | value | default |"
     yield "| --- | --- | --- | --- | --- |"
     for name, section in Types(family, lambda _: {}).items():
         defaults = family.module(name).Params._field_defaults
         label = name
-        for key, one in section.keys.items():
+        for key, field in section.keys.items():
             if key != "type":
-                left_out = one.without or ("must be there" if one.required else f"`{defaults[key]}`")
-                yield f"| {label} | `{key}` | {one.what} | {example(one.shape)} | {left_out} |"
+                default = field.without or ("required" if field.required else f"`{defaults[key]}`")
+                yield f"| {label} | `{key}` | {field.what} | {describe_value(field.shape)} | {default} |"
                 label = ""
 
 
-def example(shape: Any) -> str:
-    """How a value of this shape is written."""
+def describe_value(shape: Any) -> str:
+    """Return a description or an example of a value of this shape."""
     if isinstance(shape, (ListOf, Named)):
-        return f"{'a list of' if isinstance(shape, ListOf) else 'names, each with'}: {example(shape.item)}"
+        return f"{'a list of' if isinstance(shape, ListOf) else 'names, each with'}: {describe_value(shape.item)}"
     if isinstance(shape, Integer):
         return "a whole number" if shape == Integer() else shape.bounds
     if isinstance(shape, Scalar):

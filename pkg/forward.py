@@ -1,4 +1,4 @@
-"""Forwards an old module path to its successor, for a daemon of the release before that is still running.
+"""Forwards an old module path to its new module, for a daemon of the previous release that is still running.
 
 The package delivers this file at each path in `FORWARDED` of pkg/generate. All other processes use sundog/aliases.txt.
 """

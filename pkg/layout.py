@@ -1,6 +1,7 @@
-"""Lays out the files of the IPS package in a proto area. pkg/build publishes that, and the lab installs it.
+"""Lays out the files of the IPS package in a proto area, which pkg/build publishes and the lab installs.
 
-Standard library only: it runs on the build host. In a proto area that is used again, only changed files are compiled.
+This module uses only the standard library, because it runs on the build host. When a proto area is reused, only changed
+files are compiled.
 """
 
 import re
@@ -14,12 +15,12 @@ import manpages
 from pkgfmt import Action, parse
 
 LIBRARY = "usr/lib/sundog/lib"
-LEFT_OUT = {"tests", "testing", "_yaml"}
-#: These cannot be imported without their METADATA.
-READ_THEIR_VERSION = {"pg8000", "scramp"}
+EXCLUDED_DIRECTORIES = {"tests", "testing", "_yaml"}
+#: These libraries read their own version, and cannot be imported without their METADATA file.
+NEED_METADATA = {"pg8000", "scramp"}
 #: These wheels have no licence file. The comment at the top of the named module states copyright and licence.
 LICENCE_IN_HEADER = {"pyserial": "serial/__init__.py"}
-#: This service compiles what is missing, then restarts the daemons. No group moves for that.
+#: The upgrade service compiles missing byte code, then restarts the daemons. No group moves.
 RESTART = (("restart_fmri", "svc:/system/sundog/upgrade:default"),)
 PYTHON_VERSIONS = [f"3.{minor}" for minor in range(9, 15)]
 
@@ -28,7 +29,7 @@ Item = tuple[Action, bytes]
 
 
 class Source(NamedTuple):
-    """Where the files named in pkg/sundog.p5m are. In a checkout, `library` is `top`/lib."""
+    """The location of the files that pkg/sundog.p5m names. In a checkout, `library` is `top`/lib."""
 
     top: Path
     library: Path
@@ -45,11 +46,11 @@ class Release(NamedTuple):
 
 
 def find_pythons() -> list[str]:
-    """The Pythons on the PATH that Sundog runs on. A name that cannot be run, such as an idle shim, does not count."""
-    found = filter(None, (shutil.which(f"python{version}") for version in PYTHON_VERSIONS))
+    """Return the supported Pythons on the PATH. One that cannot be run, such as an inactive shim, is skipped."""
+    candidates = filter(None, (shutil.which(f"python{version}") for version in PYTHON_VERSIONS))
     return [
         python
-        for python in found
+        for python in candidates
         if subprocess.run([python, "-IS", "-c", ""], capture_output=True, check=False).returncode == 0
     ]
 
@@ -66,21 +67,26 @@ def lay_out(
     return [*actions, *byte_code(actions, tags, proto), *write([tags_file(tags)], proto)]
 
 
-def delivered(path: str) -> Action:
+def file_action(path: str) -> Action:
+    """Return the action that delivers a read-only file at `path`."""
     return Action("file", path, (("path", path), ("owner", "root"), ("group", "bin"), ("mode", "0444")))
 
 
 def from_tree(source: Source) -> Iterator[Item]:
+    """Yield the actions of pkg/sundog.p5m, each with its payload from the source tree."""
     for action in parse(source.read("pkg/sundog.p5m").decode()):
         if action.payload:
-            place = action.values("path")[0] if action.kind == "file" else action.payload
-            yield action._replace(payload=place), source.read(action.payload)
+            proto_path = action.values("path")[0] if action.kind == "file" else action.payload
+            yield action._replace(payload=proto_path), source.read(action.payload)
         else:
             yield action, b""
 
 
 def stamped(items: Iterable[Item], version: str) -> Iterator[Item]:
-    """The installed Sundog tells the package's version, or status would show the same one after an upgrade."""
+    """Write `version` into the package's FMRI and into sundog/version.py.
+
+    Otherwise the status would show the same version before and after an upgrade.
+    """
     for action, content in items:
         if action.payload == f"{LIBRARY}/sundog/version.py":
             content = f'VERSION = "{version}"\n'.encode()
@@ -91,33 +97,33 @@ def stamped(items: Iterable[Item], version: str) -> Iterator[Item]:
 
 
 def release_file(release: Release) -> Item:
-    """A file that differs in every build, and so tells pkg when services are to be restarted."""
-    action = delivered("usr/lib/sundog/release")
+    """Return a file that differs in every build, so that pkg restarts the upgrade service at each upgrade."""
+    action = file_action("usr/lib/sundog/release")
     return action._replace(pairs=action.pairs + RESTART), f"{release.version} {release.commit}\n".encode()
 
 
 def tags_file(tags: Sequence[str]) -> Item:
-    """Names the Pythons whose byte code belongs to the package."""
-    return delivered("usr/lib/sundog/bytecode"), "".join(f"{tag}\n" for tag in tags).encode()
+    """Return the file that names the Pythons whose byte code the package delivers."""
+    return file_action("usr/lib/sundog/bytecode"), "".join(f"{tag}\n" for tag in tags).encode()
 
 
 def manuals(release: Release) -> Iterator[Item]:
     for page in manpages.PAGES:
-        yield delivered(f"usr/share/{page.path}"), manpages.roff(page, release.version, release.date).encode("ascii")
+        yield file_action(f"usr/share/{page.path}"), manpages.roff(page, release.version, release.date).encode("ascii")
 
 
 def from_wheel(wheel: Path) -> Iterator[Item]:
-    """The Python files and the licence of a wheel."""
+    """Yield the Python files and the licence of a wheel."""
     name = wheel.name.split("-")[0].lower()
     licence = b""
     with zipfile.ZipFile(wheel) as files:
         for path in map(Path, sorted(files.namelist())):
-            is_metadata = path.name == "METADATA" and name in READ_THEIR_VERSION
+            is_metadata = path.name == "METADATA" and name in NEED_METADATA
             if path.parts[0].endswith(".dist-info") and not is_metadata:
                 if re.match("licen[cs]e", path.name, re.IGNORECASE) and path.name != "licenses":
                     licence = files.read(str(path))
-            elif is_metadata or path.suffix == ".py" and not LEFT_OUT & set(path.parts):
-                yield delivered(f"{LIBRARY}/{path}"), files.read(str(path))
+            elif is_metadata or path.suffix == ".py" and not EXCLUDED_DIRECTORIES & set(path.parts):
+                yield file_action(f"{LIBRARY}/{path}"), files.read(str(path))
         if not licence and name in LICENCE_IN_HEADER:
             licence = licence_header(files.read(LICENCE_IN_HEADER[name]))
     if not licence:
@@ -133,6 +139,7 @@ def licence_header(module: bytes) -> bytes:
 
 
 def write(items: Sequence[Item], proto: Path) -> list[Action]:
+    """Write the payloads that have changed below `proto`, and return all actions."""
     for action, content in items:
         target = proto / action.payload
         if action.payload and not (target.is_file() and target.read_bytes() == content):
@@ -145,18 +152,19 @@ def write(items: Sequence[Item], proto: Path) -> list[Action]:
 def compile_with(python: str, proto: Path) -> str:
     """Compile the library, and return that Python's tag, such as cpython-313."""
     library = proto / LIBRARY
-    done = subprocess.run(
+    result = subprocess.run(
         [python, "-IS", str(library / "sundog/bytecode.py"), "compile", str(library)],
         stdout=subprocess.PIPE,
         text=True,
         check=True,
     )
-    return done.stdout.split()[-1]
+    return result.stdout.split()[-1]
 
 
 def byte_code(actions: Sequence[Action], tags: Sequence[str], proto: Path) -> Iterator[Action]:
+    """Yield an action for each compiled file that exists for the Python files in `actions`."""
     for action in actions:
-        folder, _, name = action.payload.rpartition("/")
+        directory, _, name = action.payload.rpartition("/")
         if name.endswith(".py"):
-            paths = (f"{folder}/__pycache__/{name[: -len('.py')]}.{tag}.pyc" for tag in tags)
-            yield from (delivered(path) for path in paths if (proto / path).exists())
+            paths = (f"{directory}/__pycache__/{name[: -len('.py')]}.{tag}.pyc" for tag in tags)
+            yield from (file_action(path) for path in paths if (proto / path).exists())

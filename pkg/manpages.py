@@ -1,6 +1,7 @@
-"""The manual pages, in man(7), from the pages of docs/reference. Standard library only: it runs on the build host.
+"""Converts pages of docs/reference to manual pages in man(7) format.
 
-It knows the Markdown that those pages use: headings, paragraphs, lists, fenced examples, tables, code and links.
+The converter supports only the Markdown that those pages use: headings, paragraphs, lists, fenced examples, tables,
+code and links. It uses only the standard library, because it runs on the build host.
 """
 
 import re
@@ -43,28 +44,29 @@ PAGES = (
         ),
     ),
 )
-#: The nroff of Solaris reads no UTF-8.
+#: The nroff of Solaris cannot read UTF-8.
 _ASCII = str.maketrans({"…": "...", "–": "-", "—": "-", "→": "->", "µ": "u", "×": "x", "≤": "<=", "≥": ">="})
 
 
 def roff(page: Page, version: str, date: str) -> str:
+    """Return the roff source of a manual page."""
     lines = [
         f'.TH {page.name.upper()} {page.section} {date} "Sundog {version}"',
         ".SH NAME",
         f"{page.name} \\- {page.summary}",
         ".SH SYNOPSIS",
-        inline(f"`{page.synopsis}`"),
+        convert_inline(f"`{page.synopsis}`"),
     ]
     for source in page.sources:
-        lines += converted((REFERENCE / f"{source}.md").read_text(encoding="utf-8"))
-    lines += [".SH SEE ALSO", ", ".join(f"\\fB{one.name}\\fR({one.section})" for one in PAGES if one != page)]
+        lines += convert_markdown((REFERENCE / f"{source}.md").read_text(encoding="utf-8"))
+    lines += [".SH SEE ALSO", ", ".join(f"\\fB{other.name}\\fR({other.section})" for other in PAGES if other != page)]
     text = "\n".join(lines) + "\n"
     # Headings and list items begin paragraphs of their own.
     text = re.sub(r"(?m)^(\.PP\n)+(?=\.(PP|S[HS]|[IT]P))", "", text)
     return re.sub(r"(?m)^(\.S[HS] .*\n)\.PP\n", r"\1", text)
 
 
-def converted(markdown: str) -> Iterator[str]:
+def convert_markdown(markdown: str) -> Iterator[str]:
     verbatim = False
     columns: list[str] = []
     for line in markdown.splitlines():
@@ -74,44 +76,48 @@ def converted(markdown: str) -> Iterator[str]:
             verbatim = not verbatim
             yield ".nf" if verbatim else ".fi"
         elif verbatim:
-            yield escaped(line)
+            yield escape(line)
         elif line.startswith("|"):
             cells = [cell.strip().replace("\\|", "|") for cell in re.split(r"(?<!\\)\|", line)[1:-1]]
             if columns and set(line) - set("|-: "):
-                yield from row(columns, cells)
+                yield from convert_row(columns, cells)
             columns = columns or cells
         elif heading:
-            yield f".SH {inline(heading[2].upper())}" if heading[1] == "#" else f".SS {inline(heading[2])}"
+            yield (
+                f".SH {convert_inline(heading[2].upper())}"
+                if heading[1] == "#"
+                else f".SS {convert_inline(heading[2])}"
+            )
         elif item:
-            yield from (".IP " + (item[1] if item[1].endswith(".") else "\\(bu") + " 4", inline(item[2]))
+            yield from (".IP " + (item[1] if item[1].endswith(".") else "\\(bu") + " 4", convert_inline(item[2]))
         elif not line.strip():
             columns = []
             yield ".PP"
         elif not line.startswith(("<!--", "![")):
-            yield inline(line.strip())
+            yield convert_inline(line.strip())
 
 
-def row(columns: list[str], cells: list[str]) -> Iterator[str]:
-    """A row as a tagged paragraph: the tables are too wide for a terminal."""
-    yield from (".TP", inline(cells[0])) if cells[0] else (".IP",)
-    said = [
+def convert_row(columns: list[str], cells: list[str]) -> Iterator[str]:
+    """Yield a table row as a tagged paragraph, because the tables are too wide for a terminal."""
+    yield from (".TP", convert_inline(cells[0])) if cells[0] else (".IP",)
+    entries = [
         cell if len(columns) == 2 else f"{column}: {cell}"
         for column, cell in zip(columns[1:], cells[1:])
         if cell not in ("", "–")
     ]
-    yield "\n.br\n".join(map(inline, said)) or "\\&"
+    yield "\n.br\n".join(map(convert_inline, entries)) or "\\&"
 
 
-def inline(text: str) -> str:
-    text = escaped(re.sub(r"\[([^\]]+)\]\([^)]+\)", r"\1", text))
+def convert_inline(text: str) -> str:
+    text = escape(re.sub(r"\[([^\]]+)\]\([^)]+\)", r"\1", text))
     return re.sub(
         r"`([^`]+)`|\*\*(.+?)\*\*|(?<!\w)\*(\w[^*`]*)\*",
-        lambda found: f"\\fB{found[found.lastindex or 0].replace('`', '')}\\fR",
+        lambda match: f"\\fB{match[match.lastindex or 0].replace('`', '')}\\fR",
         text,
     )
 
 
-def escaped(text: str) -> str:
+def escape(text: str) -> str:
     text = text.translate(_ASCII).replace("\\", "\\e").replace("-", "\\-")
-    text = re.sub(r"[^\x00-\x7f]", lambda found: f"\\[u{ord(found[0]):04X}]", text)
+    text = re.sub(r"[^\x00-\x7f]", lambda match: f"\\[u{ord(match[0]):04X}]", text)
     return f"\\&{text}" if text.startswith((".", "'")) else text

@@ -56,7 +56,7 @@ def render_record(record: type) -> Iterator[str]:
 
 
 def render_type(annotation: Any, page: str = "") -> str:
-    """Return the name of a type in Markdown. `page` is the way to replies.md from another page."""
+    """Return the name of a type in Markdown. `page` is the link to replies.md, if the text is for another page."""
     origin = get_origin(annotation)
     arguments = get_args(annotation)
     if is_record(annotation):

@@ -1,4 +1,4 @@
-"""The wheels that pkg/carried.txt names, fetched once into a cache folder. usage: python3 pkg/wheels.py"""
+"""Fetches the wheels that pkg/carried.txt names into a cache directory, once. usage: python3 pkg/wheels.py"""
 
 import fcntl
 import hashlib
@@ -13,7 +13,7 @@ from pathlib import Path
 
 CARRIED = Path(__file__).resolve().with_name("carried.txt")
 CACHE = CARRIED.parents[1] / ".cache/wheels"
-#: Any wheel for the oldest Python that Sundog runs on; compiled parts are left out.
+#: The pip options that accept any wheel for the oldest supported Python. The package omits compiled parts.
 ANY_WHEEL = [
     "--only-binary",
     ":all:",
@@ -33,21 +33,23 @@ ANY_WHEEL = [
 
 
 class FetchError(Exception):
-    """The wheels are not in the cache, and pip cannot get them."""
+    """The wheels are not in the cache, and pip cannot download them."""
 
 
 def fetch(cache: Path = CACHE) -> list[Path]:
-    """Return the wheels. pip runs, with its own settings, only if the cache lacks a wheel with the right hash."""
+    """Return the paths of the wheels. pip runs, with its own settings, only if a wheel with a pinned hash
+    is missing.
+    """
     wanted = re.findall(r"--hash=sha256:(\w+)", CARRIED.read_text(encoding="utf-8"))
     cache.mkdir(parents=True, exist_ok=True)
-    found = _by_hash(cache)
-    if not found.keys() >= set(wanted):
+    cached = _by_hash(cache)
+    if not cached.keys() >= set(wanted):
         with open(cache / "lock", "w", encoding="ascii") as lock:
             fcntl.lockf(lock, fcntl.LOCK_EX)
             if not _by_hash(cache).keys() >= set(wanted):
                 _download(cache)
-        found = _by_hash(cache)
-    return sorted(found[digest] for digest in wanted)
+        cached = _by_hash(cache)
+    return sorted(cached[digest] for digest in wanted)
 
 
 def _by_hash(cache: Path) -> dict[str, Path]:
@@ -55,8 +57,8 @@ def _by_hash(cache: Path) -> dict[str, Path]:
 
 
 def _download(cache: Path) -> None:
-    with tempfile.TemporaryDirectory(dir=cache) as folder:
-        done = subprocess.run(
+    with tempfile.TemporaryDirectory(dir=cache) as directory:
+        result = subprocess.run(
             [
                 *_pip(),
                 "download",
@@ -66,7 +68,7 @@ def _download(cache: Path) -> None:
                 "--require-hashes",
                 *ANY_WHEEL,
                 "-d",
-                folder,
+                directory,
                 "-r",
                 str(CARRIED),
             ],
@@ -75,20 +77,20 @@ def _download(cache: Path) -> None:
             text=True,
             check=False,
         )
-        if done.returncode:
+        if result.returncode:
             raise FetchError(
-                f"{done.stdout}pip cannot fetch the wheels of {CARRIED}; without a network, copy them into {cache}"
+                f"{result.stdout}pip cannot fetch the wheels of {CARRIED}; without a network, copy them into {cache}"
             )
-        for wheel in Path(folder).glob("*.whl"):
+        for wheel in Path(directory).glob("*.whl"):
             os.replace(wheel, cache / wheel.name)
 
 
 def _pip() -> list[str]:
-    """The command that runs pip. A Python without pip usually has the wheel that venv installs it from."""
+    """Return the command that runs pip. A Python without pip usually has the wheel from which venv installs pip."""
     if importlib.util.find_spec("pip"):
         return [sys.executable, "-m", "pip"]
-    folder = sysconfig.get_config_var("WHEEL_PKG_DIR") or Path(sysconfig.get_path("stdlib"), "ensurepip/_bundled")
-    for wheel in Path(folder).glob("pip-*.whl"):
+    directory = sysconfig.get_config_var("WHEEL_PKG_DIR") or Path(sysconfig.get_path("stdlib"), "ensurepip/_bundled")
+    for wheel in Path(directory).glob("pip-*.whl"):
         return [sys.executable, str(wheel / "pip")]
     raise FetchError(f"{sys.executable} has no pip to fetch the wheels of {CARRIED}: install it")
 

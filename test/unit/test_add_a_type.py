@@ -43,5 +43,5 @@ def test_the_type_of_the_page_is_one_file_and_its_test(tmp_path: Path) -> None:
     assert re.search(r"^[4-9] passed", tests, re.MULTILINE), tests
     written = run("-c", "import derived; print(*derived.files().values())")
     assert "exec='/lib/svc/method/sundog-resource flag start group=%{sundog/group}" in written
-    assert "| flag | `path` | the file | /full/path | must be there |" in written
+    assert "| flag | `path` | the file | /full/path | required |" in written
     assert '"const": "flag"' in run("-c", "from sundog.cli.main import run; run(['schema'])")

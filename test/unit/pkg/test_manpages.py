@@ -33,5 +33,5 @@ def test_a_page_is_well_formed_and_complete(page):
 
 
 def test_text_that_looks_like_roff_stays_text():
-    lines = MAN["converted"]("# T\n.so /etc/motd and `a\\fIb`\n```\n'br\n```")
+    lines = MAN["convert_markdown"]("# T\n.so /etc/motd and `a\\fIb`\n```\n'br\n```")
     assert ".so /etc/motd and a\\fIb\n       'br" in shown("\n".join([".TH T 8 2020-01-01", *lines]))

@@ -139,8 +139,8 @@ def test_a_clone_without_its_past_makes_no_package_that_pkg_takes_for_an_old_one
 @pytest.mark.parametrize(
     ("argv", "said"),
     [
-        (("no-such-tool", "x"), "there is no no-such-tool on this host"),
-        ((sys.executable, "-c", "raise SystemExit(1)"), "has failed, and says above why"),
+        (("no-such-tool", "x"), "no-such-tool is not installed on this host"),
+        ((sys.executable, "-c", "raise SystemExit(1)"), "failed; see its output above"),
     ],
 )
 def test_a_tool_that_is_missing_or_fails_is_named(build: dict[str, Any], argv: Any, said: str) -> None:
