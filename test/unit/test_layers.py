@@ -19,9 +19,9 @@ LIB = TOP / "lib"
 SUNDOG = LIB / "sundog"
 
 #: The modules that every layer may import.
-SHARED = "errors fmris folders json_types kinds text version words".split()
+SHARED = "errors fmris folders json_types kinds text version words"
 #: The layers that import no other layer, except those in SHARED.
-INDEPENDENT = "aliases bytecode codes config control dns_messages failfast language launch".split()
+INDEPENDENT = "aliases bytecode codes config control dns_messages failfast language launch"
 #: Each remaining layer, and the layers that it may import. An indented line continues the line above.
 DEPENDENCIES = """
 core:      config
@@ -52,14 +52,14 @@ backup:    config control core daemon journal link peers resource secret solaris
 cli:       alert alertd backup codes config control core fence health incident joining language link monitor monitord
            peers rehearsal resource secret solaris support terminal trial
 """
-LAYERS = {layer: [] for layer in SHARED + INDEPENDENT} | {
+LAYERS = {layer: [] for layer in f"{SHARED} {INDEPENDENT}".split()} | {
     layer: imported.split() for layer, imported in re.findall(r"(?m)^(\w+):(.*(?:\n .*)*)", DEPENDENCIES)
 }
 #: The standard modules that give access to I/O, clocks, threads or random numbers.
 IMPURE = """
 asyncio datetime io logging multiprocessing os pathlib random secrets select shutil signal socket ssl subprocess sys
 tempfile threading time uuid
-""".split()
+"""
 
 PathParts = tuple[str, ...]
 
@@ -128,7 +128,7 @@ def layer_of(path: Path) -> str:
 
 @pytest.mark.parametrize("layer", sorted({layer_of(path) for path in sources(SUNDOG)} - {"__init__"}))
 def test_layer_imports_only_the_layers_listed_for_it(layer: str) -> None:
-    allowed = {layer, *SHARED, *LAYERS[layer]}
+    allowed = {layer, *SHARED.split(), *LAYERS[layer]}
     if layer == "kinds":
         allowed.remove("words")
     for path in (path for path in sources(SUNDOG) if layer_of(path) == layer):
@@ -150,7 +150,7 @@ def test_daemon_names_no_cli_module_in_a_string() -> None:
 
 
 def test_core_and_health_use_no_io_clock_or_randomness() -> None:
-    assert imports_of_packages(sources(SUNDOG / "core") + sources(SUNDOG / "health"), IMPURE) == []
+    assert imports_of_packages(sources(SUNDOG / "core") + sources(SUNDOG / "health"), IMPURE.split()) == []
 
 
 def test_product_does_not_import_the_lab() -> None:
