@@ -24,7 +24,7 @@ class Fault:
     at: float
     kind: str
     drawn: list[Any] = field(default_factory=list)
-    said: str = ""
+    said: str = field(default="", repr=False)
 
 
 @dataclass(frozen=True)
