@@ -1,4 +1,4 @@
-"""What holds for every test."""
+"""Settings and hooks for all tests: environment, hypothesis profiles, options and test order."""
 
 import fcntl
 import gc
@@ -25,7 +25,7 @@ if "LC_ALL" in os.environ:
     os.environ["LC_CTYPE"] = os.environ.pop("LC_ALL")
 os.environ["LC_MESSAGES"] = "C"
 
-# Most of what tests make is gone by itself before the collector looks at it.
+# Most objects that tests create are freed by reference counting, so the garbage collector can run rarely.
 gc.set_threshold(20000)
 
 
@@ -39,7 +39,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
     disable_aliases()
     config.pluginmanager.register(isolation)
-    # How long an example takes says more of the machine's load than of the code.
+    # The duration of an example depends more on the machine's load than on the code.
     settings.register_profile("explore", deadline=None, suppress_health_check=[HealthCheck.too_slow])
     # Every run tries the same examples, unless `--hypothesis-profile explore` asks for new ones.
     settings.register_profile("seeded", settings.get_profile("explore"), derandomize=True)
@@ -62,7 +62,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--target",
         choices=("lab", "local"),
         default="lab",
-        help="conformance: a lab host, or this very Solaris host (as root)",
+        help="conformance: run on a lab host, or on this Solaris host (as root)",
     )
     parser.addoption(
         "--shuffle",
@@ -74,7 +74,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, Any, None]:
-    """Workers take turns at a file: the first compiles it and what it imports, the others find the bytecode."""
+    """Let only one worker at a time collect a file. The first compiles it and its imports; the others reuse that."""
     if not isinstance(collector, pytest.Module) or not hasattr(collector.config, "workerinput"):
         yield
         return
@@ -86,7 +86,11 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, A
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """First what mostly waits, beside the simulation; last what is short, which keeps every worker busy to the end."""
+    """Order the tests by `ORDER`.
+
+    Tests that mostly wait run first, beside the simulation. Short tests run last, which keeps every worker busy to the
+    end.
+    """
     seed = config.getoption("--shuffle")
     if seed is not None:
         items.sort(key=lambda item: shuffled_place(item, seed))
@@ -98,9 +102,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def shuffled_place(item: pytest.Item, seed: int) -> tuple[float, ...]:
-    """A seed gives the tests of a file the same order, whichever other tests are selected.
+    """Return a sort key with which a seed gives a file's tests the same order, whichever other tests are selected.
 
-    Tests with the same parameters of a shared fixture stay together, or it would be built again and again.
+    Tests with the same parameters of a shared fixture stay together, or the fixture would be built repeatedly.
     """
     file = "" if HERE / "conformance" in item.path.parents else item.nodeid.partition("::")[0]
     call = getattr(item, "callspec", None)

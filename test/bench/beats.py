@@ -1,8 +1,10 @@
-"""What the beats of a large cluster cost each role, without hosts for it: the core, the codec and the authentication.
+"""Measures the CPU cost of heartbeats for each role in a large cluster: core, codec and authentication.
 
-usage: python test/bench/beats.py [--nodes 2 8 32 64] [--json FILE]. All nodes' cores and links run in this one process
-on a virtual clock; each one's CPU time is counted for itself (clock_gettime(2), CLOCK_THREAD_CPUTIME_ID), so a busy
-machine changes little. The kernel's part, sending and receiving, is not in it, nor is the event loop's.
+usage: python test/bench/beats.py [--nodes 2 8 32 64] [--json FILE]
+
+No hosts are needed: the cores and links of all nodes run in this process on a virtual clock. CPU time is counted for
+each node (clock_gettime(2), CLOCK_THREAD_CPUTIME_ID), so a busy machine has little effect. The time of the kernel for
+sending and receiving, and that of the event loop, are not included.
 """
 
 import argparse
@@ -33,7 +35,7 @@ _KEY = bytes(32)
 
 
 class Socket:
-    """Puts what is sent into the queue of the wire."""
+    """A fake socket that puts each sent datagram into the queue of the `Wire`."""
 
     def __init__(self, wire: "Wire", link: str, own: str) -> None:
         self.wire = wire
@@ -81,7 +83,7 @@ class Wire:
         return lan
 
     def happen(self, name: str, *events: Event) -> None:
-        """A step for each; a group that is to start is online at once."""
+        """Step the node's core with each event. A group that is activated is online at once."""
         for effect in [effect for event in events for effect in self.cores[name].step(self.now, event)]:
             if isinstance(effect, Send):
                 self.lans[name].send(effect.to, effect.body)
@@ -144,7 +146,7 @@ def measure(count: int, seconds: float) -> dict[str, Any]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--nodes", type=int, nargs="+", default=[4, 8, 16, 32, 64])
-    parser.add_argument("--seconds", type=float, default=10, help="of virtual time")
+    parser.add_argument("--seconds", type=float, default=10, help="seconds of virtual time")
     parser.add_argument("--json", metavar="FILE")
     options = parser.parse_args()
     results = [measure(count, options.seconds) for count in options.nodes]

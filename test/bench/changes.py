@@ -1,7 +1,9 @@
-"""How long a change to 200 groups takes on eight lab hosts: PYTHONPATH=test python test/bench/changes.py
+"""Measures a configuration change to 200 groups on eight lab hosts.
 
-Times run from typing `sundog apply --yes`: until the last host has the configuration in force, by its journal, and
-until the command has returned, which waits for all that it has restarted or added to be online.
+usage: PYTHONPATH=test python test/bench/changes.py
+
+Both times start at `sundog apply --yes`. The first ends when the journal of the last node shows the configuration as
+active. The second ends when the command returns, which is when all restarted or added resources are online.
 """
 
 import argparse
@@ -18,7 +20,7 @@ from sunlab.measure import cost
 
 APP = "type: exec, start: /usr/bin/sleep 100000 &, watch: {every: 10m}"
 WATCHED = APP.replace("10m", "20m")
-#: What each change does -> the resources of every group after it.
+#: Each kind of change, and the resources that every group has after it.
 CHANGES = {
     "settings": f"app: {{{WATCHED}}}",
     "extend": f"app: {{{WATCHED}}}, more: {{{APP}}}",
@@ -37,7 +39,7 @@ def groups(nodes, options, resources):
 
 
 def cpu_s(site):
-    """Of all processes that the hosts have had, the lab's SMF included."""
+    """Return the CPU time of all past and present processes of the hosts, including the lab's SMF."""
     spaces = {os.readlink(f"/proc/{site.lab.pid(node)}/ns/pid") for node in site.nodes}
     total = 0.0
     for pid in filter(str.isdigit, os.listdir("/proc")):
@@ -53,7 +55,7 @@ def at_rest(site, offline):
 
 
 def in_force_at(site, node, version):
-    """By the wall clock, which the lab's hosts share; None: not yet."""
+    """Return when the configuration became active on the node, or None. The lab's hosts share one wall clock."""
     return next(
         (
             seconds(entry["time"])
@@ -77,7 +79,7 @@ def measure(site, what, text):
     used_s = cpu_s(site) - used_s
     in_force_s = max(in_force_at(site, node, version) for node in site.nodes) - began_at
     print(
-        f"{what}: in force after {in_force_s:.1f} s, over after {over_s:.1f} s; {used_s:.1f} s of CPU on all hosts "
+        f"{what}: active after {in_force_s:.1f} s, finished after {over_s:.1f} s; {used_s:.1f} s of CPU on all hosts "
         f"({os.cpu_count()} cores, load {load:.1f} before)",
         flush=True,
     )
@@ -89,7 +91,7 @@ def main():
     parser.add_argument("--groups", type=int, default=200)
     parser.add_argument("--timeout", default="20s", help="all hosts share this machine's cores")
     parser.add_argument("--changes", nargs="+", choices=CHANGES, default=list(CHANGES))
-    parser.add_argument("--offline", action="store_true", help="the groups do not run")
+    parser.add_argument("--offline", action="store_true", help="keep the groups offline")
     options = parser.parse_args()
     nodes = tuple(f"n{number + 1}" for number in range(options.hosts))
     with tempfile.TemporaryDirectory() as folder:

@@ -1,7 +1,7 @@
-"""PostgreSQL in a lab of three hosts: pgbench at full load must move nothing, and a hung server must be recovered.
+"""Tests PostgreSQL in a lab of three hosts: full load must cause no failover, and a hung server must be recovered.
 
 usage: python test/bench/database_load.py [--minutes 30] [--clients 16] [--idle] [--hangs KIND ...]        as root
-Watch, monitor and recovery have their defaults, with level write: two hangs end in a restart, the third in a move.
+Health checks and recovery use their defaults, with level write: two hangs cause a restart, the third a failover.
 Each host has its own copy of the data.
 """
 
@@ -24,11 +24,13 @@ from sunlab.lab import Lab  # noqa: E402
 
 NODES = ("n1", "n2", "n3")
 DATA = "/var/tmp/db"
-#: Of a task under SCHED_IDLE; a normal one has 1024. chrt alone has no effect where each session is an autogroup.
+#: The weight of a task under SCHED_IDLE; a normal task has 1024. chrt alone has no effect where each session is an
+#: autogroup.
 IDLE_WEIGHT = 3
 MONITOR = """    monitors:
       sql: {type: postgresql, user: postgres, password_file: /etc/sundog/db-password, level: write}"""
-#: The resource's watch sees the first. Only the monitor sees the second, as the other processes still run.
+#: The resource's own health check detects the first hang. Only the monitor detects the second, because the other
+#: processes still run.
 HANGS = {"all": "kill -STOP {pid}; kill -STOP $(cat /proc/{pid}/task/{pid}/children)", "postmaster": "kill -STOP {pid}"}
 
 
@@ -41,7 +43,7 @@ def main():
     options = parser.parse_args()
     subprocess.run([TOP / "lib/sunlab/packages", "test", "postgresql"], check=True)
     programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
-    # A smart shutdown waits for every client, so it shows that the monitor gives up its connection.
+    # A smart shutdown waits for every client, so it shows that the monitor closes its connection.
     server = (
         f"exec, user: postgres, start: {programs}/pg_ctl -D {DATA} -l {DATA}/log -o '-k /tmp' start, "
         f"stop: {programs}/pg_ctl -D {DATA} -m smart stop"
@@ -108,11 +110,11 @@ def load(site, owner, programs, options):
         while run.poll() is None:
             time.sleep(2)
             lower()
-            found = answer(site, owner)
-            said = f"{found.get('state')}: {found.get('said')}"
-            if said not in seen:
-                print(time.strftime("%T"), said, flush=True)
-            seen[said] += 1
+            result = answer(site, owner)
+            summary = f"{result.get('state')}: {result.get('said')}"
+            if summary not in seen:
+                print(time.strftime("%T"), summary, flush=True)
+            seen[summary] += 1
             loads.append(os.getloadavg()[0])
     print(
         os.fsdecode(run.stdout.read()),
@@ -128,7 +130,7 @@ def load(site, owner, programs, options):
 
 @contextmanager
 def idle_weight(host_pid, tasks):
-    """Yields what moves the lab host's postgres and pgbench into one control group. Needs cgroup v1 for cpu."""
+    """Yield a function that moves the host's postgres and pgbench into a low-weight cgroup. Needs cgroup v1 for cpu."""
     group = Path(f"/sys/fs/cgroup/cpu/pgbench{os.getpid()}")
     host = os.readlink(f"/proc/{host_pid}/ns/net")
 
@@ -167,7 +169,7 @@ def planned_move(site, owner):
 
 
 def hang(site, owner, kind, moves):
-    """The host that serves afterwards."""
+    """Hang the server, wait for its recovery, and return the node that runs it afterwards."""
     (home,) = set(NODES[:2]) - {owner} if moves else {owner}
     pid = site.sh(owner, f"head -1 {DATA}/postmaster.pid").strip()
     site.sh(owner, HANGS[kind].format(pid=pid))

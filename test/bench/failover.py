@@ -1,7 +1,9 @@
-"""How fast an address and a small TCP service come back: power cut, planned move, killed service; and what it costs.
+"""Measures the downtime of an address and a TCP service after a power cut, a switchover and a killed service.
 
-usage: python test/bench/failover.py [--rounds N] [--json FILE]. As root. Each figure is the median of the rounds, with
-the smallest and the largest; a client polls every 10 ms, so no figure is finer than that.
+usage: python test/bench/failover.py [--rounds N] [--json FILE]
+
+Run it as root. It also measures memory. Each figure is the median of the rounds, with minimum and maximum. A client
+polls every 10 ms, which limits the resolution.
 """
 
 import argparse
@@ -36,7 +38,7 @@ class Bench:
         return groups_online(self.lab, ask).get("tcp", "")
 
     def answered_after(self, moment: float) -> float:
-        """When the first poll sent after `moment` was answered."""
+        """Return the time of the reply to the first successful poll sent after `moment`."""
         found: list[float] = []
 
         def look() -> bool:
@@ -77,16 +79,16 @@ class Bench:
 
     def power_cut(self, owner: str, others: list[str]) -> None:
         cut = time.time()
-        self.lab.kill(owner)  # which may answer a poll that is sent before it is dead
+        self.lab.kill(owner)  # the owner may still answer a poll until it is dead
         self.figures["power_cut_s"].append(self.answered_after(time.time()) - cut)
-        wait_for("takeover", lambda: self.owner(others[0]) in others, 30)
+        wait_for("failover", lambda: self.owner(others[0]) in others, 30)
         self.lab.boot(owner)
         self.lab.wait_booted(owner, 60)
         wait_for("rejoin", lambda: status(self.lab, others[0])["nodes"][owner]["state"] == "up", 30)
         time.sleep(1.0)
 
     def resident(self) -> None:
-        """Of sundogd and failfast together, per node: resident memory as the kernel counts it."""
+        """Record the resident memory of sundogd and failfast together, for each node."""
         for node in NODES:
             listing = self.lab.exec(node, ["ps", "-eo", "rss=,args="]).stdout
             kilobytes = sum(

@@ -23,7 +23,7 @@ NET = 62
 
 
 def cpu_s(site, service):
-    """Of a service's processes, with the children that they have waited for."""
+    """Return the CPU time of a service's processes, including the children that they have waited for."""
     pids = [row.split()[1] for row in site.sh("n1", f"svcs -Hp sundog/{service}").splitlines()[1:]]
     rows = site.sh("n1", "cat " + " ".join(f"/proc/{pid}/stat" for pid in pids), check=False).splitlines()
     return sum(int(ticks) for row in rows for ticks in row.rpartition(")")[2].split()[11:15]) / os.sysconf("SC_CLK_TCK")

@@ -1,7 +1,9 @@
-"""What a cluster costs that has nothing to do: CPU and resident memory of the daemons, by role.
+"""Measures the CPU and resident memory of the daemons in an idle cluster, by role.
 
-usage: python test/bench/idle.py [--nodes N] [--timeout 2s] [--seconds 30] [--json FILE]. As root. CPU is percent of one
-core, from the kernel's own count of each process (proc(5), stat); memory is resident, in MB.
+usage: python test/bench/idle.py [--nodes N] [--timeout 2s] [--seconds 30] [--json FILE]
+
+Run it as root. CPU is in percent of one core, from the kernel's count for each process (proc(5), stat). Memory is in
+MB.
 """
 
 import argparse
@@ -61,7 +63,7 @@ def lay_out(folder: Path, nodes: list[str], timeout: str) -> Path:
 
 
 def processes(lab: Lab, node: str) -> dict[str, int]:
-    """Name of a daemon -> its pid on the host."""
+    """Return the machine's pid of each daemon of the node, by name."""
     found: dict[str, int] = {}
     pids = sorted(
         int(pid)
@@ -70,7 +72,7 @@ def processes(lab: Lab, node: str) -> dict[str, int]:
     )
     for pid in pids:
         words = Path(f"/proc/{pid}/cmdline").read_text().replace("\0", " ")
-        # failfast's child, which waits to become uadmin, comes after it.
+        # failfast's child, which waits to exec uadmin, has a higher pid than failfast.
         found.update(
             {f"{name}'s child" if name in found else name: pid for word, name in DAEMONS.items() if word in words}
         )
@@ -134,7 +136,7 @@ def main() -> int:
             lambda: status(lab, nodes[-1]).get("groups", {}).get("tcp", {}).get("state") == "online",
             60,
         )
-        time.sleep(5)  # what the start brings about is over
+        time.sleep(5)  # let the activity of the startup end
         rows = measure(lab, nodes, options.seconds)
     for row in rows:
         print(

@@ -1,4 +1,4 @@
-"""How long `sundog incident list` takes, by the number of incidents: python test/bench/incidents.py [COUNT...]"""
+"""Measures `sundog incident list` by the number of incidents: python test/bench/incidents.py [COUNT...]"""
 
 import json
 import sys

@@ -1,8 +1,10 @@
-"""How a large lab does: the time until 8 nodes with 20 SMF instances each are up, their cost idle, and their memory.
+"""Measures a large lab: startup time, idle CPU and memory of 8 nodes with 20 SMF instances each.
 
-usage: python test/bench/lab_scale.py [--nodes N] [--instances N] [--idle SECONDS] [--json FILE]. As root, on an idle
-machine. CPU time is of the lab's control group; memory is the proportional set size (PSS) of its processes. Exit 1
-when a bound is missed: up in 20 s, idle under 5 % of one core in all.
+usage: python test/bench/lab_scale.py [--nodes N] [--instances N] [--idle SECONDS] [--json FILE]
+
+Run it as root on an idle machine. CPU time is that of the lab's control group, and memory is the proportional set size
+(PSS) of its processes. The exit status is 1 if a limit is missed: up in 20 s, and under 5 % of one core in total when
+idle.
 """
 
 import argparse
@@ -47,13 +49,13 @@ def online(lab: Lab, node: str) -> int:
 
 
 def cpu_s(lab: Lab) -> float:
-    """CPU seconds that the lab's processes have used, ended ones too."""
+    """Return the CPU seconds of the lab's processes, including those that have exited."""
     stat = (lab.places.cgroup() / "cpu.stat").read_text()
     return int(dict(line.split() for line in stat.splitlines())["usage_usec"]) / 1e6
 
 
 def resident_mb(lab: Lab) -> float:
-    """PSS of everything in the lab's control groups, so that what nodes share counts once."""
+    """Return the PSS of the lab's processes, so that memory that nodes share counts once."""
     total = 0
     for procs in lab.places.cgroup().glob("**/cgroup.procs"):
         for pid in procs.read_text().split():
@@ -94,15 +96,15 @@ def main() -> int:
     parser.add_argument("--idle", type=float, default=20.0, metavar="SECONDS")
     parser.add_argument("--json", metavar="FILE")
     options = parser.parse_args()
-    found = measure(options.nodes, options.instances, options.idle)
+    figures = measure(options.nodes, options.instances, options.idle)
     print(
-        f"{options.nodes} nodes with {options.instances} instances each: up in {found['up_s']} s (bound {UP_S:g}), "
-        f"idle {found['idle_percent']} % of one core in all (bound {IDLE_PERCENT:g}), "
-        f"{found['mb_per_node']} MB a node"
+        f"{options.nodes} nodes with {options.instances} instances each: up in {figures['up_s']} s (bound {UP_S:g}), "
+        f"idle {figures['idle_percent']} % of one core in all (bound {IDLE_PERCENT:g}), "
+        f"{figures['mb_per_node']} MB a node"
     )
     if options.json:
-        Path(options.json).write_text(json.dumps(found) + "\n")
-    return 0 if found["up_s"] < UP_S and found["idle_percent"] < IDLE_PERCENT else 1
+        Path(options.json).write_text(json.dumps(figures) + "\n")
+    return 0 if figures["up_s"] < UP_S and figures["idle_percent"] < IDLE_PERCENT else 1
 
 
 if __name__ == "__main__":

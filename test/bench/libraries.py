@@ -1,4 +1,4 @@
-"""What importing a library costs: processor time and resident memory, on top of the monitors' own code.
+"""Measures the CPU time and resident memory of importing a library, on top of the monitors' own code.
 
 usage: python test/bench/libraries.py [MODULE…]         pip install those that Sundog does not use
 """

@@ -1,4 +1,4 @@
-"""What N web pages cost that are asked for every 10 s.
+"""Measures the CPU and memory of N HTTP monitors that run every 10 s.
 
 usage: python test/bench/monitors.py --many N        as root
 """
@@ -26,7 +26,7 @@ def main() -> None:
 
 
 def cost(count: int) -> None:
-    """The server is another process, so what this one needs is the monitor's."""
+    """Measure this process. The web server is another process, so only the monitors are counted."""
     from sundog.monitord import coordinator
     from sundog.monitord.rounds import Rounds
 

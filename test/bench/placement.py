@@ -1,14 +1,15 @@
-"""500 groups on 32 hosts: the CPU time of placement and of status, and the size of the ledger.
+"""Measures 500 groups on 32 hosts: the CPU time of placement and of the status, and the size of the ledger.
 
-usage: python test/bench/placement.py. Exit 1 when a bound is missed.
+usage: python test/bench/placement.py. The exit status is 1 if a limit is missed.
 
-Status is asked of one whole daemon on loopback, with an SMF in memory. It leads, and has placed the groups on 32 hosts
-that are all up: the other 31 are only heartbeats, handed to it without a network, that say of each group given to them
-that it is online. A group has three resources and a monitor; no sundog-monitord runs. The command is started as the
-package starts it, less the shell scripts. Its figure is the CPU time of its process and of all that the daemon does
-meanwhile: the status, what a leader tells of standbys, and its routine, of which there is more on a busy
-machine. Into a pipe it writes a line for each group; at a terminal colours, and what fits 50 lines. On a host that does
-not lead it would also wait for one frame to the leader and back.
+The status comes from one complete coordinator on loopback, with an in-memory SMF. It is the leader, and has placed the
+groups on 32 nodes that are all up. The other 31 nodes are only heartbeats, injected without a network, which report
+their assigned groups as online. Each group has three resources and a monitor; sundog-monitord does not run.
+
+The command is started as the package starts it, but without the shell scripts. Its figure is the CPU time of its
+process plus that of the coordinator meanwhile: the status, the leader's report on standbys, and routine work, which
+grows on a busy machine. Into a pipe the command writes a line for each group; on a terminal it uses colours and fits 50
+lines. On a node other than the leader, it would also wait for one round trip to the leader.
 """
 
 import asyncio
@@ -54,7 +55,7 @@ _GROUP = (
 
 
 def shares_ms(work):
-    """Medians: of this process and its children together, and of the children."""
+    """Return two median CPU times of `work`: this process with its children, and the children alone."""
 
     def used():
         return time.process_time(), sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
@@ -103,16 +104,16 @@ def configuration(folder):
 
 
 async def other_hosts(daemon):
-    """A heartbeat of each for every new ledger, and each beat."""
+    """Inject a heartbeat from each other node, after every ledger change and at every heartbeat interval."""
     seq = 0
-    told = None
+    reported_ledger = None
     next_at = 0.0
     while True:
         ledger = daemon.node.ledger
         now = daemon.loop.time()
-        if ledger is not told or now >= next_at:
+        if ledger is not reported_ledger or now >= next_at:
             seq = seq + 1
-            told = ledger
+            reported_ledger = ledger
             next_at = now + daemon.cluster.timing.beat_s
             daemon.happen(
                 *(
@@ -143,7 +144,7 @@ async def other_hosts(daemon):
 
 
 def spread(status):
-    """How many groups are online on each host that is up."""
+    """Return the number of online groups on each node that is up."""
     online = Counter(one["owner"] for one in status["groups"].values() if one["state"] == "online")
     return [online[name] for name, node in status["nodes"].items() if node["state"] == "up"]
 
@@ -156,7 +157,7 @@ def at_a_terminal(command):
     screen, line = pty.openpty()
     with subprocess.Popen(command, stdout=line, env={"TERM": "xterm", "COLUMNS": "120", "LINES": "50"}) as typed:
         os.close(line)
-        with suppress(OSError):  # how Linux tells the end
+        with suppress(OSError):  # Linux reports the end of a pseudo-terminal's output as an error
             while os.read(screen, 65536):
                 pass
     os.close(screen)
@@ -164,8 +165,8 @@ def at_a_terminal(command):
 
 
 async def status_ms(folder):
-    """The daemon's function alone; and the whole command with the daemon's work for it, into a pipe and in colour."""
-    daemon_main.reset = lambda _: sys.exit("a lease has run out: this machine is too busy")  # never end this host
+    """Return the CPU times of the coordinator's status function, and of the whole command on a pipe and a terminal."""
+    daemon_main.reset = lambda _: sys.exit("a lease has run out: this machine is too busy")  # never reset this host
     machine = Machine(str(folder), large.HOSTS[0], configuration(folder))
     machine.boot()
     await asyncio.sleep(0)

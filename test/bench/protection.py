@@ -1,8 +1,10 @@
-"""How soon a node whose daemon stands still is reset, and what the guard costs: failfast, its child, the watchdog.
+"""Measures how soon a node with a stopped coordinator is reset, and the cost of failfast and the watchdog.
 
-usage: python test/bench/protection.py [--timeout 2s] [--rounds 5] [--seconds 30] [--json FILE]. As root. From SIGSTOP
-of sundogd to the end of the node's init, in seconds; CPU in percent of one core by proc(5), memory resident and in
-proportional shares, in MB. The watchdog is that of a simulated controller over the network (lanplus).
+usage: python test/bench/protection.py [--timeout 2s] [--rounds 5] [--seconds 30] [--json FILE]
+
+Run it as root. The time, in seconds, lasts from SIGSTOP of sundogd to the exit of the node's init. CPU is in percent of
+one core (proc(5)); memory is in MB, resident and proportional (PSS). The watchdog is that of a simulated controller on
+the network (lanplus).
 """
 
 import argparse
@@ -29,7 +31,7 @@ PASSWORD = "s3cret"
 
 
 def lay_out(folder: Path, nodes: list[str], timeout: str) -> Path:
-    """The cluster of idle.py, each node with a controller that watches it."""
+    """Write the cluster of idle.py, with a management controller and its watchdog on each node."""
     file = idle.lay_out(folder, nodes, timeout)
     lab = json.loads(file.read_text())
     lab["lab"] = f"prot{os.getpid() % 100000}"
@@ -49,12 +51,12 @@ def lay_out(folder: Path, nodes: list[str], timeout: str) -> Path:
 
 
 def owner(lab: Lab, nodes: list[str]) -> str:
-    """The node that has the group online, by any that answers."""
+    """Return the node on which the group is online, according to any node that replies."""
     for node in nodes:
         try:
             group = status(lab, node).get("groups", {}).get("tcp", {})
         except LabError:
-            continue  # off, on its way to the next boot
+            continue  # the node is rebooting
         if group.get("state") == "online":
             return str(group["owner"])
     return ""
@@ -63,7 +65,7 @@ def owner(lab: Lab, nodes: list[str]) -> str:
 def cost(lab: Lab, node: str, seconds: float) -> dict[str, Any]:
     pids = idle.processes(lab, node)
     before = {name: cpu_s(pid) for name, pid in pids.items()}
-    strokes = children_cpu_s(pids["failfast"])
+    keepalive_cpu_s = children_cpu_s(pids["failfast"])
     began = time.monotonic()
     time.sleep(seconds)
     took = time.monotonic() - began
@@ -75,12 +77,12 @@ def cost(lab: Lab, node: str, seconds: float) -> dict[str, Any]:
         }
         for name, pid in pids.items()
     }
-    rows["ipmitool"] = {"cpu_percent": 100 * (children_cpu_s(pids["failfast"]) - strokes) / took}
+    rows["ipmitool"] = {"cpu_percent": 100 * (children_cpu_s(pids["failfast"]) - keepalive_cpu_s) / took}
     return rows
 
 
 def stop_and_wait(lab: Lab, nodes: list[str]) -> float:
-    """Seconds from SIGSTOP of the owner's daemon to the end of its host."""
+    """Send SIGSTOP to the owner's coordinator, and return the seconds until its host is reset."""
     node = owner(lab, nodes)
     init = lab.init_pids()[node]
     pid = idle.processes(lab, node)["sundogd"]
@@ -115,7 +117,7 @@ def main() -> int:
                 ["svcadm", "enable", "svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default"],
             )
         wait_for("the group online", lambda: owner(lab, nodes) != "", 60)
-        time.sleep(5)  # what the start brings about is over
+        time.sleep(5)  # let the activity of the startup end
         rows = cost(lab, owner(lab, nodes), options.seconds)
         for name, row in rows.items():
             print(

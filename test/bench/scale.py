@@ -1,10 +1,14 @@
-"""How a cluster does as it grows: frames, CPU and memory of each daemon by role, and the time to settle after deaths.
+"""Measures how a cluster scales: frames, CPU and memory by role, and the time to settle after node failures.
 
-usage: python test/bench/scale.py [--nodes 2 4 8 16 32] [--simulated 64] [--json FILE]. As root. A cluster has one group
-with a floating address for each node, but twelve at most. Up to seven nodes vote, the rest has `votes: 0`; two nodes
-have a disk for the third vote. CPU is percent of one core from proc(5), memory is resident. Membership is settled when
-the record that each survivor has on disk shows the dead out, the cluster when it also shows every group online on
-somebody alive: the times are those of the writes. Exit 1 when a bound of the design is missed.
+usage: python test/bench/scale.py [--nodes 2 4 8 16 32] [--simulated 64] [--json FILE]
+
+Run it as root. A cluster has one group with a floating address for each node, but at most twelve. Up to seven nodes
+vote, and the others have `votes: 0`. Two nodes have a quorum disk as tie-breaker. CPU is in percent of one core
+(proc(5)), and memory is resident.
+
+Membership has settled when the ledger on each survivor's disk no longer has the failed nodes as joined. The cluster has
+settled when that ledger also shows every group online on a survivor. The times are those of the writes; L in the output
+is `timing.timeout`. The exit status is 1 if a design limit is missed.
 """
 
 import argparse
@@ -31,11 +35,11 @@ from sunlab.lab import Lab, LabError  # noqa: E402
 from sunlab.measure.cost import cpu_s, resident_mb  # noqa: E402
 
 TIMEOUT_S = 2.0
-BEYOND_S = 0.3  # after L membership is settled
+BEYOND_S = 0.3  # membership must settle within this time after the timeout
 RESIDENT_MB = 40.0
 CPU_PERCENT = {2: 1.5, 32: 5.0}
 GROUPS = 12  # at most
-_CANDIDATES = (0, 1, 3, 7, 12, 18)  # where a group may run: so many nodes further; one more than die at once
+_CANDIDATES = (0, 1, 3, 7, 12, 18)  # the nodes of a group, as offsets from its first node; one more than fail at once
 _POLL_S = 0.01
 _SETTLES_WITHIN_S = 60.0
 _STARTS_WITHIN_S = 600.0  # 32 hosts boot on two cores
@@ -86,40 +90,40 @@ def lay_out(folder: Path, count: int) -> Path:
 
 
 def pid_of_daemon(lab: Lab, node: str) -> int:
-    """The host's pid of the node's sundogd."""
+    """Return the machine's pid of the node's sundogd."""
     return pids(lab, node, "sundog.daemon.start")[0]
 
 
 def ask(lab: Lab, node: str) -> dict[str, Any]:
-    """The daemon's status, by its control socket as it is seen from outside: no program is started for it.
+    """Return the node's status, or an empty dict if its coordinator does not reply.
 
-    Empty while the daemon does not answer.
+    The control socket is opened from outside the node, so that no program is started.
     """
     try:
-        with socket.socket(socket.AF_UNIX) as door:
-            door.settimeout(10)
-            door.connect(f"/proc/{lab.pid(node)}/root/run/sundog/control")
-            door.sendall(b'{"op":"status"}\n')
-            with door.makefile("rb") as answer:
-                return dict(json.loads(answer.readline())["status"])
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.settimeout(10)
+            connection.connect(f"/proc/{lab.pid(node)}/root/run/sundog/control")
+            connection.sendall(b'{"op":"status"}\n')
+            with connection.makefile("rb") as reply:
+                return dict(json.loads(reply.readline())["status"])
     except (LabError, OSError, ValueError):
         return {}
 
 
 class Record:
-    """The ledger as one node has it on disk, read from outside without asking the node."""
+    """The ledger on one node's disk, read from outside without a request to the node."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
         self.written_at = 0.0  # seconds since the epoch, by the file's own time stamp
         self.ledger = Ledger()
-        self.out_at = 0.0  # when it first showed the nodes out that are waited for
+        self.out_at = 0.0  # when the ledger first showed that the failed nodes had left
         self._seen = 0
 
     def look(self) -> None:
-        """Raises OSError while there is none."""
+        """Read the ledger if it has changed. Raise OSError if there is no file yet."""
         stamp = os.stat(self.path).st_mtime_ns
-        # Two writes may carry one time stamp: what is younger than the clock's grain is read again.
+        # Two writes may have the same timestamp, so a file younger than the clock's resolution is read again.
         if stamp == self._seen and time.time_ns() - stamp > 50_000_000:
             return
         store = Store(str(self.path))
@@ -153,8 +157,9 @@ class Scale:
     def until_settled(
         self, alive: set[str], dead: set[str], within_s: float = _SETTLES_WITHIN_S
     ) -> tuple[float, float]:
-        """Wait until every survivor's record is as it should be; when the last of them showed the dead out, and the
-        groups online too.
+        """Wait until every survivor's ledger has settled.
+
+        Return when the last ledger showed that the failed nodes had left, and when it also showed all groups online.
         """
         deadline = time.monotonic() + within_s
         waiting = set(alive)
@@ -190,23 +195,25 @@ class Scale:
         self.until_settled(set(self.nodes), set(), _STARTS_WITHIN_S)
 
     def leader(self) -> str:
-        found: list[str] = []
+        figures: list[str] = []
 
         def look() -> bool:
             on = [node for node in sorted(self.voters) if node in self.lab.init_pids()]
             leader = next((seen for seen in (ask(self.lab, node).get("leader") for node in on) if seen), None)
-            found[:] = [leader] if leader else []
-            return bool(found)
+            figures[:] = [leader] if leader else []
+            return bool(figures)
 
         wait_for("a leader", look, 30)
-        return found[0]
+        return figures[0]
 
     def role(self, node: str, leader: str) -> str:
-        return "leader" if node == leader else "vote holder" if node in self.voters else "follower"
+        if node == leader:
+            return "leader"
+        return "vote holder" if node in self.voters else "follower"
 
     def idle(self, seconds: float) -> dict[str, Any]:
-        """What each role costs with nothing to do."""
-        time.sleep(5)  # what the start brings about is over
+        """Return the idle cost of each role."""
+        time.sleep(5)  # let the activity of the startup end
         leader = self.leader()
         pids = {node: pid_of_daemon(self.lab, node) for node in self.nodes}
         frames = {node: ask(self.lab, node)["counters"] for node in self.nodes}
@@ -234,10 +241,10 @@ class Scale:
         }
 
     def death(self, dead: list[str]) -> tuple[float, float]:
-        """Cut the power of these nodes; seconds until membership, and all, is settled. Then they come back."""
+        """Power the nodes off and boot them again. Return the seconds until membership and cluster had settled."""
         alive = set(self.nodes) - set(dead)
         for node in dead:
-            cut = time.time()  # of the last one: it takes a while to cut five
+            cut = time.time()  # the time of the last cut, because cutting five nodes takes a while
             self.lab.kill(node)
         out_at, settled_at = self.until_settled(alive, set(dead))
         for node in dead:
@@ -255,11 +262,11 @@ class Scale:
             members = self.records[witness].ledger.members
             return all(node in members and members[node].joined for node in nodes)
 
-        wait_for("the dead are back", joined, 60)
+        wait_for("the failed nodes have rejoined", joined, 60)
         time.sleep(2 * TIMEOUT_S)
 
     def followers(self, count: int) -> list[str]:
-        """Nodes to die together: owners if there are enough, not the leader, and never a majority of the votes."""
+        """Choose nodes that fail together: owners if possible, never the leader, and never a majority of the votes."""
         leader = self.leader()
         owners = {entry.owner for entry in self.records[leader].ledger.groups.values()}
         can_vote = [node for node in self.nodes if node in self.voters and node != leader and node in owners]
@@ -281,7 +288,7 @@ def measure(count: int, seconds: float, rounds: int) -> dict[str, Any]:
         with Lab.up(lay_out(folder, count)) as lab:
             scale = Scale(lab)
             scale.start()
-            found: dict[str, Any] = {
+            figures: dict[str, Any] = {
                 "nodes": count,
                 "votes": voters(count),
                 "online_s": time.monotonic() - began,
@@ -293,20 +300,20 @@ def measure(count: int, seconds: float, rounds: int) -> dict[str, Any]:
             for kind in kinds * rounds:
                 dead = [scale.leader()] if kind == "leader" else scale.followers(5 if kind == "five" else 1)
                 membership, settled = (took - TIMEOUT_S for took in scale.death(dead))
-                found["membership_beyond_s"].setdefault(kind, []).append(round(membership, 3))
-                found["settled_beyond_s"].setdefault(kind, []).append(round(settled, 3))
+                figures["membership_beyond_s"].setdefault(kind, []).append(round(membership, 3))
+                figures["settled_beyond_s"].setdefault(kind, []).append(round(settled, 3))
                 print(
                     f"  {count} nodes: {', '.join(dead)} ({kind}) dead, membership settled L {membership:+.3f} s, "
                     f"all L {settled:+.3f} s",
                     flush=True,
                 )
-            return found
+            return figures
     finally:
         shutil.rmtree(folder)
 
 
 def _virtual_death(world: World, dead: list[str]) -> tuple[float, float]:
-    """As Scale.death, beyond L and rounded; the dead stay off."""
+    """Like `Scale.death`, but return rounded seconds beyond the timeout. The failed nodes stay off."""
     cut = world.now
     for name in dead:
         world.power_off(name)
@@ -324,57 +331,57 @@ def _virtual_death(world: World, dead: list[str]) -> tuple[float, float]:
 
 
 def simulate(count: int) -> dict[str, Any]:
-    """The same deaths under the simulator's virtual time, and the real time that a step of the core takes."""
+    """Run the same failures in the simulator's virtual time, and measure the real time of one step of the core."""
     names = tuple(f"n{number}" for number in range(1, count + 1))
     world = World(seed=64, timeout_s=TIMEOUT_S).nodes(*names[:7]).nodes(*names[7:], votes=0)
     for name in names:
         world.group(f"g-{name}", on=name, pool=False)
     world.settle(120).run(10)
-    found: dict[str, Any] = {"nodes": count, "votes": 7, "membership_beyond_s": {}, "settled_beyond_s": {}}
+    figures: dict[str, Any] = {"nodes": count, "votes": 7, "membership_beyond_s": {}, "settled_beyond_s": {}}
     leader = world.leader()
     assert leader is not None
     for kind, dead in (("follower", [names[-1]]), ("five", list(names[-6:-1])), ("leader", [leader])):
         membership, settled = _virtual_death(world, dead)
-        found["membership_beyond_s"][kind] = [membership]
-        found["settled_beyond_s"][kind] = [settled]
+        figures["membership_beyond_s"][kind] = [membership]
+        figures["settled_beyond_s"][kind] = [settled]
         world.run(10)
     steps = world.steps
     began = time.process_time()
     world.run(10)
-    found["step_us"] = round(1e6 * (time.process_time() - began) / (world.steps - steps), 1)
-    return found
+    figures["step_us"] = round(1e6 * (time.process_time() - began) / (world.steps - steps), 1)
+    return figures
 
 
-def misses(found: dict[str, Any]) -> list[str]:
-    """The bounds of the design that these figures break."""
-    count = found["nodes"]
-    wrong = []
-    for kind, values in found["membership_beyond_s"].items():
+def misses(figures: dict[str, Any]) -> list[str]:
+    """Return the design limits that these figures exceed."""
+    count = figures["nodes"]
+    missed = []
+    for kind, values in figures["membership_beyond_s"].items():
         median = statistics.median(values)
         if median > BEYOND_S:
-            wrong.append(
+            missed.append(
                 f"{count} nodes: membership settled {median:.3f} s beyond L after the death of {kind} ({BEYOND_S:g} s)"
             )
     bound: Optional[float] = CPU_PERCENT.get(count)
-    for role, row in found.get("roles", {}).items():
+    for role, row in figures.get("roles", {}).items():
         if bound is not None and row["cpu_percent"]["median"] > bound:
-            wrong.append(f"{count} nodes: {role} takes {row['cpu_percent']['median']} % of a core ({bound:g} %)")
+            missed.append(f"{count} nodes: {role} takes {row['cpu_percent']['median']} % of a core ({bound:g} %)")
         if row["resident_mb"]["max"] > RESIDENT_MB:
-            wrong.append(f"{count} nodes: {role} has {row['resident_mb']['max']} MB resident ({RESIDENT_MB:g} MB)")
-    return wrong
+            missed.append(f"{count} nodes: {role} has {row['resident_mb']['max']} MB resident ({RESIDENT_MB:g} MB)")
+    return missed
 
 
 def table(results: list[dict[str, Any]]) -> list[str]:
-    """The figures as rows of markdown."""
+    """Return the figures as rows of Markdown tables."""
     lines = [
         "| nodes | role | CPU, % of a core | resident, MB | frames received, a second | sent |",
         "| --- | --- | --- | --- | --- | --- |",
     ]
-    for found in results:
-        for role, row in sorted(found.get("roles", {}).items()):
+    for figures in results:
+        for role, row in sorted(figures.get("roles", {}).items()):
             cpu = row["cpu_percent"]
             lines.append(
-                f"| {found['nodes']} | {role} | {cpu['median']} ({cpu['max']}) | "
+                f"| {figures['nodes']} | {role} | {cpu['median']} ({cpu['max']}) | "
                 f"{row['resident_mb']['median']} | {row['received_per_s']['median']} | "
                 f"{row['sent_per_s']['median']} |"
             )
@@ -383,11 +390,13 @@ def table(results: list[dict[str, Any]]) -> list[str]:
         "| nodes | death of | membership settled, s beyond L | groups online, s beyond L |",
         "| --- | --- | --- | --- |",
     ]
-    for found in results:
-        for kind, values in found["settled_beyond_s"].items():
-            both = (", ".join(f"{value:.3f}" for value in one) for one in (found["membership_beyond_s"][kind], values))
+    for figures in results:
+        for kind, values in figures["settled_beyond_s"].items():
+            both = (
+                ", ".join(f"{value:.3f}" for value in one) for one in (figures["membership_beyond_s"][kind], values)
+            )
             lines.append(
-                f"| {found['nodes']}{' simulated' if 'step_us' in found else ''} | {kind} | {' | '.join(both)} |"
+                f"| {figures['nodes']}{' simulated' if 'step_us' in figures else ''} | {kind} | {' | '.join(both)} |"
             )
     return lines
 
@@ -397,7 +406,7 @@ def main() -> int:
     parser.add_argument("--nodes", type=int, nargs="*", default=[2, 4, 8, 16, 32])
     parser.add_argument("--simulated", type=int, default=64, metavar="N", help="0: none")
     parser.add_argument("--seconds", type=float, default=20, help="how long CPU and frames are counted")
-    parser.add_argument("--rounds", type=int, default=3, help="how often each death is tried")
+    parser.add_argument("--rounds", type=int, default=3, help="how often each failure is repeated")
     parser.add_argument("--json", metavar="FILE")
     options = parser.parse_args()
     results = [measure(count, options.seconds, options.rounds) for count in options.nodes]
@@ -406,10 +415,10 @@ def main() -> int:
     print("\n".join(table(results)))
     if options.json:
         Path(options.json).write_text(json.dumps(results, indent=2) + "\n", encoding="utf-8")
-    wrong = [line for found in results for line in misses(found)]
-    for line in wrong:
+    missed = [line for figures in results for line in misses(figures)]
+    for line in missed:
         print(f"scale: {line}", file=sys.stderr)
-    return 1 if wrong else 0
+    return 1 if missed else 0
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
-"""Each monitor against a real server in five states: what it answers, and how long that takes.
+"""Runs each monitor against a real server in five states, and prints the check result and its duration.
 
 usage: python test/bench/servers.py [NAME…]        as root, after bin/bootstrap test
 It installs Debian's servers without starting them as services, and runs each on a private loopback.
-The exit status is 1 if an answer is not the expected one.
+The exit status is 1 if a result is not the expected one.
 """
 
 import signal
@@ -44,26 +44,28 @@ def main():
     print("| monitor | state | answer | time | it says |\n| --- | --- | --- | --- | --- |")
     for name in sys.argv[1:] or SERVERS:
         with private_network(), running(SERVERS[name]) as server:
-            for state, found, took_s in states(server):
-                answer = SHORT[found.condition]
-                print(f"| {name} | {state} | {answer} | {took_s * 1000:.0f} ms | {found.detail} |", flush=True)
-                if state != "starting" and answer != EXPECTED[state] or state == "refusing" and not found.warning:
+            for state, result, took_s in states(server):
+                answer = SHORT[result.condition]
+                print(f"| {name} | {state} | {answer} | {took_s * 1000:.0f} ms | {result.detail} |", flush=True)
+                if state != "starting" and answer != EXPECTED[state] or state == "refusing" and not result.warning:
                     unexpected.append(f"{name} {state}")
     sys.exit(f"unexpected: {'; '.join(unexpected)}" if unexpected else 0)
 
 
 def starting(server):
-    """Each different answer with the time since the start; "started" is the first good one, or the last in time."""
+    """Yield each distinct result with the time since the start. "started" is the first good one, or the
+    last in time.
+    """
     seen = set()
     while True:
-        found = server.look(WITHIN_S)
+        result = server.look(WITHIN_S)
         took_s = time.monotonic() - server.began_at
-        if found.condition is Condition.ONLINE or took_s > STARTS_S:
-            yield "started", found, took_s
+        if result.condition is Condition.ONLINE or took_s > STARTS_S:
+            yield "started", result, took_s
             return
-        if found.detail not in seen:
-            seen.add(found.detail)
-            yield "starting", found, took_s
+        if result.detail not in seen:
+            seen.add(result.detail)
+            yield "starting", result, took_s
         time.sleep(0.01)
 
 

@@ -1,7 +1,9 @@
-"""Each usual shape of a cluster in the lab: an owner dies, a standby dies, a resource fails, a host is drained.
+"""Tests each common topology in the lab: an owner fails, a standby fails, a resource fails, a node is drained.
 
-usage: python test/bench/shapes.py [--timeout 3s] [SHAPE ...]. As root. A cell has the groups that moved, and the
-seconds until the fault was noticed and all were online. Exit 1 when a shape does not survive.
+usage: python test/bench/shapes.py [--timeout 3s] [SHAPE ...]
+
+Run it as root. Each cell shows the groups that moved, and the seconds until the fault was detected and all groups were
+online. The exit status is 1 if a topology does not survive.
 """
 
 import argparse

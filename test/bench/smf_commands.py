@@ -1,7 +1,9 @@
-"""How fast a lab host's SMF commands answer, as whole processes: on an idle host, and with many instances.
+"""Measures the run time of a lab host's SMF commands, on an idle host and with many instances.
 
-usage: python test/bench/smf_commands.py [--instances 2000] [--rounds 20] [--json FILE]. As root. Milliseconds, measured
-inside the host by a shell, so without what it costs to enter it.
+usage: python test/bench/smf_commands.py [--instances 2000] [--rounds 20] [--json FILE]
+
+Run it as root. Times are milliseconds for the whole process. They are measured inside the host, so they exclude the
+cost of entering it.
 """
 
 import argparse
@@ -40,8 +42,8 @@ for _ in range(int(sys.argv[1])):
 def measure(lab: Lab, command: str, rounds: int) -> list[float]:
     name, *rest = command.split()
     path = f"/usr/sbin/{name}" if name == "svcadm" else f"/usr/bin/{name}"
-    said = lab.exec("n1", ["/usr/bin/python3", "-IS", "-c", TIMER, str(rounds), path, *rest]).stdout
-    return [1000 * float(line) for line in said.split()]
+    output = lab.exec("n1", ["/usr/bin/python3", "-IS", "-c", TIMER, str(rounds), path, *rest]).stdout
+    return [1000 * float(line) for line in output.split()]
 
 
 def many(instances: int) -> str:

@@ -1,8 +1,9 @@
-"""How long it takes to stop it all: `sundog cluster stop` and `start`, and coordinators that are disabled.
+"""Measures `sundog cluster stop` and `start`, and disabling the coordinators.
 
-usage: python test/bench/stopping.py [--rounds N] [--json FILE]. As root. Three hosts with one group of an address and a
-process; each figure is the median of the rounds, with the smallest and the largest. svcs is asked every 0.1 s. The
-status is 1 when a host was reset meanwhile.
+usage: python test/bench/stopping.py [--rounds N] [--json FILE]
+
+Run it as root. The cluster has three nodes and one group with an address and a process. Each figure is the median of
+the rounds, with minimum and maximum. svcs is polled every 0.1 s. The exit status is 1 if a host was reset meanwhile.
 """
 
 import argparse
@@ -47,7 +48,7 @@ class Bench(Site):
         self.until("the group is online", lambda: self.owner("n2"), 60)
 
     def settled(self) -> str:
-        """The owner, when all vote."""
+        """Wait until all nodes vote and the group is online. Return its owner."""
         self.until(
             "all vote",
             lambda: all(
@@ -98,9 +99,9 @@ def main() -> int:
         for _ in range(arguments.rounds):
             bench.round()
         resets = sum(pid != inits[node] for node, pid in lab.init_pids().items())
-    for name, said in FIGURES.items():
+    for name, title in FIGURES.items():
         taken = bench.figures[name]
-        print(f"{said:<40} {statistics.median(taken):5.2f} s ({min(taken):.2f}–{max(taken):.2f})")
+        print(f"{title:<40} {statistics.median(taken):5.2f} s ({min(taken):.2f}–{max(taken):.2f})")
     print(f"hosts that were reset: {resets}")
     if arguments.json:
         arguments.json.write_text(json.dumps({**bench.figures, "resets": resets}))

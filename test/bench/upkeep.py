@@ -1,7 +1,10 @@
-"""What a client sees of an upgrade and of stopped coordinators, and what a stretch does for a frozen host.
+"""Tests maintenance as a client sees it: an upgrade, stopped coordinators, and a timeout multiplier.
 
-usage: python test/bench/upkeep.py. As root. Three lab hosts, one group with a web server. The lab has neither pkg nor
-ssh: the package's files are unpacked by `sunlab exec`. The status is 1 when an answer was missed or a claim fails.
+usage: python test/bench/upkeep.py
+
+Run it as root. The cluster has three lab hosts and one group with a web server. Neither pkg nor ssh is used: `sunlab
+exec` unpacks the package's files. The exit status is 1 if the client missed a reply, or if the multiplier did not keep
+the group on a frozen node for just its period.
 """
 
 import os
@@ -65,7 +68,7 @@ def upgrade(site):
 
 
 def stop_all(site):
-    """The owner last, so that votes are passed on; the suspension ends meanwhile."""
+    """Stop and restart all coordinators, the owner's last so that votes are handed over. The suspension expires."""
     site.sh("n2", "sundog suspend --for 30s --reason switches")
     over_at = time.monotonic() + 30 + 2 * L
     for node in reversed(NODES):
@@ -122,16 +125,16 @@ def main():
                 + Path(f"/proc/{lab.pid('n1')}/net/tcp6").read_text()
             ),
         )
-        well = [unnoticed(site, work) for work in (upgrade, stop_all)]
+        passed = [unnoticed(site, work) for work in (upgrade, stop_all)]
         site.sh("n2", "sundog timeouts stretch 5 --for 20s")
         during = owner_after_freeze(site)
-        site.until("the stretch is over", lambda: site.status("n2")["timeouts"]["wait_s"] == L, 60)
+        site.until("the timeout multiplier has expired", lambda: site.status("n2")["timeouts"]["wait_s"] == L, 60)
         after = owner_after_freeze(site)
         print(
-            f"n1 frozen for 3 L: the group is on {during} during the stretch, on {after} after it; "
+            f"n1 frozen for 3 L: the group is on {during} with the timeout multiplier, on {after} after it; "
             f"load {os.getloadavg()[0]:.0f}"
         )
-        return int(not all(well) or during != "n1" or after == "n1")
+        return int(not all(passed) or during != "n1" or after == "n1")
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
-"""How soon what goes wrong on a host that serves is noticed, and its users are answered again; with the presets.
+"""Measures how soon a fault on the owner is detected, and how soon service resumes, with the default settings.
 
-usage: python test/bench/watch.py [--rounds N] [CASE…]        as root; without a CASE all of them, which takes a while
-       python test/bench/watch.py --busy SECONDS              is a healthy PostgreSQL left alone whose checks time out?
+usage: python test/bench/watch.py [--rounds N] [CASE…]        as root; without a CASE, runs all, which takes a while
+       python test/bench/watch.py --busy SECONDS              tests that a busy PostgreSQL is not restarted
 """
 
 import argparse
@@ -28,14 +28,14 @@ SUM = "select sum(i) from generate_series(1, 1000000) i;\n"
 
 
 class Case(NamedTuple):
-    """`cause` and `cure` are done on the host where the group is. `writes`: the client's questions are orders."""
+    """A fault. `cause` injects it and `cure` removes it, both on the owner. If `writes` is set, the client writes."""
 
     what: str
     group: str
     cause: Callable[[Watched, str], object]
     cure: Callable[[Watched, str], object] = lambda site, node: None
     writes: bool = False
-    serves: bool = False  # all the time: it is only told
+    serves: bool = False  # the service stays up, and the fault is only reported
 
 
 def delete_address(site: Watched, node: str) -> None:
@@ -43,7 +43,7 @@ def delete_address(site: Watched, node: str) -> None:
 
 
 def part(site: Watched, node: str) -> None:
-    """The other machine has the address no more. Who was answered asks again after five minutes only."""
+    """Remove the address from the other machine, and the cached result, which would otherwise last five minutes."""
     site.sh("client", f"ip address del 10.{NET}.0.104/24 dev net0")
     site.sh(node, "rm -rf /var/run/sundog/addresses")
 
@@ -89,7 +89,7 @@ CASES = {
 
 
 def noticed(site: Watched, group: str, after: float) -> Optional[float]:
-    """When the first host wrote that something of the group is ill, or wants an eye."""
+    """Return when a node first logged a resource of the group as unhealthy or with a warning."""
     for row in site.entries("RESOURCE-ILL", "RESOURCE-WARNING"):
         at = datetime.fromisoformat(row["time"].replace("Z", "+00:00")).timestamp()
         if row["group"] == group and at >= after and "today" not in row["text"]:
@@ -109,12 +109,12 @@ def wait(what: str, found: Callable[[], Optional[float]]) -> float:
 
 
 def once(site: Watched, name: str) -> dict[str, float]:
-    """Seconds from the cause."""
+    """Inject one fault. Return the seconds until it was detected, and until service resumed."""
     case = CASES[name]
     here, other = site.places(case.group)
     site.fit(case.group, other)
     site.until(
-        "all is well",
+        "all resources are healthy",
         lambda: all(
             one["state"] == "good" and "warning" not in one for one in site.entry(case.group, here)["watch"].values()
         ),
@@ -122,7 +122,7 @@ def once(site: Watched, name: str) -> dict[str, float]:
     )
     before = time.time()
     case.cause(site, here)
-    # To fill a pool, or to shut a zone down, takes its own time.
+    # Filling a pool or shutting a zone down takes time, which is not counted.
     begun = time.time()
     figures: dict[str, float] = {}
     if not case.serves:
@@ -133,7 +133,7 @@ def once(site: Watched, name: str) -> dict[str, float]:
 
         wait("an outage", lambda: None if answered() else time.time())
         figures["serves"] = wait("an answer", lambda: time.time() if answered() else None) - begun
-    figures["noticed"] = wait("a word of it", lambda: noticed(site, case.group, before)) - begun
+    figures["noticed"] = wait("a journal entry", lambda: noticed(site, case.group, before)) - begun
     case.cure(site, here)
     site.whole()
     return figures
@@ -142,7 +142,7 @@ def once(site: Watched, name: str) -> dict[str, float]:
 def build(
     folder: Path, wanted: Mapping[str, Mapping[str, str]], pools: Mapping[str, str], zone: str = "", watch: str = ""
 ) -> Watched:
-    """Restarts are never spent, so that each round sees the same."""
+    """Start the lab. The restart limit is never reached, so that all rounds behave the same."""
     lab = Lab.up(
         lay_out(
             folder,
@@ -186,7 +186,7 @@ def times(names: list[str], rounds: int) -> None:
 
 
 def busy(seconds: int) -> None:
-    """Each core has 16 queries to work on, so a question is not answered within the second that a look may take."""
+    """Load each core with 16 queries, so that the health check exceeds its timeout of one second."""
     if not Path(POSTGRES).exists():
         subprocess.run([str(TOP / "lib/sunlab/packages"), "test", "postgresql"], check=True)
     server = (
@@ -228,18 +228,18 @@ def busy(seconds: int) -> None:
                 ],
                 stdout=-1,
             )
-            looks: dict[str, int] = {}
+            state_counts: dict[str, int] = {}
             until = time.monotonic() + seconds
             while time.monotonic() < until:
                 state = site.watch("db", "server").get("state", "no answer")
-                looks[state] = looks.get(state, 0) + 1
+                state_counts[state] = state_counts.get(state, 0) + 1
                 time.sleep(1)
             out, _ = load.communicate()
             print(next(line for line in out.decode().splitlines() if line.startswith("tps")))
-            print("state of its watch, asked every second:", looks)
+            print("state of its health check, sampled every second:", state_counts)
             print("the same server:", site.sh(here, "head -1 /var/tmp/pg/postmaster.pid") == before)
-            done = site.journal("RESOURCE-ILL", "RESTARTING", "MOVE", "GROUP-FAILED")
-            print("what was done about it:", done or "nothing")
+            actions = site.journal("RESOURCE-ILL", "RESTARTING", "MOVE", "GROUP-FAILED")
+            print("recovery actions:", actions or "nothing")
 
 
 def main() -> int:

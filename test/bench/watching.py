@@ -1,9 +1,11 @@
-"""What it costs a host to have many resources watched: monitord itself, the commands it runs, and late heartbeats.
+"""Measures the cost of many health checks: monitord itself, the commands that it runs, and delayed heartbeats.
 
-usage: python test/bench/watching.py [--resources 200] [--seconds 60] [--timeout 2s] [--json FILE]. As root. Three of
-five resources are commands with a probe, the others floating addresses. CPU is percent of one core, by proc(5); memory
-in MB. The lab's commands are Python programs and dearer than a host's own, so they are counted apart. Frames are timed
-by the kernel of the other host: where none is late, the longest pause between two is L/10.
+usage: python test/bench/watching.py [--resources 200] [--seconds 60] [--timeout 2s] [--json FILE]
+
+Run it as root. Three of five resources are commands with a probe, and the others are floating addresses. CPU is in
+percent of one core (proc(5)), and memory is in MB. The lab's commands are Python programs and cost more than a real
+host's, so they are counted separately. The kernel of the other host timestamps the frames. If none is late, the longest
+gap is a tenth of `timing.timeout`.
 """
 
 import argparse
@@ -27,7 +29,7 @@ from sunlab.measure.cost import children_cpu_s, cpu_s, memory_mb, resident_mb  #
 
 MONITOR = "svc:/system/sundog/monitor:default"
 GROUPS = 4
-#: Prints the longest time between two frames that 192.168.79.1 has sent to UDP port 3121, for so many seconds.
+#: Listens for the given seconds, and prints the longest gap between two frames from 192.168.79.1 to UDP port 3121.
 LISTEN = """
 import socket, struct, sys, time
 line = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(0x800))
@@ -48,7 +50,7 @@ print(longest)
 
 
 def lay_out(folder: Path, count: int, timeout: str) -> Path:
-    """The hosts of idle.py, with other groups."""
+    """Write the hosts of idle.py, with other groups."""
     file = idle.lay_out(folder, ["n1", "n2"], timeout)
     lines = (folder / "cluster.yaml").read_text().partition("groups:")[0].splitlines()
     lines.append("groups:")
@@ -67,7 +69,7 @@ def lay_out(folder: Path, count: int, timeout: str) -> Path:
 
 
 def monitors(lab: Lab) -> list[int]:
-    """The pids of monitord's own processes and its spawner, as the host knows them."""
+    """Return the machine's pids of monitord's processes and of its spawner."""
     pids = [
         int(pid)
         for folder, _, _ in os.walk(lab.places.cgroup("n1"))
@@ -79,7 +81,7 @@ def monitors(lab: Lab) -> list[int]:
 
 
 def longest_pause_s(lab: Lab, seconds: float) -> float:
-    """Between two frames of the watched host."""
+    """Return the longest gap between two frames from n1."""
     listening = lab.exec("n2", ["/usr/bin/python3", "-c", LISTEN, str(seconds)], timeout=seconds + 30)
     return float(listening.stdout)
 
@@ -123,7 +125,7 @@ def main() -> int:
         lab.exec(
             "n2", ["svcadm", "enable", "svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default"]
         )
-        wait_for("all of it well", lambda: seen(lab) == ["good"] * options.resources, 300)
+        wait_for("all resources healthy", lambda: seen(lab) == ["good"] * options.resources, 300)
         found = measure(lab, options.seconds)
         lab.exec("n1", ["svcadm", "disable", "-s", MONITOR])
         found["pause_without_s"] = longest_pause_s(lab, options.seconds)

@@ -1,7 +1,7 @@
-"""What a witness costs: memory, CPU and answers a second while it serves many clusters. usage: test/bench/witness.py
+"""Measures the memory, CPU and latency of a witness that serves many clusters. usage: test/bench/witness.py
 
-For each cluster a leader that writes and a follower that reads, each ten times in a timeout of 2 s, as nodes do. Then
-one leader writes as fast as it can: how long an exchange takes.
+Each cluster has a leader that writes and a follower that reads, ten times in a timeout of 2 s, as real nodes do. Then
+one leader writes as fast as it can, which gives the duration of an exchange.
 """
 
 import argparse
@@ -95,11 +95,11 @@ def main() -> int:
     parser.add_argument("--clusters", type=int, default=10)
     parser.add_argument("--seconds", type=float, default=20.0)
     parser.add_argument("--port", type=int, default=31220)
-    given = parser.parse_args()
+    options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
-        process = begin(Path(folder), given.port, given.clusters)
+        process = begin(Path(folder), options.port, options.clusters)
         try:
-            print(json.dumps(measured(given.port, process.pid, given.clusters, given.seconds)))  # noqa: T201
+            print(json.dumps(measured(options.port, process.pid, options.clusters, options.seconds)))  # noqa: T201
         finally:
             process.terminate()
             process.wait()

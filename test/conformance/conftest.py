@@ -1,4 +1,4 @@
-"""Fixtures of the conformance suite: the host under test, and services that are gone after the case."""
+"""Fixtures of the conformance suite: the host under test, and objects that are removed after each case."""
 
 import importlib
 import itertools
@@ -24,12 +24,12 @@ def hosts(request: pytest.FixtureRequest) -> Iterator["Hosts"]:
 
 
 def lab_hosts() -> ModuleType:
-    """Imported only when it is needed: the lab does not run on a Solaris host."""
+    """Import the module for lab hosts on first use, because the lab does not run on a Solaris host."""
     return importlib.import_module("conformance.lab_hosts")
 
 
 class Hosts:
-    """By platform; a lab host is built when it is first asked for."""
+    """The hosts under test, by platform. A lab host is built on first use."""
 
     def __init__(self, local: bool) -> None:
         self.local = local
@@ -45,7 +45,7 @@ class Hosts:
         return self.made[platform]
 
     def discard_unclean(self) -> None:
-        """Takes down the labs in which the last case has left something. Their next case gets a new one."""
+        """Take down each lab that the last case left unclean. The next case gets a new lab."""
         while self.used:
             platform = self.used.pop()
             host = self.made[platform]
@@ -66,19 +66,19 @@ def clean_hosts(hosts: Hosts) -> None:
 
 @pytest.fixture
 def host(request: pytest.FixtureRequest, hosts: Callable[[str], Target]) -> Target:
-    """The host under test; of the platform that the case names, else illumos (with --target local: this one)."""
+    """The host under test: a lab host of the case's platform (default: illumos), or this host with --target local."""
     wanted = getattr(request, "param", None)
-    found = hosts(wanted or "illumos")
-    if wanted is not None and found.platform != wanted:
-        pytest.skip(f"this host is {found.platform}")
-    return found
+    target = hosts(wanted or "illumos")
+    if wanted is not None and target.platform != wanted:
+        pytest.skip(f"this host is {target.platform}")
+    return target
 
 
 @pytest.fixture
 def lone(hosts: Callable[[str], Target], request: pytest.FixtureRequest) -> Target:
-    """A host on which nothing else goes on: for what concerns all of its services. Not this very host."""
+    """A separate lab host, for cases that affect all services of a host. Skipped with --target local."""
     if request.config.getoption("--target") == "local":
-        pytest.skip("it would take down what this host is for")
+        pytest.skip("this case would stop the services of this host")
     host = hosts("illumos")
     assert isinstance(host, LabTarget)
     return LabTarget(host.lab, "n2", host.platform)
@@ -86,7 +86,7 @@ def lone(hosts: Callable[[str], Target], request: pytest.FixtureRequest) -> Targ
 
 @pytest.fixture
 def lone_zfs(host: Target) -> Target:
-    """A host that has no pool; the cases of one platform run one after the other, each with its own pool."""
+    """A host that has no pool. The cases of one platform run in sequence, each with its own pool."""
     if host.run("zpool list -Ho name").out.replace("no pools available\n", ""):
         pytest.skip("this host has pools")
     return host
@@ -94,7 +94,7 @@ def lone_zfs(host: Target) -> Target:
 
 @pytest.fixture
 def service(host: Target) -> Iterator[Callable[..., str]]:
-    """Makes services that are deleted after the case: service(body) -> its short name."""
+    """A function that creates a service from a manifest body and returns its short name; deleted after the case."""
     made: list[str] = []
 
     def make(body: str, name: str = "") -> str:
@@ -110,7 +110,7 @@ def service(host: Target) -> Iterator[Callable[..., str]]:
 
 @pytest.fixture
 def omnios(host: Target) -> Target:
-    """The host under test, for what only OmniOS has."""
+    """The host under test, for cases that apply only to OmniOS."""
     if not host.do("uname -v").startswith("omnios"):
         pytest.skip("this host is not OmniOS")
     return host
@@ -135,7 +135,7 @@ def installed(hosts: Callable[[str], Target], zones_dataset: None) -> Iterator[C
 
     def zone(host: Target) -> Zone:
         if os.environ.get("CONF_NO_ZONE"):
-            pytest.skip("no zone is to be installed (CONF_NO_ZONE is set)")
+            pytest.skip("zone installation is disabled (CONF_NO_ZONE is set)")
         if host.platform not in made or made[host.platform].host is not host:
             one = made[host.platform] = Zone(host, f"conf-z{os.getpid()}")
             host.do(f"mkdir -p {host.zones}; chmod 700 {host.zones}")
@@ -146,7 +146,7 @@ def installed(hosts: Callable[[str], Target], zones_dataset: None) -> Iterator[C
     yield zone
     for one in made.values():
         if not isinstance(one.host, LocalTarget):
-            continue  # it goes with its lab
+            continue  # it is removed with its lab
         one.host.run(f"zoneadm -z {one.name} halt")
         one.host.do(f"zoneadm -z {one.name} uninstall -F; zonecfg -z {one.name} delete -F")
 
@@ -161,10 +161,10 @@ def zone(host: Target, installed: Callable[[Target], Zone]) -> Iterator[Zone]:
 
 @pytest.fixture
 def zone_name(host: Target, zones_dataset: None) -> Iterator[str]:
-    """Of a zone that the case may configure."""
-    found = f"conf-c{os.getpid()}-{next(NUMBERS)}"
-    yield found
-    host.run(f"zonecfg -z {found} delete -F")
+    """A name for a zone that the case may configure."""
+    name = f"conf-c{os.getpid()}-{next(NUMBERS)}"
+    yield name
+    host.run(f"zonecfg -z {name} delete -F")
 
 
 def pytest_collection_modifyitems(items: list[Any]) -> None:
@@ -172,12 +172,12 @@ def pytest_collection_modifyitems(items: list[Any]) -> None:
 
 
 def name_all(items: list[Any]) -> None:
-    """Every case has a row of its own. Raises UsageError."""
+    """Raise UsageError unless every case has a `row` mark with a unique name."""
     taken: dict[str, str] = {}
     for item in items:
         marker = item.get_closest_marker("row")
         case = f"{item.path.name}::{item.originalname}"
         if marker is None:
-            raise pytest.UsageError(f"{case}: which row is it? give it @row(NAME, SOURCE)")
+            raise pytest.UsageError(f"{case} has no row mark; add @row(NAME, SOURCE)")
         if taken.setdefault(marker.args[0], case) != case:
-            raise pytest.UsageError(f"{case}: row {marker.args[0]} is that of {taken[marker.args[0]]}")
+            raise pytest.UsageError(f"{case}: row {marker.args[0]} is already used by {taken[marker.args[0]]}")

@@ -9,7 +9,7 @@ from sunlab.smf.client import call
 
 
 class build:
-    """A lab of one host, as a context."""
+    """A context manager that starts a lab of two hosts, and returns the first as the target."""
 
     def __init__(self, platform: str) -> None:
         self.platform = platform
@@ -49,14 +49,14 @@ class build:
 
 
 def is_clean(lab: Lab) -> bool:
-    """Every host runs, without a faulty disk, a service of a case or a mounted pool. It takes no command."""
+    """Return whether every host is running, with no disk fault, test service or mounted pool. No command is run."""
     for node in lab.status()["nodes"].values():
         if node["power"] != "on" or node["frozen"] or node["faults"]:
             return False
         try:
             services = call("svcs", ["-aHo", "fmri"], door=f"/proc/{node['pid']}/root/run/svc/door")
             mounts = Path(f"/proc/{node['pid']}/mounts").read_text()
-        except (OSError, ValueError):  # it is going down
+        except (OSError, ValueError):  # the host is shutting down
             return False
         if services is None or any(PREFIX in text for _, text in services) or " fuse.zfs " in mounts:
             return False

@@ -1,4 +1,4 @@
-"""How a case names the row that it holds a host to, and the platforms that it is for."""
+"""Marks for conformance cases: the ID and source of a case, and the platforms to which it applies."""
 
 from typing import Any
 
@@ -6,7 +6,7 @@ import pytest
 
 
 def row(name: str, source: str) -> Any:
-    """`name`: stable, as SVCS-COL-03; `source`: the manual page or source file that says so."""
+    """Mark a case with its stable ID, such as SVCS-COL-03, and the manual page or source file that it is based on."""
     return pytest.mark.row(name, source)
 
 

@@ -1,6 +1,6 @@
-"""The host that the conformance cases run on: only what a Solaris host's own commands give.
+"""The host under test, accessed only through the commands of a Solaris host.
 
-A lab node, or this very host with --target local. Nothing here knows how the lab works inside.
+The target is a lab host, or this host with --target local. This module knows nothing about the lab's internals.
 """
 
 import os
@@ -24,7 +24,7 @@ class Said(NamedTuple):
 
 
 class Target:
-    """`platform`: illumos or solaris11.4. `zones`: a folder that may hold zonepaths."""
+    """A host under test. `platform` is illumos or solaris11.4; `zones` is a directory for zonepaths."""
 
     platform = ""
     zones = "/var/tmp/conf-zones"
@@ -32,54 +32,54 @@ class Target:
     spare_disk: Optional[str] = None  # a device that may be overwritten
 
     def run(self, command: str, text: Optional[str] = None) -> Said:
-        """A command line for /bin/sh, to its end, in the C locale and without a terminal."""
+        """Run a command line with /bin/sh, in the C locale and without a terminal, and wait for it."""
         raise NotImplementedError
 
     def second(self) -> "Optional[Target]":
-        """Another host that sees the same disks, if there is one."""
+        """Return another host that shares the same disks, if there is one."""
         return None
 
     def fail_disk(self, fails: bool) -> bool:
-        """Let every request to the spare disk fail for this host alone, or no more; False where that cannot be had."""
+        """Turn I/O errors of the spare disk on or off for this host only. Return False if that is not supported."""
         return False
 
     def slow_disk(self) -> bool:
-        """Delay every request to the spare disk until the next `fail_disk`; False where that cannot be had."""
+        """Delay every request to the spare disk until the next `fail_disk`. Return False if that is not supported."""
         return False
 
     def put(self, path: str, text: str) -> None:
-        """A file with this text."""
+        """Write a file on the host."""
         assert self.run(f"cat > {path}", text).status == 0, path
 
     def do(self, command: str, text: Optional[str] = None) -> str:
-        """The same as run, and it must succeed; what it printed."""
-        said = self.run(command, text)
-        assert said.status == 0, f"{command}: exit {said.status}: {said.err or said.out}"
-        return said.out
+        """Run a command that must succeed, and return its standard output."""
+        result = self.run(command, text)
+        assert result.status == 0, f"{command}: exit {result.status}: {result.err or result.out}"
+        return result.out
 
     def fails(self, command: str, status: int = 1) -> str:
-        """It must end with this status; what it said on standard error."""
-        said = self.run(command)
-        assert said.status == status, f"{command}: exit {said.status}, not {status}: {said.out}{said.err}"
-        return said.err
+        """Run a command that must exit with `status`, and return its standard error."""
+        result = self.run(command)
+        assert result.status == status, f"{command}: exit {result.status}, not {status}: {result.out}{result.err}"
+        return result.err
 
     def until(self, test: str, within_s: float = WITHIN_S) -> None:
         """Wait until the command line `test` succeeds."""
         deadline = time.monotonic() + within_s
-        while (said := self.run(test)).status != 0:
-            assert time.monotonic() < deadline, f"waited in vain for: {test}\nlast: {said.out}{said.err}"
+        while (result := self.run(test)).status != 0:
+            assert time.monotonic() < deadline, f"timed out waiting for: {test}\nlast: {result.out}{result.err}"
             time.sleep(0.1)
 
     # ---- services
 
     def load(self, name: str, body: str) -> str:
-        """Import a service `site/conf-NAME` with one instance, made of the elements `body`; its FMRI."""
+        """Import the service `site/conf-NAME`, with one instance and the XML elements in `body`. Return its FMRI."""
         path = f"/var/tmp/conf-{name}.xml"
         self.do(f"cat > {path} && svccfg import {path}", manifest(name, body))
         return fmri(name)
 
     def unload(self, name: str) -> None:
-        """Stop and delete it, whatever state it is in."""
+        """Stop and delete a service, whatever its state is."""
         self.run(
             f"svcadm disable {fmri(name)}; "
             f'for i in 1 2 3 4 5 6 7 8 9 10; do [ "$(svcs -Ho state {fmri(name)})" = disabled ] && break; '
@@ -87,7 +87,7 @@ class Target:
         )
 
     def reaches(self, name: str, state: str) -> None:
-        """Wait until the service rests in that state."""
+        """Wait until the service is in `state` and not in transition."""
         states = f"svcprop -t -p restarter/state -p restarter/next_state {fmri(name)} | sort | tr '\\n' ' '"
         self.until(f'[ "`{states}`" = "restarter/next_state astring none restarter/state astring {state} " ]')
 
@@ -107,8 +107,8 @@ class LabTarget(Target):
         self.spare_disk = "/dev/dsk/c0t1d0s0"
 
     def run(self, command: str, text: Optional[str] = None) -> Said:
-        done = self.lab.exec(self.node, ["/bin/sh", "-c", command], input=text, check=False)
-        return Said(done.returncode, done.stdout, done.stderr)
+        process = self.lab.exec(self.node, ["/bin/sh", "-c", command], input=text, check=False)
+        return Said(process.returncode, process.stdout, process.stderr)
 
     def fail_disk(self, fails: bool) -> bool:
         self.lab.disk(self.node, "c0t1d0s0", "fail" if fails else "ok")
@@ -123,7 +123,7 @@ class LabTarget(Target):
 
 
 class LocalTarget(Target):
-    """This host. Needs root; touches only services named site/conf-… and files below /var/tmp/conf-…"""
+    """This host. It needs root, and changes only services named site/conf-… and files below /var/tmp/conf-…"""
 
     def __init__(self) -> None:
         version = subprocess.run(["uname", "-v"], capture_output=True, text=True, check=True).stdout
@@ -134,7 +134,7 @@ class LocalTarget(Target):
         self.zones = f"{pools[0]}/conf-zones" if pools else self.zones
 
     def run(self, command: str, text: Optional[str] = None) -> Said:
-        done = subprocess.run(
+        process = subprocess.run(
             ["/bin/sh", "-c", command],
             input=text,
             capture_output=True,
@@ -143,7 +143,7 @@ class LocalTarget(Target):
             stdin=None if text is not None else subprocess.DEVNULL,
             env={"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"},
         )
-        return Said(done.returncode, done.stdout, done.stderr)
+        return Said(process.returncode, process.stdout, process.stderr)
 
 
 # ---- manifests
@@ -169,18 +169,19 @@ def daemon(start: str = DAEMON, stop: str = ":kill") -> str:
 def depends(
     name: str, *entities: str, grouping: str = "require_all", restart_on: str = "none", kind: str = "service"
 ) -> str:
-    found = "".join(f"<service_fmri value={quoteattr(one)}/>" for one in entities)
+    elements = "".join(f"<service_fmri value={quoteattr(one)}/>" for one in entities)
     return (
-        f"<dependency name='{name}' grouping='{grouping}' restart_on='{restart_on}' type='{kind}'>{found}</dependency>"
+        f"<dependency name='{name}' grouping='{grouping}' restart_on='{restart_on}' "
+        f"type='{kind}'>{elements}</dependency>"
     )
 
 
 def group(name: str, kind: str = "application", **properties: str) -> str:
-    """A property group of strings."""
-    found = "".join(
+    """Return a property group of strings."""
+    elements = "".join(
         f"<propval name='{key}' type='astring' value={quoteattr(value)}/>" for key, value in properties.items()
     )
-    return f"<property_group name='{name}' type='{kind}'>{found}</property_group>"
+    return f"<property_group name='{name}' type='{kind}'>{elements}</property_group>"
 
 
 def duration(kind: str) -> str:
@@ -188,7 +189,7 @@ def duration(kind: str) -> str:
 
 
 def manifest(name: str, body: str, enabled: bool = True) -> str:
-    """A whole manifest; dependencies in `body` stand before methods, methods before property groups (the DTD)."""
+    """Return a complete manifest. The DTD requires this order in `body`: dependencies, methods, property groups."""
     return (
         "<?xml version='1.0'?>\n<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>\n"
         f"<service_bundle type='manifest' name='conf-{name}'>\n"
@@ -200,12 +201,12 @@ def manifest(name: str, body: str, enabled: bool = True) -> str:
 
 
 def folder(name: str) -> Path:
-    """Where a case of that name may keep files on the host."""
+    """Return the directory in which the named case may keep files on the host."""
     return Path(f"/var/tmp/conf-{name}.d")
 
 
 def change(name: str, *commands: str, level: str = "instance") -> str:
-    """svccfg with the commands on its standard input."""
+    """Return a command line that passes `commands` to svccfg on its standard input."""
     entity = fmri(name) if level == "instance" else f"{PREFIX}{name}"
     return "svccfg <<'!'\nselect " + entity + "\n" + "\n".join(commands) + "\n!"
 
@@ -214,7 +215,7 @@ def value(host: Target, name: str, prop: str, view: str = "-c") -> str:
     return host.do(f"svcprop {view} -p {prop} {fmri(name)}").strip()
 
 
-#: What makes services that are gone after the case: service(body) -> its short name.
+#: The type of the `service` fixture: service(body) -> short name.
 Make = Callable[..., str]
 QUIET = method("start", ":true") + method("stop", ":true") + duration("transient")
 BROKEN = method("start", "sh -c 'exit 95'") + method("stop", ":kill")

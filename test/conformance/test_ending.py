@@ -1,4 +1,4 @@
-"""How a host ends: who runs and what is written until the processors stop (uadmin(2), reboot(8))."""
+"""Reboot and panic: which processes run, and which data is written, until the CPUs stop (uadmin(2), reboot(8))."""
 
 import time
 from typing import Iterator
@@ -13,7 +13,7 @@ DISK = "c0t1d0s0"
 
 @pytest.fixture
 def writer(lone: Target) -> Iterator[LabTarget]:
-    """A host on which a process writes all the time, while a driver attaches a device."""
+    """A host on which a process writes continuously, while a driver is attaching a device."""
     assert isinstance(lone, LabTarget)
     lone.do("rm -f /var/tmp/alive; touch /run/sunlab-attaching")
     lone.do("nohup sh -c 'while :; do date +%s.%N >>/var/tmp/alive; sleep 0.02; done' >/dev/null 2>&1 &")
@@ -23,19 +23,19 @@ def writer(lone: Target) -> Iterator[LabTarget]:
 
 
 def boots(host: LabTarget, command: str) -> float:
-    """The command ends this boot; when it was given. Returns when the next one is through."""
+    """Run a command that ends this boot, and wait for the next boot. Return the time at which the command was run."""
     before = host.lab.init_pids()[host.node]
     at = time.time()
     host.run(command)
     while host.lab.init_pids().get(host.node, before) == before:
-        assert time.time() < at + 30, f"{command}: the host goes on"
+        assert time.time() < at + 30, f"{command}: the host did not reboot"
         time.sleep(0.01)
     host.lab.wait_booted(host.node)
     return at
 
 
 def wrote_for(host: LabTarget, command: str) -> float:
-    """How long after the command the host still wrote, in seconds."""
+    """Return for how many seconds after the command the host kept writing."""
     at = boots(host, command)
     return float(host.do("tail -1 /var/tmp/alive")) - at
 
@@ -55,7 +55,8 @@ def test_a_dump_stops_the_processors_first(writer: LabTarget) -> None:
 def test_a_dump_writes_what_ufs_holds_unless_told_not_to(lone: Target, command: str, left: str) -> None:
     assert isinstance(lone, LabTarget)
     found = []
-    while left not in found and len(found) < 10:  # anybody's sync(2) on this machine writes the file systems of all
+    # a sync(2) by any process of this machine flushes the file systems of all lab hosts
+    while left not in found and len(found) < 10:
         lone.do(f"newfs /dev/rdsk/{DISK}; mkdir -p /u; mount -F ufs /dev/dsk/{DISK} /u")
         boots(lone, f"echo late >/u/file; {command}")
         lone.do(f"mount -F ufs /dev/dsk/{DISK} /u")

@@ -1,4 +1,4 @@
-"""What a host tells of itself, and where its commands are (uname(1), hostid(1), smf(7), filesystem(7))."""
+"""A host's identity, command paths and basic services (uname(1), hostid(1), smf(7), filesystem(7))."""
 
 import re
 
@@ -177,23 +177,23 @@ def test_what_is_no_uri_or_event_is_refused(host: Target, service: Make) -> None
 @row("INIT-USAGE-01", "init(8), uadmin(8), shutdown(8), exit status")
 @pytest.mark.parametrize("command", ["init", "init 9", "uadmin", "shutdown -x"])
 def test_misuse_of_what_ends_a_host_is_said(host: Target, command: str) -> None:
-    said = host.run(command)
-    assert said.status != 0 and said.err.startswith("Usage: ")
+    output = host.run(command)
+    assert output.status != 0 and output.err.startswith("Usage: ")
 
 
 @both
 @row("PRIOCNTL-RT-01", "priocntl(1); cmd/priocntl/rtpriocntl.c")
 def test_the_real_time_class_has_a_priority_and_no_limit_of_it(host: Target) -> None:
     host.do("priocntl -s -c RT -p 1 -i pid $$")
-    said = host.fails("priocntl -s -c RT -m 1 -p 1 -i pid $$")
-    assert "illegal option -- m\n" in said and "usage: priocntl" in said
+    output = host.fails("priocntl -s -c RT -m 1 -p 1 -i pid $$")
+    assert "illegal option -- m\n" in output and "usage: priocntl" in output
 
 
 @both
 @row("DUMPADM-SHOW-01", "dumpadm(8); cmd/dumpadm/dconf.c, dconf_print")
 def test_dumpadm_tells_what_a_panic_leaves(host: Target) -> None:
-    said = dict(re.findall(r"^ *(.+?) *: (.+)$", host.do("dumpadm"), re.MULTILINE))
-    assert {"Dump content", "Dump device", "Savecore directory", "Savecore enabled"} <= set(said)
+    output = dict(re.findall(r"^ *(.+?) *: (.+)$", host.do("dumpadm"), re.MULTILINE))
+    assert {"Dump content", "Dump device", "Savecore directory", "Savecore enabled"} <= set(output)
 
 
 @both

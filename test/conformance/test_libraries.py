@@ -1,4 +1,4 @@
-"""The C libraries and the Python of a host, as far as Sundog depends on what is special about them."""
+"""The peculiarities of a host's C libraries and Python on which Sundog depends."""
 
 import shlex
 from typing import Iterator
@@ -10,7 +10,7 @@ from conformance.target import Target, folder
 from conformance.zone import Zone
 from sunlab.standin import abi
 
-#: The newest one, as the package finds it.
+#: The newest Python, found as the package finds it.
 PYTHON = "$(ls /usr/bin/python3.9 /usr/bin/python3.1[0-4] 2>/dev/null | sort -t. -k2n | tail -1)"
 LIBC = "import ctypes, errno, os, socket\nlibc = ctypes.CDLL('libc.so.1', use_errno=True)\n"
 NOBODY = "os.setuid(60001)\n"
@@ -129,7 +129,8 @@ def test_a_user_can_create_nothing_in_var_run(host: Target) -> None:
 @both
 @row("LIB-UADMIN-01", "uadmin(2), EPERM; common/syscall/uadmin.c, kadmin")
 def test_uadmin_is_refused_to_a_user(host: Target) -> None:
-    call = "print(libc.uadmin(5, 7, None), errno.errorcode[ctypes.get_errno()])"  # AD_NOSYNC, which ends no host
+    # AD_NOSYNC, which does not stop the host
+    call = "print(libc.uadmin(5, 7, None), errno.errorcode[ctypes.get_errno()])"
     assert python(host, LIBC + NOBODY + call) == "-1 EPERM"
 
 
@@ -138,8 +139,8 @@ def test_uadmin_is_refused_to_a_user(host: Target) -> None:
 def test_a_zone_cannot_panic(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     for function in (7, 1):
-        said = host.run(f"zlogin -S {zone.name} /sbin/uadmin 5 {function}")
-        assert said.status == 1 and "uadmin: Operation not supported" in said.err
+        result = host.run(f"zlogin -S {zone.name} /sbin/uadmin 5 {function}")
+        assert result.status == 1 and "uadmin: Operation not supported" in result.err
     assert zone.state() == "running"
 
 

@@ -123,16 +123,16 @@ def test_addif_makes_a_logical_interface(host: Target, interface: str) -> None:
 
 @row("IFCONFIG-02", "ifconfig(8), a name that is none")
 def test_ifconfig_says_what_it_does_not_know(host: Target) -> None:
-    said = host.run("ifconfig ghost0")
-    assert said.status == 1
-    assert re.match(r"ifconfig: (status: SIOCGLIFFLAGS: )?ghost0: no such interface", said.err + said.out)
+    output = host.run("ifconfig ghost0")
+    assert output.status == 1
+    assert re.match(r"ifconfig: (status: SIOCGLIFFLAGS: )?ghost0: no such interface", output.err + output.out)
 
 
 # ---- route monitor
 
 
 def heard(host: Target, path: str, *changes: str) -> str:
-    """What `route -n monitor` prints while the changes are made, each told before the next."""
+    """Return the output of `route -n monitor` during the changes. Each change must be reported before the next."""
     host.do(f"sh -c 'exec route -n monitor > {path} 2>&1 &'; sleep 1")
     try:
         for change in changes:
@@ -147,29 +147,29 @@ def heard(host: Target, path: str, *changes: str) -> str:
 @both
 @row("ROUTE-MONITOR-01", "route.c, rtmonitor, print_rtmsg; ip_rts.c, ip_rts_newaddrmsg")
 def test_route_monitor_tells_at_once_of_an_address_that_comes_and_goes(host: Target, interface: str) -> None:
-    said = heard(
+    output = heard(
         host,
         f"/var/tmp/conf-{interface}",
         f"ipadm create-addr -t -T static -a {A} {interface}/v4",
         f"ipadm delete-addr {interface}/v4",
     )
-    kinds = re.findall(r"^(RTM_\w+): address being brought (\w+) on iface: len \d+, metric \d+, flags:", said, re.M)
+    kinds = re.findall(r"^(RTM_\w+): address being brought (\w+) on iface: len \d+, metric \d+, flags:", output, re.M)
     assert kinds[0] == ("RTM_NEWADDR", "up") and kinds[-1] == ("RTM_DELADDR", "down")
     assert re.search(
         r"^RTM_DELADDR: .*\nsockaddrs: <NETMASK,IFP,IFA,BRD>\n"
         rf" 255\.255\.255\.0 {interface}:[0-9a-f.]+ 192\.0\.2\.10 ",
-        said,
+        output,
         re.M,
     )
 
 
 @row("ROUTE-MONITOR-02", "route.c, RTM_IFINFO; ip_rts.c, ip_rts_ifmsg")
 def test_route_monitor_tells_of_an_interface_that_comes_up(host: Target, link: str) -> None:
-    said = heard(
+    output = heard(
         host, f"/var/tmp/conf-{link}", f"ipadm create-ip -t {link}; ipadm create-addr -t -T static -a {A} {link}/v4"
     )
     assert re.search(
-        rf"^RTM_IFINFO: iface status change: len \d+, if# \d+, flags:<UP,.*\nsockaddrs: <IFP>\n {link}", said, re.M
+        rf"^RTM_IFINFO: iface status change: len \d+, if# \d+, flags:<UP,.*\nsockaddrs: <IFP>\n {link}", output, re.M
     )
 
 

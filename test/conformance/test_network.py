@@ -16,7 +16,7 @@ A = "192.0.2.10/24"
 
 @pytest.fixture
 def link(host: Target) -> Iterator[str]:
-    """A VNIC of our own, without an IP interface."""
+    """A temporary VNIC without an IP interface."""
     name = f"conf{os.getpid() % 10000}x{next(NUMBERS)}"
     over = host.do("dladm show-phys -p -o link | head -1").strip()
     host.do(f"dladm create-vnic -t -l {over} {name}")
@@ -27,13 +27,13 @@ def link(host: Target) -> Iterator[str]:
 
 @pytest.fixture
 def interface(host: Target, link: str) -> str:
-    """The same with an IP interface on it."""
+    """A temporary VNIC with an IP interface."""
     host.do(f"ipadm create-ip -t {link}")
     return link
 
 
 def settled(host: Target, name: str) -> None:
-    """Duplicate address detection is through."""
+    """Wait until duplicate address detection has finished."""
     host.until(f'[ "`ipadm show-addr -p -o state {name}`" != tentative ]')
 
 
@@ -185,8 +185,8 @@ def test_a_deleted_address_is_gone_and_not_deleted_again(host: Target, interface
 @both
 @row("IPADM-SHOW-01", "ipadm.c, show-addr of an unknown name")
 def test_an_unknown_address_is_said(host: Target, interface: str) -> None:
-    said = host.run(f"ipadm show-addr {interface}/ghost")
-    assert said == (1, "", "ipadm: Address object not found\n")
+    result = host.run(f"ipadm show-addr {interface}/ghost")
+    assert result == (1, "", "ipadm: Address object not found\n")
 
 
 @both
@@ -241,7 +241,7 @@ def test_an_address_that_another_host_has_is_duplicate_and_no_error(host: Target
     mine = [a for a in host.do("ipadm show-addr -p -o addr").splitlines() if "." in a and not a.startswith("127.")]
     other = host.neighbour
     if other is None or not mine:
-        pytest.skip("no second host here whose address could be asked for")
+        pytest.skip("there is no second host whose address could be duplicated")
     host.do(f"ipadm create-addr -t -T static -a {other}/24 {interface}/dup")
     settled(host, f"{interface}/dup")
     assert field(host, f"{interface}/dup", "state") == "duplicate"

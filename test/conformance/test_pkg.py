@@ -16,7 +16,7 @@ file thing path=opt/conf-thing owner=root group=bin mode=0444
 
 @pytest.fixture
 def folder(host: Target) -> Iterator[str]:
-    """Has the package conf-thing in the repository `repo` and the archive thing.p5p."""
+    """A directory with the package conf-thing, in the repository `repo` and in the archive thing.p5p."""
     path = f"/var/tmp/conf-pkg{os.getpid()}"
     try:
         host.do(

@@ -1,4 +1,4 @@
-"""Rights: the databases, who may do what to services, pfexec (rbac(7), smf_security(7), pfexec(1))."""
+"""RBAC: its databases, authorisations for services, and pfexec (rbac(7), smf_security(7), pfexec(1))."""
 
 import itertools
 import os
@@ -29,7 +29,7 @@ def as_user(user: str, command: str) -> str:
 
 
 def give(host: Target, user: str, *authorisations: str) -> None:
-    """usermod takes only authorisations that auth_attr has."""
+    """Grant authorisations to a user. They are listed in auth_attr meanwhile, because usermod accepts no others."""
     file = "/etc/security/auth_attr"
     host.do(f"cp {file} {file}.conf")
     try:
@@ -45,8 +45,8 @@ def give(host: Target, user: str, *authorisations: str) -> None:
 def test_a_user_without_rights_may_do_nothing_to_services(host: Target, service: Make, user: str, command: str) -> None:
     name = service(QUIET)
     host.reaches(name, "online")
-    said = host.run(as_user(user, f"svcadm {command} {fmri(name)}"))
-    assert (said.status, said.err) == (1, f"svcadm: {fmri(name)}: Permission denied.\n")
+    result = host.run(as_user(user, f"svcadm {command} {fmri(name)}"))
+    assert (result.status, result.err) == (1, f"svcadm: {fmri(name)}: Permission denied.\n")
 
 
 @both
@@ -212,7 +212,7 @@ def test_what_usermod_and_useradd_refuse(host: Target, user: str) -> None:
     assert "is already in use" in host.fails(f"useradd -u `id -u {user}` {user}x", 4)
 
 
-#: As su(8) becomes a user; then it runs a shell command.
+#: Becomes a user as su(8) does, then runs a shell command.
 LOG_IN = """
 import ctypes, os, pwd, sys
 pam, entry, handle = ctypes.CDLL("libpam.so.1", ctypes.RTLD_GLOBAL), pwd.getpwnam(sys.argv[1]), ctypes.c_void_p()

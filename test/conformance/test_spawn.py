@@ -1,4 +1,4 @@
-"""What starting a process does to the other threads of its caller."""
+"""The effect of starting a process on the other threads of its caller."""
 
 import pytest
 

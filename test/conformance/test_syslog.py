@@ -1,4 +1,4 @@
-"""syslogd(8): what reaches /var/adm/messages, and in which form."""
+"""syslogd(8): which messages reach /var/adm/messages, and in which format."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""The zone that the cases of one host share; each takes it halted and leaves it so."""
+"""The zone that the cases of one host share. Each case finds it halted, and leaves it halted."""
 
 import shlex
 from contextlib import contextmanager
@@ -7,7 +7,7 @@ from typing import Callable, Iterator
 from conformance.target import Target
 
 REQUESTS = "/var/tmp/conf-requests"
-#: Prints its pid and port, goes into the background, and notes each connection without answering.
+#: Prints its pid and port, goes into the background, and records each connection without replying.
 SILENT_SERVER = f"""
 import os, socket
 server, held = socket.create_server(("127.0.0.1", 0)), []
@@ -26,7 +26,7 @@ while True:
 
 @contextmanager
 def silent_publisher(sh: Callable[[str], str]) -> Iterator[str]:
-    """A lab host has a package server meanwhile that never answers. The file that gets a line for each request."""
+    """Give a lab host a package server that never replies. Yield the file that gets a line for each request."""
     pid, port = sh(f"python3 -IS -c {shlex.quote(SILENT_SERVER)}").split()
     try:
         sh(f"pkg set-publisher --no-refresh -g http://127.0.0.1:{port}/ conf-silent")
@@ -36,7 +36,7 @@ def silent_publisher(sh: Callable[[str], str]) -> Iterator[str]:
 
 
 class Zone:
-    """`path`: its zonepath."""
+    """A zone on the host under test. `path` is its zonepath."""
 
     def __init__(self, host: Target, name: str) -> None:
         self.host = host
@@ -53,7 +53,7 @@ class Zone:
         return self.host.do(f"zoneadm -z {self.name} list -p").rstrip("\n").split(":")[number]
 
     def rest(self) -> None:
-        """Halted and installed."""
+        """Bring the zone to the state `installed`."""
         state = self.state()
         if state not in ("installed", "configured", "unavailable", "incomplete"):
             self.host.run(f"zoneadm -z {self.name} halt")

@@ -1,4 +1,4 @@
-"""Unit tests leave their host alone: notes go into a folder of theirs, and no daemon in them ends the host."""
+"""Keeps unit tests from changing their host: state files go to a temporary directory, and no daemon can reset it."""
 
 from typing import Iterator
 
@@ -14,7 +14,7 @@ from unit.replies import checked_replies
 
 @pytest.fixture(autouse=True)
 def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Not by the test's own monkeypatch, which would then be undone last."""
+    """Redirect state files and disable the reset. The test's own monkeypatch is not used: it would be undone last."""
     folder = tmp_path_factory.getbasetemp() / "notes"
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(pooldisks, "FOLDER", str(folder / "pools"))

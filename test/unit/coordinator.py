@@ -1,4 +1,4 @@
-"""A coordinator's control socket, really listening, with a cluster of one group behind it that a test can drive."""
+"""A fake coordinator: a real control socket in front of a one-group cluster that a test controls."""
 
 import json
 import socketserver
@@ -6,7 +6,7 @@ import threading
 from typing import Any, Callable, Optional
 
 Entry = dict[str, Any]
-#: How a coordinator that sends no `cause` begins the reason of an aborted stop.
+#: The prefix of the reason for an aborted stop, from a coordinator that sends no `cause`.
 GIVEN_UP = "its stop was given up: "
 
 
@@ -43,7 +43,7 @@ def status(**groups: Entry) -> Entry:
 
 
 class Coordinator(socketserver.ThreadingUnixStreamServer):
-    """Answers as docs/reference/control.md says. `on_request` is what a request leads to."""
+    """Replies as docs/reference/control.md specifies. A test sets `on_request` to handle requests."""
 
     daemon_threads = True
 
@@ -63,7 +63,7 @@ class Coordinator(socketserver.ThreadingUnixStreamServer):
         self.by = ""
         self.alone: dict[str, str] = {}
         self.entries: list[Entry] = []
-        self.answers: dict[str, Entry] = {}  # by operation, in place of the usual one
+        self.answers: dict[str, Entry] = {}  # replies by operation, which override the default ones
         self.asked: list[Entry] = []
         self.on_request: Callable[[Entry], Optional[Entry]] = lambda request: None
         self.changed = threading.Condition()
@@ -71,14 +71,14 @@ class Coordinator(socketserver.ThreadingUnixStreamServer):
         self.gone = False
 
     def becomes(self, **changes: Any) -> None:
-        """The group web changes; whoever watches is told."""
+        """Change the status of group web, and notify the clients that watch the status."""
         with self.changed:
             self.status = status(web={**self.status["groups"]["web"], **changes})
             self.changes.append(self.status)
             self.changed.notify_all()
 
     def writes(self, text: str) -> None:
-        """A new entry in the journal; whoever follows is told."""
+        """Add a journal entry, and notify the clients that follow the log."""
         with self.changed:
             self.entries.append(
                 {
@@ -119,7 +119,7 @@ class Conversation(socketserver.StreamRequestHandler):
             else:
                 getattr(self, "on_" + request["op"].replace("-", "_"))(request)
         except ConnectionError:
-            # The client has heard enough.
+            # The client has closed the connection.
             return
 
     def on_status(self, request: Entry) -> None:
@@ -155,23 +155,23 @@ class Conversation(socketserver.StreamRequestHandler):
         self.on_request(request)
 
     def on_diff(self, request: Entry) -> None:
-        """As a coordinator of the first release; daemon/changes has the tests with today's."""
+        """Reply like a coordinator of the first release. The current reply is tested in daemon/changes."""
         self.say({"ok": False, "error": "unknown op 'diff'"})
 
     def on_apply(self, request: Entry) -> None:
         self.say({"ok": True, "text": "configuration 4 is in effect", "version": 4})
 
     def on_journal(self, request: Entry) -> None:
-        """As an earlier version: unit/control/test_history.py asks real coordinators."""
+        """Reply like an earlier version. unit/control/test_history.py tests real coordinators."""
         self.say({"ok": False, "error": "unknown op 'journal'"})
 
     def on_log(self, request: Entry) -> None:
-        told = max(len(self.server.entries) - request["lines"], 0)
+        sent = max(len(self.server.entries) - request["lines"], 0)
         with self.server.changed:
             while not self.server.gone:
-                for entry in self.server.entries[told:]:
+                for entry in self.server.entries[sent:]:
                     self.say({"entry": entry})
-                told = len(self.server.entries)
+                sent = len(self.server.entries)
                 if not request["follow"]:
                     break
                 self.server.changed.wait()
@@ -179,15 +179,15 @@ class Conversation(socketserver.StreamRequestHandler):
 
     def on_watch(self, request: Entry) -> None:
         with self.server.changed:
-            told = len(self.server.changes)
+            sent = len(self.server.changes)
             self.say({"ok": True, "status": self.server.status})
         while True:
             with self.server.changed:
-                while not self.server.gone and len(self.server.changes) == told:
+                while not self.server.gone and len(self.server.changes) == sent:
                     self.server.changed.wait()
                 if self.server.gone:
                     return
-                new = self.server.changes[told:]
-                told = len(self.server.changes)
+                new = self.server.changes[sent:]
+                sent = len(self.server.changes)
             for change in new:
                 self.say({"ok": True, "status": change})

@@ -12,14 +12,14 @@ from typing import Any, Awaitable, Iterator
 from unittest.mock import patch
 
 TICK_S = 0.05
-#: How much of a pause the loop's clock shows.
+#: The part of a pause that the loop's clock counts.
 SHOWN_S = 0.15
 #: A longer pause counts in full: the code under test blocks the loop, and a test must see that.
 LONGEST_PAUSE_S = 5.0
 
 
 class PauselessClock:
-    """`time` may be called from any thread."""
+    """A loop clock that skips pauses. `time` may be called from any thread."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
@@ -48,7 +48,7 @@ class PauselessClock:
 
 @contextmanager
 def without_pauses() -> Iterator[None]:
-    """Give the running loop, and the daemons in it, that clock."""
+    """Give the running loop, and the daemons in it, a `PauselessClock`."""
     loop = asyncio.get_running_loop()
     clock = PauselessClock(loop)
     with patch.object(loop, "time", clock.time), patch("sundog.daemon.loop.time", SimpleNamespace(time=clock.wall)):
@@ -60,7 +60,7 @@ def without_pauses() -> Iterator[None]:
 
 
 def run_without_pauses(scene: Awaitable[Any], within_s: float) -> Any:
-    """As asyncio.run, with a timeout."""
+    """Run a coroutine like `asyncio.run`, with a `PauselessClock` and a timeout."""
 
     async def run() -> Any:
         with without_pauses():

@@ -27,12 +27,12 @@ def can_bind(sock: socket.socket, address) -> bool:
 
 @lru_cache(maxsize=None)
 def own_block() -> tuple[socket.socket, Iterator[int]]:
-    """The socket reserves the block by its abstract name, until this process ends."""
+    """Reserve a block of ports, and return the socket and the ports. The socket's abstract name holds the block."""
     reservation = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     for first in range(FIRST, END, BLOCK):
         if can_bind(reservation, f"\0sundog-test-ports-{first}"):
             return reservation, cycle(range(first, first + BLOCK))
-    raise RuntimeError("other test processes have all blocks of ports")
+    raise RuntimeError("all blocks of ports are reserved by other test processes")
 
 
 def free_port() -> int:

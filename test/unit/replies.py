@@ -13,7 +13,7 @@ import pytest
 from sundog.daemon.loop import Daemon
 from sundog.daemon.operations import Call
 
-#: The replies that were validated, without their numbers. A test that polls gets the same reply many times.
+#: Hashes of the validated replies, ignoring their numbers. A test that polls gets the same reply many times.
 _validated = set()
 
 

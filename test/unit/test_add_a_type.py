@@ -1,4 +1,4 @@
-"""The page for developers is right: the type that it shows works when its two files are added, and nothing else."""
+"""The example in docs/developer/add-a-type.md works when only its two files are added."""
 
 import os
 import re
@@ -28,7 +28,7 @@ def test_the_type_of_the_page_is_one_file_and_its_test(tmp_path: Path) -> None:
         (tmp_path / name).write_text(code, encoding="utf-8")
 
     def run(*words: str) -> str:
-        done = subprocess.run(
+        result = subprocess.run(
             [sys.executable, *words],
             cwd=tmp_path,
             capture_output=True,
@@ -36,8 +36,8 @@ def test_the_type_of_the_page_is_one_file_and_its_test(tmp_path: Path) -> None:
             check=False,
             env={**os.environ, "PYTHONPATH": "lib:pkg", "PYTHONDONTWRITEBYTECODE": "1"},
         )
-        assert done.returncode == 0, done.stdout + done.stderr
-        return done.stdout
+        assert result.returncode == 0, result.stdout + result.stderr
+        return result.stdout
 
     tests = run("-m", "pytest", "-q", "-p", "no:cacheprovider", "-k", "flag", "test/unit")
     assert re.search(r"^[4-9] passed", tests, re.MULTILINE), tests

@@ -1,4 +1,4 @@
-"""docs/developer/architecture.md names what the code has."""
+"""docs/developer/architecture.md agrees with the source tree."""
 
 import dataclasses
 import re

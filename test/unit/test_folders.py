@@ -1,4 +1,4 @@
-"""Folders get their modes whatever the umask and the Python are; files of others in shared folders are not trusted."""
+"""Directories get their modes with any umask and Python, and other users' files in shared ones are not trusted."""
 
 import os
 

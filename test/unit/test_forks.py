@@ -17,7 +17,7 @@ FORKS = re.compile(
     r"|(subprocess|multiprocessing|pty|ptyprocess|webbrowser|ctypes\.util|asyncio\.subprocess)(\.|$)"
     r"|pexpect\.(spawn|run|popen_spawn|pxssh|replwrap)|sundog\.solaris\.unlocked"
 )
-#: The files that may, and why.
+#: The files that may start processes, each with the reason why that is safe.
 MAY_FORK = {
     "solaris/process.py": "only in a process without a spawner",
     "solaris/unlocked.py": "for process.py and spawner.py",
@@ -27,7 +27,7 @@ MAY_FORK = {
     "console/main.py": "before the first thread",
     "console/login/checker.py": "before the first thread, then in a process that has none",
 }
-#: Parts that run in no daemon with threads.
+#: The packages that never run in a daemon with threads.
 NO_THREADED_DAEMON = ("cli/", "trial/", "failfast/")
 
 
@@ -64,12 +64,12 @@ def test_each_way_to_fork_is_recognised(text: str) -> None:
 
 def test_only_known_files_start_processes() -> None:
     files = {str(path.relative_to(SUNDOG)): path for path in sources(SUNDOG)}
-    found = {
+    calls_by_file = {
         name: forking_names(path.read_text(encoding="utf-8"))
         for name, path in files.items()
         if name not in MAY_FORK and not name.startswith(NO_THREADED_DAEMON)
     }
-    assert {name: calls for name, calls in found.items() if calls} == {}
+    assert {name: calls for name, calls in calls_by_file.items() if calls} == {}
 
 
 def test_failfast_has_no_threads() -> None:

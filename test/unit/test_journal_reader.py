@@ -1,4 +1,4 @@
-"""A journal file may hold anything: its entries are read, and the rest is skipped within stated limits."""
+"""The journal reader returns the valid entries of any file, and skips the rest within stated limits."""
 
 import json
 

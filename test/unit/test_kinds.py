@@ -1,4 +1,4 @@
-"""The catalogue: each type is its file, says what it is, takes its own example, and its parameters travel whole."""
+"""The plugin registry: each type describes itself, accepts its own example, and its parameters survive SMF."""
 
 import ast
 import re
@@ -34,13 +34,13 @@ groups: {{web: {{nodes: [n1, n2], resources: {{one: {example}}}}}}}
 
 def example(name: str) -> Resource:
     text = CLUSTER.format(example=RESOURCES.module(name).EXAMPLE)
-    found = examine(text, name=name, types=RESOURCES.parameters(), fetch=lambda _: "create -b\n")
-    assert found.cluster is not None, [str(problem) for problem in found.problems]
-    return found.cluster.groups["web"].resources[0]
+    result = examine(text, name=name, types=RESOURCES.parameters(), fetch=lambda _: "create -b\n")
+    assert result.cluster is not None, [str(problem) for problem in result.problems]
+    return result.cluster.groups["web"].resources[0]
 
 
 def through_smf(params: Any) -> Any:
-    """As svc.startd gives them back, of the instance that was written."""
+    """Return the parameters as a method receives them from svc.startd."""
     given = pairs([f"{name}={written(getattr(params, name))}" for name in type(params).__annotations__])
     return made(type(params), given)
 
@@ -55,7 +55,7 @@ def test_the_example_of_a_resource_type_is_accepted_and_travels_whole(name: str)
 
 
 def sample(hint: Any) -> Any:
-    """A value for a parameter, by the example of its kind: each begins with a right one, or with some words of one."""
+    """Return a valid value for a parameter. The example of each value type is, or begins with, a valid value."""
     within = typing.get_args(hint)
     if typing.get_origin(hint) is tuple:
         return (sample(within[0]),) * 2
@@ -86,9 +86,9 @@ def test_a_type_says_what_it_and_each_of_its_keys_is(family: Family, name: str) 
 @pytest.mark.parametrize("name", FENCES.names())
 def test_the_example_of_a_fence_device_is_accepted_and_gives_a_device(name: str) -> None:
     text = CLUSTER.format(example=RESOURCES.module("zpool").EXAMPLE) + f"fence: {{n1: [{FENCES.module(name).EXAMPLE}]}}"
-    found = examine(text, name=name, types=RESOURCES.parameters(), fetch=str)
-    assert found.cluster is not None, [str(problem) for problem in found.problems]
-    assert device_of(found.cluster.fence["n1"][0], "n1", "n2").bars == FENCES.trait(name, "BARS")
+    result = examine(text, name=name, types=RESOURCES.parameters(), fetch=str)
+    assert result.cluster is not None, [str(problem) for problem in result.problems]
+    assert device_of(result.cluster.fence["n1"][0], "n1", "n2").bars == FENCES.trait(name, "BARS")
 
 
 def test_reading_a_configuration_loads_no_monitor_alert_or_device_that_it_does_not_name() -> None:
@@ -103,7 +103,7 @@ def test_reading_a_configuration_loads_no_monitor_alert_or_device_that_it_does_n
 
 @pytest.mark.parametrize(("family", "name"), TYPES)
 def test_a_type_imports_no_driver_at_its_top(family: Family, name: str) -> None:
-    """A method starts often, and a host without the driver runs all the other types."""
+    """Methods start often, and a host without the driver must still run all other types."""
     tree = ast.parse(Path(family.module(name).__file__).read_text(encoding="utf-8"))
     names = [alias.name for node in tree.body if isinstance(node, ast.Import) for alias in node.names] + [
         str(node.module) for node in tree.body if isinstance(node, ast.ImportFrom)
@@ -113,7 +113,7 @@ def test_a_type_imports_no_driver_at_its_top(family: Family, name: str) -> None:
 
 
 class Many(NamedTuple):
-    """Each shape that a parameter may have."""
+    """Parameters with every supported shape."""
 
     paths: Annotated[tuple[AbsPath, ...], "where"]
     level: Annotated[int, "how much"] = 3
@@ -175,20 +175,20 @@ def test_a_package_that_a_type_needs_is_named_where_it_is_absent(tmp_path: Path,
 
 
 def test_nobody_else_asks_for_a_type_by_its_name() -> None:
-    """What depends on a type is said in its file, or goes by the kind of its words."""
+    """Type-specific behaviour belongs in the type's file, or follows from the value types of its parameters."""
     top = Path(RESOURCES.module("zpool").__file__).parents[1]
     names = {*RESOURCES.names(), *FENCES.names()} - {"ipmi"}  # a watchdog has a type of that name too
     quoted = re.compile(f"[\"']({'|'.join(names)})[\"']")
-    found: list[str] = []
+    comparisons: list[str] = []
     for path in top.rglob("*.py"):
         text = path.read_text(encoding="utf-8")
         if path.parent.name == "resource" or not quoted.search(text):
             continue
         for node in ast.walk(ast.parse(text)):
             if isinstance(node, ast.Compare) and "type" in ast.dump(node.left):
-                found += [
+                comparisons += [
                     f"{path}:{node.lineno}"
-                    for one in ast.walk(node)
-                    if isinstance(one, ast.Constant) and one.value in names
+                    for operand in ast.walk(node)
+                    if isinstance(operand, ast.Constant) and operand.value in names
                 ]
-    assert found == []
+    assert comparisons == []

@@ -1,4 +1,4 @@
-"""What root runs imports nothing that somebody else has put in the current folder, a home or the environment."""
+"""Programs that run as root import nothing from the current directory, a home directory or the environment."""
 
 import os
 import subprocess
@@ -11,12 +11,12 @@ import yaml
 
 TOP = Path(__file__).parents[2]
 TRAP = "import os\nos.write(2, b'TRAPPED ' + __file__.encode() + b'\\n')\nos._exit(77)\n"
-#: What `sundog` and the methods import early, and what any Python looks for when it begins.
+#: Modules that `sundog` and the methods import early, or that Python looks for at startup.
 BAIT = ("socket", "json", "click", "yaml", "sundog", "usercustomize", "sitecustomize")
 
 
 def installed(top: Path) -> Path:
-    """The launchers and the library as the package lays them, but below `top`."""
+    """Install the launchers and the library below `top`, in the layout of the package."""
     (top / "usr/lib/sundog/lib").mkdir(parents=True)
     for name, source in (
         ("sundog", TOP / "lib/sundog"),
@@ -47,7 +47,7 @@ def test_files_of_others_are_not_imported(tmp_path: Path, words: list[str]) -> N
         folder.mkdir(parents=True)
         for name in BAIT:
             (folder / f"{name}.py").write_text(TRAP)
-    done = subprocess.run(
+    result = subprocess.run(
         [str(top / words[0]), *words[1:]],
         cwd=here,
         capture_output=True,
@@ -55,6 +55,6 @@ def test_files_of_others_are_not_imported(tmp_path: Path, words: list[str]) -> N
         check=False,
         env={**os.environ, "HOME": str(tmp_path / "home"), "PYTHONPATH": str(path)},
     )
-    assert "TRAPPED" not in done.stderr
-    assert "usage" in (done.stdout + done.stderr).lower()
+    assert "TRAPPED" not in result.stderr
+    assert "usage" in (result.stdout + result.stderr).lower()
     assert not list(here.rglob("*.pyc"))

@@ -1,4 +1,4 @@
-"""The SMF method: no start without the permit, a stop in any case, exit statuses that svc.startd understands."""
+"""The SMF method: a start needs a permit, a stop never does, and svc.startd understands the exit statuses."""
 
 import json
 import os
@@ -99,9 +99,9 @@ def test_a_start_without_a_permit_does_nothing_and_says_why(
     coordinator.permit = REFUSED
     assert method.main(["exec", "start", *words(tmp_path)], str(tmp_path / "control")) == 95
     assert not (tmp_path / "up").exists()
-    said = capfd.readouterr().err
-    assert said.count("\n") == 1
-    assert "group web runs on n2; sundog group move web" in said
+    stderr = capfd.readouterr().err
+    assert stderr.count("\n") == 1
+    assert "group web runs on n2; sundog group move web" in stderr
     outcome = coordinator.outcomes()[0]
     assert (outcome["ok"], outcome["refused"]) == (False, True)
 
@@ -261,14 +261,14 @@ def test_a_method_imports_only_what_its_type_needs() -> None:
         "print(*sorted(set(sys.modules) & {'asyncio', 'dataclasses', 'ipaddress', 'logging', 'subprocess', 'yaml',"
         " 'sundog.resource.zone', 'sundog.config.model', 'sundog.core'}))"
     )
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-S", "-c", code],
         capture_output=True,
         text=True,
         check=True,
         env={**os.environ, "PYTHONPATH": str(LIB)},
     )
-    assert done.stdout == "\n"
+    assert result.stdout == "\n"
 
 
 def test_the_method_of_a_group_imports_next_to_nothing(coordinator, tmp_path):
@@ -276,8 +276,8 @@ def test_the_method_of_a_group_imports_next_to_nothing(coordinator, tmp_path):
         f"import sys, sundog.method; print(sundog.method.main(['group', 'start'], '{tmp_path}/control'),"
         " *sorted(set(sys.modules) & {'typing', 'json', 're', 'enum', 'socket', 'sundog.kinds'}))"
     )
-    done = subprocess.run([sys.executable, "-S", "-c", code], capture_output=True, text=True, check=True)
-    assert done.stdout == "0\n"
+    result = subprocess.run([sys.executable, "-S", "-c", code], capture_output=True, text=True, check=True)
+    assert result.stdout == "0\n"
 
 
 @pytest.mark.parametrize("stretched, status", [("web", 0), ("db", 1)])

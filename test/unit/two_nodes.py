@@ -1,4 +1,4 @@
-"""The configuration of two nodes on two LANs, to which a test adds what it is about."""
+"""A configuration of two nodes on two LANs, which tests extend."""
 
 from typing import Any
 
@@ -21,7 +21,7 @@ def read(text: str) -> Any:
 
 
 def cluster(text: str) -> Cluster:
-    """Of a text without errors."""
-    found = read(text)
-    assert found.cluster is not None, found.problems
-    return found.cluster  # type: ignore[no-any-return]
+    """Parse a configuration that must be valid."""
+    result = read(text)
+    assert result.cluster is not None, result.problems
+    return result.cluster  # type: ignore[no-any-return]

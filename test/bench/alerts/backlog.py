@@ -1,4 +1,4 @@
-"""The CPU time that a backlog of messages costs alertd.
+"""Measures the CPU time that a backlog of messages costs alertd.
 
 usage: python test/bench/alerts/backlog.py
 """

@@ -1,8 +1,8 @@
-"""Alerts of a lab cluster whose mail servers are away for the first two minutes.
+"""Tests the alerts of a lab cluster whose mail servers are down for the first two minutes.
 
-The owner of a group loses power and comes back. Then the host on which the mails wait loses power. Postfix (STARTTLS)
-and aiosmtpd (TLS from the start) both demand a login; each must get one mail for each incident, in order. A listener
-stands in for a signal tower.
+The owner of a group loses power and comes back. Then the host that holds the queued mails loses power. Postfix
+(STARTTLS) and aiosmtpd (TLS from the start) both demand a login; each must get one mail for each incident, in order. A
+listener stands in for a signal tower.
 
 usage: lib/sunlab/packages test postfix dovecot-core; python test/bench/alerts/main.py         as root, four minutes
 """
@@ -93,7 +93,7 @@ class Mailbox:
 
 
 async def office(top):
-    """In the lab's client: the tower at once, the mail servers when the file `back` is there."""
+    """Run the servers on the lab's client: the signal tower at once, the mail servers once the file `back` exists."""
     from aiosmtpd.smtp import SMTP, AuthResult
 
     async def tower(reader, writer):
@@ -125,7 +125,7 @@ async def office(top):
 
 
 def lay_out(top):
-    """The files of the servers and of the lab; its lab file."""
+    """Write the files of the servers and of the lab. Return the path of the lab file."""
     top.chmod(0o755)
     for folder in ("conf", "queue", "data", "lab"):
         (top / folder).mkdir()

@@ -1,9 +1,9 @@
-"""The console with many large clusters: time of the first answer, time of an update, memory.
+"""Measures the console with many large clusters: time of the first reply, time of an update, and memory.
 
 usage: python test/bench/browser/api.py [--clusters 5] [--hosts 32] [--groups 500] [--pages 10]
 
-The console is a process of its own, asked over HTTPS. A cluster is the coordinator's real control socket
-before a made-up status: 160 hosts do not fit on one machine. An update is timed from the change behind that socket.
+The console is a separate process, queried over HTTPS. Each cluster is the coordinator's real control socket in front of
+a synthetic status, because 160 hosts do not fit on one machine. An update is timed from the change of that status.
 """
 
 import argparse
@@ -71,7 +71,7 @@ def status(name, hosts, groups):
 
 
 def answering(shop):
-    """What a scrape asks for besides the status."""
+    """Add handlers for the operations that a metrics scrape uses besides the status."""
 
     def always(**answer):
         async def handler(call, **words):
@@ -145,7 +145,7 @@ def by_api(client, shop, pid):
 
     def update(turn):
         move(shop, turn)
-        next(told for _, told in events if told["status"]["version"] == 1000 + turn)
+        next(event for _, event in events if event["status"]["version"] == 1000 + turn)
 
     report("GET /api/v1/clusters, new connection", lambda _: client.get("/api/v1/clusters").json)
     with client.events() as events:
@@ -159,12 +159,12 @@ def drain(client):
             pass
 
 
-def measure(given, folder, stack):
+def measure(options, folder, stack):
     from unit.control.desk import coordinator
 
-    shops = [stack.enter_context(coordinator(folder, f"cluster{number}")) for number in range(given.clusters)]
+    shops = [stack.enter_context(coordinator(folder, f"cluster{number}")) for number in range(options.clusters)]
     for shop in shops:
-        shop.becomes(**status(Path(shop.path).name, given.hosts, given.groups))
+        shop.becomes(**status(Path(shop.path).name, options.hosts, options.groups))
         answering(shop)
     console = stack.enter_context(
         subprocess.Popen(
@@ -175,10 +175,10 @@ def measure(given, folder, stack):
     )
     client = Browser(*json.loads(console.stdout.readline()))
     client.log_in()
-    for _ in range(given.pages):
+    for _ in range(options.pages):
         threading.Thread(target=drain, args=(client,), daemon=True).start()
     print(
-        f"{given.clusters} clusters of {given.hosts} hosts and {given.groups} groups each, {given.pages} other "
+        f"{options.clusters} clusters of {options.hosts} hosts and {options.groups} groups each, {options.pages} other "
         f"streams, {len(client.get('/api/v1/clusters').text) / 1e6:.1f} MB of status"
     )
     by_api(client, shops[0], console.pid)
@@ -191,14 +191,14 @@ def main():
     for name, default in (("clusters", 5), ("hosts", 32), ("groups", 500), ("pages", 10)):
         parser.add_argument(f"--{name}", type=int, default=default)
     parser.add_argument("--serve", nargs="+", help=argparse.SUPPRESS)
-    given = parser.parse_args()
+    options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
-        if given.serve:
-            served = stack.enter_context(serve({Path(path).name: [path] for path in given.serve}, folder))
+        if options.serve:
+            served = stack.enter_context(serve({Path(path).name: [path] for path in options.serve}, folder))
             print(json.dumps([served.port, str(served.certificate)]), flush=True)
             sys.stdin.read()
         else:
-            measure(given, Path(folder), stack)
+            measure(options, Path(folder), stack)
 
 
 if __name__ == "__main__":

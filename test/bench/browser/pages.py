@@ -1,7 +1,7 @@
-"""The console in Chromium. usage: PYTHONPATH=lib:test python test/bench/browser/pages.py scale|cut [FOLDER]
+"""Measures the console in Chromium. usage: PYTHONPATH=lib:test python test/bench/browser/pages.py scale|cut [FOLDER]
 
-scale: first view and updates with 5 clusters of 32 hosts and 500 groups each; the coordinators are stand-ins.
-cut:   how long after the cluster the picture shows a power cut, in a lab; as root.
+scale: first view and updates with 5 clusters of 32 hosts and 500 groups each; the coordinators are fakes.
+cut:   the delay from the journal to the topology view after a power cut, in a lab; as root.
 With FOLDER, screenshots are written there, those of docs/console.md among them.
 """
 
@@ -23,7 +23,7 @@ from sundog.health.problem import Problem
 from sundog.incident.story import seconds
 from unit.console.served import serve
 
-#: `shown(selector)` promises the wall clock's seconds after the first frame that has such an element.
+#: `shown(selector)` resolves to the wall-clock time, in seconds, after the first frame that has such an element.
 SHOWN = """window.shown = (selector) => new Promise((resolve) => {
     const look = () => document.querySelector(selector) ? setTimeout(() => resolve(Date.now() / 1000))
                                                         : requestAnimationFrame(look);
@@ -33,7 +33,7 @@ ROUNDS = 7
 
 
 def report(what, rounds):
-    """Processor time, of Chromium, console and stand-ins together, depends less on what else the machine does."""
+    """Print wall and CPU time. The CPU time of Chromium, console and fakes together depends less on other load."""
     wall, processor = ([1000 * one for one in column] for column in zip(*rounds))
     print(
         f"{what}: median {statistics.median(wall):.0f} ms, worst {max(wall):.0f} ms; processor time "

@@ -1,7 +1,7 @@
-"""The three that are compared, each with three hosts, one floating address and one small TCP service.
+"""The three products that are compared, each with three hosts, one floating address and one small TCP service.
 
-All settings that are not the packages' defaults stand here. `detect_s` is how long each waits before it believes a
-silent host to be dead, by its own documentation.
+All settings that differ from the packages' defaults are in this file. `TIMEOUT_S` is how long each product waits,
+according to its documentation, before it declares a silent host dead.
 """
 
 import json
@@ -17,9 +17,10 @@ from sunlab.demo import shop
 from sunlab.lab import Lab
 
 PORT = 7000
-STORE = "store.py"  # in the run's folder, which the peers' hosts see as it is
+STORE = "store.py"  # in the run's directory, which the peers' hosts see at the same path
 TIMEOUT_S = 1.0
-#: Three beats and the skew of (256 - priority) / 256 of a beat: 1.01 s for priority 100 (RFC 5798, 6.1).
+#: Three advertisements plus the skew of (256 - priority) / 256 of an interval make 1.01 s for priority 100 (RFC 5798,
+#: 6.1).
 ADVERT_S = 0.28
 
 
@@ -62,11 +63,11 @@ class Sundog:
         return pids(self.lab, host, "-m\0sundog.") + pids(self.lab, host, "spawner_main.py")
 
     def close(self) -> None:
-        """The lab ends them."""
+        """Do nothing: the lab stops Sundog's daemons."""
 
 
 class Peers:
-    """What the peers have in common: their hosts."""
+    """The base class of the other products, which manages their hosts."""
 
     hosts: "tuple[str, ...]" = ()
     programs: "tuple[str, ...]" = ()
@@ -153,7 +154,7 @@ class Pacemaker(Peers):
             raise RuntimeError(f"{' '.join(argv)} {text}: {done.stderr}")
 
     def configuration(self) -> "list[tuple[str, str]]":
-        """CIB parts, in the order in which they go in."""
+        """Return the parts of the CIB, in the order in which they are loaded."""
 
         def pairs(of: str, kind: str, values: dict[str, str]) -> str:
             rows = "".join(f'<nvpair id="{of}-{key}" name="{key}" value="{value}"/>' for key, value in values.items())
@@ -180,7 +181,7 @@ class Pacemaker(Peers):
         ]
 
     def online(self) -> int:
-        """How many hosts the cluster has, as one that is up sees it."""
+        """Return the number of online hosts, as a running host sees it."""
         for machine in self.machines.values():
             if machine.pid:
                 shown = machine.run(["crm_mon", "-1", "--output-as=xml", "--include=nodes"]).stdout
@@ -227,7 +228,7 @@ class Keepalived(Peers):
 
     def boot(self, host: str) -> None:
         self.machines[host].boot()
-        time.sleep(3)  # it says nothing of being ready; three beats are enough
+        time.sleep(3)  # keepalived does not report readiness; three advertisements are enough
 
 
 def everyone(lab: Lab, folder: Path) -> list[Any]:
@@ -235,7 +236,7 @@ def everyone(lab: Lab, folder: Path) -> list[Any]:
 
 
 def lay_out(folder: Path) -> Path:
-    """The lab of all three: the plain bench's hosts, and the peers' as clients of the same switches."""
+    """Write the lab file: the hosts of the plain benchmark, and the peers' hosts as clients of the same switches."""
     import yaml
 
     plain = Path(__file__).parents[1] / "plain"

@@ -1,10 +1,13 @@
-"""Sundog beside Pacemaker + Corosync and keepalived: the same power cuts, on the same switches, in the same run.
+"""Compares Sundog with Pacemaker + Corosync and keepalived, under the same power cuts in one run.
 
-usage: python test/bench/compare/main.py [--rounds 10] [--out FOLDER]. As root; installs the peers' Debian packages. All
-three run at once, each with three hosts and a detection time of 1 s; one client polls each floating address every 10 ms
-over new TCP connections. In each round the power of each one's owner is cut in turn and comes back. Downtime is from
-the cut to the first answer of another host to a poll that was sent after it. Before that, CPU and memory of the daemons
-with nothing to do. FOLDER gets compare.md, compare.json and compare.svg.
+usage: python test/bench/compare/main.py [--rounds 10] [--out FOLDER]
+
+Run it as root; it installs the peers' Debian packages. All three products run at once, each with three hosts and a
+detection time of 1 s. One client polls each floating address every 10 ms over new TCP connections.
+
+The idle CPU and memory of the daemons are measured first. In each round, the owner of each product then loses power in
+turn, and boots again. Downtime lasts from the cut to the first reply from another host to a poll sent after the cut.
+The results go to compare.md, compare.json and compare.svg in FOLDER.
 """
 
 import argparse
@@ -49,7 +52,7 @@ class Compare:
         }
 
     def listen(self) -> list[answers.Answer]:
-        """The good answers since the last power cut, read on from where the last look ended."""
+        """Read the new polls, and return the successful ones since the last power cut."""
         with open(self.polls, encoding="utf-8") as file:
             file.seek(self.offset)
             text = file.read()
@@ -64,7 +67,7 @@ class Compare:
         return self.heard
 
     def answer(self, service: str, after: float, but: str = "") -> answers.Answer:
-        """The first answer to a poll sent after that moment, by another host than `but`."""
+        """Wait for the first reply to a poll sent after `after`, from a host other than `but`."""
         found: list[answers.Answer] = []
 
         def look() -> bool:
@@ -75,7 +78,7 @@ class Compare:
         return min(found, key=lambda one: one.done)
 
     def idle(self, seconds: float) -> None:
-        """What the daemons of every host cost with nothing to do but be polled."""
+        """Measure the CPU and memory of each host's daemons while the service is only being polled."""
         hosts = [(one, host, one.daemons(host)) for one in self.contestants for host in one.hosts]
         before = {host: sum(map(cpu_s, pids)) for _, host, pids in hosts}
         began = time.monotonic()
@@ -98,7 +101,7 @@ class Compare:
             self.found[one.name]["downtime_s"].append(answered - cut)
             print(f"  {one.name}: {owner} cut, answered after {answered - cut:.3f} s", flush=True)
             one.boot(owner)
-            time.sleep(2)  # of quiet between one contestant's cut and the next one's
+            time.sleep(2)  # a pause before the next product's power cut
 
 
 def markdown(found: dict[str, dict[str, Any]]) -> str:

@@ -1,7 +1,7 @@
-"""A peer's host: a network namespace of the lab's (one of its `clients`) with mount, pid, UTS and IPC namespaces.
+"""Hosts for the other products: a client network namespace of the lab, plus mount, pid, UTS and IPC namespaces.
 
-What the peer's daemons write is on tmpfs of the host's own, so that they find nothing of the machine or of each other.
-A power cut is SIGKILL to its process 1, and its cables are out until it boots again.
+The daemons write to the host's own tmpfs, so they see no files of the machine or of other hosts. A power cut sends
+SIGKILL to process 1 of the host, and unplugs its cables until it boots again.
 """
 
 import os
@@ -15,7 +15,7 @@ from typing import Optional, Sequence
 from sunlab import network
 from sunlab.lab import Lab
 
-#: Kept in the host's own memory: place -> its owner and mode.
+#: The directories that each host has on tmpfs, with owner and mode.
 _OWN = {
     "/run": ("root:root", "755"),
     "/dev/shm": ("root:root", "1777"),
@@ -34,7 +34,7 @@ PACKAGES = ("pacemaker", "pacemaker-cli-utils", "corosync", "resource-agents", "
 
 
 def install() -> None:
-    """Debian's packages, without starting a service of this host: policy-rc.d says no meanwhile."""
+    """Install the missing Debian packages. A temporary policy-rc.d keeps their services from starting."""
     missing = [
         name
         for name in PACKAGES
@@ -65,7 +65,7 @@ def install() -> None:
 
 
 class Host:
-    """One host of a peer cluster. `files`: path -> text, that its daemons read; `start`: shell lines run at boot."""
+    """One host of a peer cluster. `files` maps paths to their content; `start` has the shell lines run at boot."""
 
     def __init__(self, lab: Lab, name: str, files: dict[str, str], start: Sequence[str]) -> None:
         self.lab = lab
@@ -76,7 +76,7 @@ class Host:
         self.pid = 0
 
     def boot(self) -> None:
-        """As a host that has just been installed: what an earlier boot wrote is gone."""
+        """Boot the host like a fresh installation: the files of an earlier boot are gone."""
         for number, address in enumerate(self.lab.spec.clients[self.name].values()):
             self._cable(number, "up")
             network.batch(
@@ -122,7 +122,7 @@ class Host:
                 f"printf %s {shlex.quote(text)} > {path}",
                 f"chmod 600 {path}",
             ]
-        # Something must stay process 1 and reap: a shell that waits does.
+        # The shell stays as process 1, and reaps orphans while it waits.
         return "\n".join([*lines, *self.start, "touch /run/booted", "while :; do sleep 1000 & wait $!; done"])
 
     def _find(self) -> bool:
@@ -137,7 +137,7 @@ class Host:
         return True
 
     def cut(self) -> None:
-        """Power cut: everything in the host is dead when this returns, its cables first."""
+        """Cut the power. When this returns, the cables are unplugged and all processes of the host are dead."""
         os.kill(self.pid, signal.SIGKILL)
         for number in range(len(self.lab.spec.clients[self.name])):
             self._cable(number, "down")
@@ -149,7 +149,7 @@ class Host:
         network.batch(self.lab.places.netns, [f"link set {network.cable(self.name, number)} {state}"])
 
     def run(self, argv: list[str], text: str = "") -> "subprocess.CompletedProcess[str]":
-        """A command in the host, to its end."""
+        """Run a command in the host, and wait for it."""
         return subprocess.run(
             ["nsenter", "-t", str(self.pid), "-m", "-p", "-u", "-i", "-n", *argv],
             input=text,
@@ -160,6 +160,6 @@ class Host:
         )
 
     def processes(self) -> list[int]:
-        """The machine's pids of what runs in the host."""
+        """Return the machine's pids of the host's processes."""
         text = (self.lab.places.client_cgroup(self.name) / "cgroup.procs").read_text()
         return [int(pid) for pid in text.split()]

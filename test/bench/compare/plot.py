@@ -1,4 +1,4 @@
-"""A small picture of downtimes: for each contestant a bar from least to most and its median. Pure: text out."""
+"""Draws the downtimes as SVG: for each product, a bar from minimum to maximum with a line at the median."""
 
 import statistics
 from typing import Mapping
@@ -11,7 +11,7 @@ _TOP = 40
 
 
 def bars(downtimes: Mapping[str, list[float]], timeout_s: float) -> str:
-    """SVG. `downtimes`: name -> seconds, each at least one; the detection time is drawn as a line."""
+    """Return the SVG. `downtimes` has at least one value in seconds for each name; `timeout_s` is drawn as a line."""
     most = max(max(values) for values in downtimes.values()) * 1.05
     height = _TOP + _ROW * len(downtimes) + 40
 
@@ -24,11 +24,11 @@ def bars(downtimes: Mapping[str, list[float]], timeout_s: float) -> str:
         '<rect width="100%" height="100%" fill="white"/>',
         '<text x="12" y="22" font-weight="bold">Power cut to first answer, seconds: least, median, most</text>',
     ]
-    floor = _TOP + _ROW * len(downtimes)
+    bottom = _TOP + _ROW * len(downtimes)
     for second in range(int(most) + 1):
         parts += [
-            f'<line x1="{x(second)}" y1="{_TOP}" x2="{x(second)}" y2="{floor}" stroke="#ddd"/>',
-            f'<text x="{x(second)}" y="{floor + 18}" text-anchor="middle" fill="#555">{second}</text>',
+            f'<line x1="{x(second)}" y1="{_TOP}" x2="{x(second)}" y2="{bottom}" stroke="#ddd"/>',
+            f'<text x="{x(second)}" y="{bottom + 18}" text-anchor="middle" fill="#555">{second}</text>',
         ]
     for number, (name, values) in enumerate(downtimes.items()):
         middle = statistics.median(values)
@@ -41,7 +41,7 @@ def bars(downtimes: Mapping[str, list[float]], timeout_s: float) -> str:
             f'<text x="{x(middle) + 6}" y="{y + 38 - 22}" fill="#124">{middle:.2f}</text>',
         ]
     parts += [
-        f'<line x1="{x(timeout_s)}" y1="{_TOP}" x2="{x(timeout_s)}" y2="{floor}" stroke="#b22" '
+        f'<line x1="{x(timeout_s)}" y1="{_TOP}" x2="{x(timeout_s)}" y2="{bottom}" stroke="#b22" '
         'stroke-dasharray="4 3"/>',
         f'<text x="{x(timeout_s) + 4}" y="{_TOP + 2}" fill="#b22">detection</text>',
         "</svg>",

@@ -1,4 +1,4 @@
-"""A node's management controller by the real tools: ipmitool over RMCP+, a watchdog that bites, Redfish by HTTPS."""
+"""The lab's management controller, used with real tools: ipmitool over RMCP+, the watchdog, Redfish over HTTPS."""
 
 import json
 import time
@@ -13,7 +13,7 @@ from sunlab.lab import Lab
 from sunlab.zones.registry import alive
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("bmc")]
-#: Of a watchdog that is to be switched off in time, on a busy machine too.
+#: A watchdog timeout that leaves enough time to switch the watchdog off, even on a busy machine.
 COUNTDOWN_S = 5
 IPMI = ["ipmitool", "-I", "lanplus", "-C", "3", "-U", "admin"]
 
@@ -29,17 +29,17 @@ def lab() -> Iterator[Lab]:
 
 
 def ipmi(lab: Lab, *words: str, password: str = "s3cret", check: bool = True) -> str:
-    """What n1 is told when it asks n2's controller."""
-    done = lab.exec("n1", [*IPMI, "-P", password, "-H", "192.168.7.102", *words], check=check)
-    return done.stdout + done.stderr
+    """Run ipmitool on n1 against the controller of n2, and return its output."""
+    result = lab.exec("n1", [*IPMI, "-P", password, "-H", "192.168.7.102", *words], check=check)
+    return result.stdout + result.stderr
 
 
 def redfish(lab: Lab, path: str, *options: str, login: str = "admin:s3cret") -> list[str]:
-    """Status and body of curl's answer on n1."""
-    done = lab.exec(
+    """Send a Redfish request from n1 with curl, and return the HTTP status and the body."""
+    result = lab.exec(
         "n1", ["curl", "-sk", "-u", login, "-w", "\n%{http_code}", *options, f"https://192.168.7.102{path}"]
     )
-    body, _, status = done.stdout.rpartition("\n")
+    body, _, status = result.stdout.rpartition("\n")
     return [status, body]
 
 
@@ -97,15 +97,15 @@ def test_a_watchdog_that_is_switched_off_does_nothing(lab: Lab) -> None:
     ipmi(lab, "mc", "watchdog", "set", f"timeout={COUNTDOWN_S}", "action=poweroff", "use=sms")
     ipmi(lab, "mc", "watchdog", "reset")
     assert "stopped" in ipmi(lab, "mc", "watchdog", "off")
-    time.sleep(COUNTDOWN_S + 1)  # nothing is to happen, so nothing can be awaited
+    time.sleep(COUNTDOWN_S + 1)  # no event is expected, so there is none to wait for
     ipmi(lab, "mc", "watchdog", "set", "timeout=1", "action=none", "use=sms", "nolog")
     assert "No action" in ipmi(lab, "mc", "watchdog", "get")
     assert lab.init_pids()["n2"] == before
 
 
 def test_a_wrong_password_and_a_pulled_cable_do_nothing(lab: Lab) -> None:
-    said = ipmi(lab, "chassis", "power", "off", password="guess", check=False)
-    assert "Unable to establish" in said and "n2" in lab.init_pids()
+    output = ipmi(lab, "chassis", "power", "off", password="guess", check=False)
+    assert "Unable to establish" in output and "n2" in lab.init_pids()
     lab.unplug("n2", "bmc")
     try:
         assert "Unable to establish" in ipmi(lab, "-N", "1", "-R", "1", "chassis", "power", "off", check=False)

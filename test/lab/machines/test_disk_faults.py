@@ -1,4 +1,4 @@
-"""A shared disk that is slow, hangs or fails for one host, for ZFS as for any program; the host still dies at once."""
+"""A shared disk is slow, hangs or fails for one host. ZFS and programs see the fault; a power cut still works."""
 
 import subprocess
 import time
@@ -14,7 +14,7 @@ from sunlab.lab import Lab, LabError
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("disk-faults")]
 DISK = "c0t1d0s0"
 RAW = "/dev/rdsk/c0t1d0s0"
-#: Says each number once its fsync has come back.
+#: Prints each number after its fsync has returned.
 COUNTS = """
 import os
 file = os.open("/tank/orders", os.O_CREAT | os.O_WRONLY | os.O_TRUNC, 0o644)
@@ -47,7 +47,7 @@ def hosts() -> Iterator[Lab]:
 
 @pytest.fixture
 def lab(hosts: Lab) -> Iterator[Lab]:
-    """Both hosts on, every disk well."""
+    """Both hosts are on, and no disk has a fault."""
     for node in hosts.spec.nodes:
         hosts.disk(node, DISK, "ok")
     ensure_on(hosts)
@@ -58,8 +58,8 @@ def lab(hosts: Lab) -> Iterator[Lab]:
 def test_a_failing_disk_is_an_input_output_error_for_its_host_alone(lab: Lab) -> None:
     lab.disk("n1", DISK, "fail")
     for argv in (READ, ["dd", f"of={RAW}", "if=/dev/zero", "bs=512", "count=1", "conv=notrunc", "oflag=dsync"]):
-        done = lab.exec("n1", argv, check=False)
-        assert (done.returncode, "Input/output error" in done.stderr) == (1, True), done
+        result = lab.exec("n1", argv, check=False)
+        assert (result.returncode, "Input/output error" in result.stderr) == (1, True), result
     lab.exec("n2", READ)
     lab.disk("n1", DISK, "ok")
     lab.exec("n1", READ)
@@ -111,7 +111,7 @@ def test_a_hanging_disk_answers_when_it_is_healed_and_its_reader_cannot_be_kille
 
 
 def waits(lab: Lab) -> bool:
-    """Is a dd on n1 in the kernel, waiting for an answer?"""
+    """Return whether a dd process on n1 is waiting in the kernel for the disk."""
     found = lab.exec("n1", ["sh", "-c", "cat /proc/$(pidof -s dd)/wchan"], check=False).stdout
     return "fuse" in found or "request_wait" in found
 
@@ -210,10 +210,10 @@ def test_what_was_confirmed_before_the_disk_failed_is_there_for_the_next_host(la
             for _ in range(confirmed):
                 writer.stdout.readline()
             lab.disk("n1", DISK, "fail")
-            time.sleep(0.2)  # what it says now must be true as well
+            time.sleep(0.2)  # any write that is confirmed meanwhile must be on the disk too
             lab.kill("n1")
-            told = writer.stdout.read().split()
-        last = int(told[-1]) if told else confirmed
+            printed = writer.stdout.read().split()
+        last = int(printed[-1]) if printed else confirmed
         lab.exec("n2", ["zpool", "import", "-f", "-o", "cachefile=none", "tank"])
         kept = lab.exec("n2", ["cat", "/tank/orders"]).stdout.split()
         assert kept[:last] == [str(number) for number in range(1, last + 1)], (last, kept[-3:])
@@ -258,10 +258,10 @@ def test_down_leaves_nothing_of_a_lab_whose_disk_hangs() -> None:
     lab = build("dh")
     name = lab.spec.lab
     sunlab = str(Path(__file__).parents[3] / "bin/sunlab")
-    done = subprocess.run(
+    result = subprocess.run(
         [sunlab, "--lab", name, "disk", "n1", DISK, "hang"], capture_output=True, text=True, check=False
     )
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (result.returncode, result.stderr) == (0, "")
     with lab.popen("n1", READ, stderr=subprocess.DEVNULL):
         until(lambda: waits(lab), "dd to wait for the disk")
         lab.down()

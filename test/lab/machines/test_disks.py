@@ -1,4 +1,4 @@
-"""Real ZFS on disks that two lab hosts share: what zpool import refuses, what -f does, what a power cut leaves."""
+"""Real ZFS on disks that two lab hosts share: refused imports, forced imports, and the state after a power cut."""
 
 import subprocess
 from contextlib import contextmanager
@@ -30,13 +30,13 @@ def lab(hosts: Lab) -> Iterator[Lab]:
 
 
 def test_a_pool_in_use_elsewhere_is_refused_with_the_words_of_zfs(lab: Lab) -> None:
-    done = lab.exec("n2", ["zpool", "import", "tank"], check=False)
-    assert done.returncode == 1
-    assert done.stderr.startswith(
+    result = lab.exec("n2", ["zpool", "import", "tank"], check=False)
+    assert result.returncode == 1
+    assert result.stderr.startswith(
         "cannot import 'tank': pool was previously in use from another system.\n"
         "Last accessed by n1 (hostid=18450001) at "
     )
-    assert done.stderr.endswith("The pool can be imported, use 'zpool import -f' to import the pool.\n")
+    assert result.stderr.endswith("The pool can be imported, use 'zpool import -f' to import the pool.\n")
 
 
 def test_a_pool_of_a_dead_host_is_refused_without_force_and_taken_with_it(lab: Lab) -> None:
@@ -83,14 +83,14 @@ def test_a_busy_pool_is_not_exported(lab: Lab) -> None:
     with lab.popen("n1", ["sh", "-c", "cd /tank && echo there && exec sleep 1000"], stdout=-1) as user:
         assert user.stdout is not None
         assert user.stdout.readline() == b"there\n"
-        done = lab.exec("n1", ["zpool", "export", "tank"], check=False)
+        result = lab.exec("n1", ["zpool", "export", "tank"], check=False)
         user.kill()
-    assert (done.returncode, "busy" in done.stderr) == (1, True)
+    assert (result.returncode, "busy" in result.stderr) == (1, True)
 
 
 @contextmanager
 def many_file_systems(count: int) -> Iterator[None]:
-    """As many are mounted meanwhile, where only they are seen: what is mounted next has a higher device number."""
+    """Mount `count` file systems in a private namespace, so that the next mount gets a high device number."""
     script = f"for one in $(seq {count}); do mount -t tmpfs none /mnt || exit; done; echo there; read end"
     with subprocess.Popen(["unshare", "--mount", "sh", "-c", script], stdin=-1, stdout=-1) as holder:
         assert holder.stdin is not None and holder.stdout is not None
@@ -100,7 +100,7 @@ def many_file_systems(count: int) -> Iterator[None]:
 
 
 def test_zfs_takes_a_path_whatever_the_number_of_its_device_is(lab: Lab) -> None:
-    """zfs-fuse itself finds none above 255."""
+    """zfs-fuse itself cannot find a file system whose device number is above 255."""
     with many_file_systems(256):
         lab.exec("n1", ["zfs", "create", "tank/a"])
         lab.exec("n1", ["mkdir", "/tank/a/within"])
@@ -117,7 +117,7 @@ def test_a_raw_disk_written_by_one_host_is_read_by_the_other(lab: Lab) -> None:
 
 
 def test_the_pool_of_a_frozen_host_can_be_taken_by_force_at_once(lab: Lab) -> None:
-    """As a paused machine's can; nothing in this ZFS hinders its owner from writing on when it wakes."""
+    """The same is true of a paused real machine. Nothing in this ZFS stops the owner from writing when it resumes."""
     lab.exec("n1", ["sh", "-c", "yes | head -c 1000000 >/tank/unsynced"])
     lab.freeze("n1")
     lab.exec("n2", ["zpool", "import", "-f", "-o", "cachefile=none", "tank"])

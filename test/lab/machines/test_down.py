@@ -1,4 +1,4 @@
-"""`sunlab down` leaves nothing, of a whole lab, a half-built one, or one whose tools died; labs live side by side."""
+"""`sunlab down` removes a lab completely, even if it is half built or its tools have died. Labs are independent."""
 
 import os
 import signal
@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.lab]
 
 
 def traces(name: str) -> list[str]:
-    """Everything on the host that belongs to the lab of that name."""
+    """Return everything on the machine that belongs to the named lab."""
     places = Places(name)
     found = [line for line in Path("/proc/mounts").read_text().splitlines() if f"/{name}" in line or f"-{name}" in line]
     found += [entry for entry in os.listdir("/run/netns") if entry.split(".")[0] == places.netns]
@@ -28,7 +28,7 @@ def traces(name: str) -> list[str]:
             if f"sunlab.{name}" in Path(f"/proc/{pid}/cgroup").read_text():
                 found += [f"process {pid}"] if alive(int(pid)) else []
         except OSError:
-            continue  # it ended meanwhile
+            continue  # the process has exited meanwhile
     return found
 
 

@@ -1,4 +1,4 @@
-"""The end of a lab host's boot: init and shutdown stop services in order, reboot and halt do not, uadmin 1 nothing."""
+"""Shutting a lab host down: init and shutdown stop services in order; reboot, halt and uadmin do not."""
 
 import os
 import time
@@ -56,7 +56,7 @@ def lab(hosts: Lab) -> Iterator[Lab]:
 def until(holds: object, within_s: float = 30.0) -> None:
     deadline = time.monotonic() + within_s
     while not holds():  # type: ignore[operator]
-        assert time.monotonic() < deadline, "waited in vain"
+        assert time.monotonic() < deadline, "timed out"
         time.sleep(0.02)
 
 
@@ -69,7 +69,7 @@ def stopped(lab: Lab) -> list[str]:
 
 
 def rebooted(lab: Lab, command: list[str]) -> None:
-    """Run it, and wait until another init has booted."""
+    """Run the command, and wait until the host has booted again."""
     before = lab.init_pids()["n1"]
     lab.exec("n1", command, check=False)
     until(lambda: lab.init_pids().get("n1", before) != before)
@@ -99,8 +99,8 @@ def test_the_power_is_off_after_init_5_and_halt(lab: Lab, command: list[str]) ->
 
 
 def test_a_shutdown_that_is_not_confirmed_changes_nothing(lab: Lab) -> None:
-    done = lab.exec("n1", ["shutdown", "-g0", "-i5"], input="n\n", check=False)
-    assert done.returncode == 1 and "Shut down aborted." in done.stdout
+    result = lab.exec("n1", ["shutdown", "-g0", "-i5"], input="n\n", check=False)
+    assert result.returncode == 1 and "Shut down aborted." in result.stdout
     assert state(lab, "above") == "online"
 
 
@@ -123,6 +123,6 @@ def test_init_s_is_the_milestone_single_user_and_init_3_brings_all_back(lab: Lab
     ],
 )
 def test_misuse_is_said_and_the_host_stays_up(lab: Lab, command: list[str], said: str) -> None:
-    done = lab.exec("n1", command, check=False)
-    assert done.returncode == 1 and said in done.stderr
+    result = lab.exec("n1", command, check=False)
+    assert result.returncode == 1 and said in result.stderr
     assert state(lab, "above") == "online"

@@ -1,4 +1,4 @@
-"""As on illumos, a process that starts another stands still while one of its threads waits for a disk."""
+"""As on illumos, a process that starts another process stalls while one of its threads waits for a disk."""
 
 import subprocess
 import time

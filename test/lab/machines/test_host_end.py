@@ -1,4 +1,4 @@
-"""The end of a host that runs a group: it writes nothing more when the next owner begins, however slowly it ends."""
+"""However slowly the owner's host goes down, it has stopped writing before the next owner starts."""
 
 from pathlib import Path
 from typing import Iterator
@@ -34,7 +34,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 
 
 def ended_in_time(site: Site, command: str) -> None:
-    """The owner's host ends by the command; another node takes the group when it writes no more."""
+    """Bring the owner's host down with `command`, and check that its last write precedes the new owner's first."""
     old = site.until("the group is online", lambda: site.owner("n2") or site.owner("n1"), 90)
     ask = next(node for node in NODES if node != old)
     site.until(
@@ -49,9 +49,9 @@ def ended_in_time(site: Site, command: str) -> None:
     site.sh(old, "touch /run/sunlab-attaching")
     site.sh(old, command.replace("COORDINATOR", site.pid(old)), check=False)
     new = site.until("another node has the group", lambda: site.owner(ask) not in (None, old) and site.owner(ask), 60)
-    site.until("the old one is another boot", lambda: site.lab.init_pids().get(old, before) != before, 30)
+    site.until("the old owner has rebooted", lambda: site.lab.init_pids().get(old, before) != before, 30)
     site.lab.wait_booted(old)
-    site.until("the new one has written", lambda: site.sh(new, "head -1 /var/tmp/alive", check=False))
+    site.until("the new owner has written", lambda: site.sh(new, "head -1 /var/tmp/alive", check=False))
     last = float(site.sh(old, "tail -1 /var/tmp/alive"))
     first = float(site.sh(new, "head -1 /var/tmp/alive"))
     assert last < first, f"{old} wrote for {last - first:.1f} s beside {new}"

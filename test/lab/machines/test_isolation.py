@@ -1,4 +1,4 @@
-"""Tests that share a lab do not feel each other. Each test here runs a file of tests in a pytest of its own."""
+"""Tests that share a lab do not affect each other. Each test here runs a test file in a separate pytest process."""
 
 import os
 import subprocess
@@ -66,7 +66,7 @@ def test_finds_none(lab):
 
 def outcome(folder, text):
     (folder / "test_it.py").write_text(text)
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "-p", "lab.isolation", f"--basetemp={folder / 'tmp'}"],
         cwd=folder,
         env={**os.environ, "PYTHONPATH": f"{TEST.parent / 'lib'}:{TEST}", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
@@ -74,7 +74,7 @@ def outcome(folder, text):
         text=True,
         check=False,
     )
-    return done.stdout.splitlines()[-1].partition(" in ")[0], done.stdout
+    return result.stdout.splitlines()[-1].partition(" in ")[0], result.stdout
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,7 @@
-"""A lab with a zone, an address, a pool and a node without power goes without a trace: the host is counted twice.
+"""A lab with a zone, an address, a pool and a powered-off node is removed without a trace.
 
-Others may run labs on this machine, so what is counted is what this lab had, and what no lab may touch on the host.
+Other labs may run on this machine. The test therefore checks only the objects that this lab had, and those that no lab
+may change.
 """
 
 import os
@@ -22,7 +23,7 @@ def processes() -> list[int]:
 
 
 def members(name: str) -> set[int]:
-    """The lab's own: those of its control groups."""
+    """Return the pids in the lab's control groups."""
     found = set()
     for pid in processes():
         try:
@@ -45,7 +46,7 @@ def namespaces(pids: list[int]) -> set[str]:
 
 
 def mounts_anywhere(name: str) -> list[str]:
-    """Mounts of the lab in whatever mount namespace a process holds."""
+    """Return the lab's mounts in the mount namespaces of all processes."""
     seen: dict[str, str] = {}
     for pid in processes():
         try:
@@ -56,7 +57,7 @@ def mounts_anywhere(name: str) -> list[str]:
 
 
 def shared() -> dict[str, set[str]]:
-    """What a lab may not change on the host at all: its links and its loop devices in use."""
+    """Return the machine's links and active loop devices, which a lab must leave unchanged."""
     loops = {path.name for path in Path("/sys/block").glob("loop*") if (path / "loop/backing_file").exists()}
     return {"links": set(os.listdir("/sys/class/net")), "loops": loops}
 
@@ -81,7 +82,7 @@ def test_nothing_is_left_of_a_lab_with_zones_addresses_pools_and_a_dead_node(tmp
         assert len(spaces) > len(NAMESPACES)
         assert mounts_anywhere(name)
     assert [pid for pid in had & set(processes()) if f"sunlab.{name}" in Path(f"/proc/{pid}/cgroup").read_text()] == []
-    # Of those that were there: another lab's new namespace may get the number of one that is gone.
+    # Only earlier processes count, because a new namespace of another lab may reuse the number of a removed one.
     until(lambda: not spaces & namespaces(sorted(there & set(processes()))), "the namespaces to be gone")
     assert [
         line for line in Path("/proc/self/mountinfo").read_text().splitlines() if any(space in line for space in spaces)

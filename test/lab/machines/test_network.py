@@ -1,4 +1,4 @@
-"""A lab's wires: hosts and clients on shared networks, cut whole, one way, between two hosts, and healed."""
+"""The lab's networks: cutting a host off, cutting one direction or one pair of hosts, and healing the cut."""
 
 import subprocess
 from contextlib import contextmanager
@@ -42,13 +42,13 @@ def lab(hosts: Lab) -> Lab:
 
 
 def word(lab: Lab, source: str, target: str, address: str) -> str:
-    """What `target` hears when `source` sends one datagram to that address of it."""
+    """Send one datagram from `source` to an address of `target`, and return what `target` receives."""
     python = ["/usr/bin/python3", "-IS", "-c"]
     with lab.popen(target, [*python, COUNT, address], stdin=-1, stdout=-1) as listener:
         assert listener.stdin is not None and listener.stdout is not None
         assert listener.stdout.readline() == b"listening\n"
         lab.exec(source, [*python, SEND, address])
-        listener.stdin.close()  # its second begins now: a busy machine takes longer to start the sender
+        listener.stdin.close()  # this starts the listener's timeout; a busy machine is slow to start the sender
         return str(listener.stdout.readline().decode().strip())
 
 

@@ -1,4 +1,4 @@
-"""A lab host's power: cut, switched on, reset and halted from inside, frozen; what outlives each."""
+"""The power of a lab host: power cuts, boots, resets, halts and freezes, and the state that survives each."""
 
 import os
 import time
@@ -27,7 +27,7 @@ def lab(hosts: Lab) -> Lab:
 
 
 def running(lab: Lab, node: str) -> list[int]:
-    """Pids on the host of everything in the node's control group."""
+    """Return the machine's pids of all processes in the node's control group."""
     top = lab.places.cgroup(node)
     return [int(pid) for folder, _, _ in os.walk(top) for pid in Path(folder, "cgroup.procs").read_text().split()]
 
@@ -84,7 +84,7 @@ def test_a_halted_host_stays_off_until_it_is_switched_on(lab: Lab, command: list
 
 
 def drain(descriptor: int) -> bytes:
-    """What has been written to the pipe so far."""
+    """Return the bytes that have been written to the pipe so far."""
     try:
         return os.read(descriptor, 65536)
     except BlockingIOError:

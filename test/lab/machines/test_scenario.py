@@ -21,7 +21,7 @@ def sunlab(*words: str, said: str = "") -> "subprocess.CompletedProcess[str]":
 
 
 def example(folder: Path, name: str) -> tuple[Path, str]:
-    """The example's two files under a lab's name of our own; the scenario's path and that name."""
+    """Copy the example scenario with a unique lab name. Return the scenario's path and that name."""
     lab = f"{name}{os.getpid() % 100000}"
     here = Path(__file__).parents[1]
     (folder / "scenario-lab.yaml").write_text(
@@ -33,8 +33,8 @@ def example(folder: Path, name: str) -> tuple[Path, str]:
 
 def test_the_example_runs_to_its_end_and_leaves_a_report(tmp_path: Path) -> None:
     path, lab = example(tmp_path, "sc")
-    done = sunlab("run", str(path), "--report", str(tmp_path / "report.xml"))
-    assert done.returncode == 0, done.stdout + done.stderr
+    result = sunlab("run", str(path), "--report", str(tmp_path / "report.xml"))
+    assert result.returncode == 0, result.stdout + result.stderr
     suite = ElementTree.parse(tmp_path / "report.xml").getroot()
     assert (suite.get("tests"), suite.get("failures"), len(suite.findall("testcase"))) == ("10", "0", 10)
     assert lab not in labs()
@@ -45,9 +45,9 @@ def test_a_failing_step_says_what_was_seen_and_takes_the_lab_down(tmp_path: Path
     path.write_text(
         "lab: scenario-lab.yaml\nsteps:\n  - up:\n  - exec: {on: n1, run: echo purple; exit 3}\n  - heal:\n"
     )
-    done = sunlab("run", str(path), "--report", str(tmp_path / "report.xml"))
-    assert done.returncode == 1
-    assert f"{path}:4: expected exit 0, saw exit 3\npurple" in done.stderr
+    result = sunlab("run", str(path), "--report", str(tmp_path / "report.xml"))
+    assert result.returncode == 1
+    assert f"{path}:4: expected exit 0, saw exit 3\npurple" in result.stderr
     suite = ElementTree.parse(tmp_path / "report.xml").getroot()
     assert (suite.get("failures"), suite.get("skipped")) == ("1", "1")
     assert lab not in labs()
@@ -75,6 +75,6 @@ def test_draw_and_shell_show_the_node(lab: Lab) -> None:
     assert "  |-- n1          net1  192.168.7.1/24" in text
     assert "[n2]  off, illumos, hostid 18450002" in text
     assert json.loads(sunlab("--lab", name, "draw", "--json").stdout)["zones"] == {"n1": []}
-    done = sunlab("--lab", name, "shell", "n1", said="hostname; exit 5\n")
-    assert (done.returncode, done.stdout) == (5, "n1\n")
-    assert "root@n1:" in done.stderr
+    result = sunlab("--lab", name, "shell", "n1", said="hostname; exit 5\n")
+    assert (result.returncode, result.stdout) == (5, "n1\n")
+    assert "root@n1:" in result.stderr

@@ -1,4 +1,4 @@
-"""Serial lines between nodes: bytes go through whole, nothing is kept for a host that is off, cables can be pulled."""
+"""Serial lines between nodes: bytes arrive unchanged, a host that is off loses them, and cables can be pulled."""
 
 import fcntl
 import os
@@ -12,9 +12,9 @@ from lab.two_hosts import plan, until
 from sunlab.lab import Lab, LabError
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("serial")]
-#: Writes what stands on the command line, as bytes, to the port.
+#: Writes the bytes given in hexadecimal on the command line to the port.
 SEND = "import os,sys; os.write(os.open(sys.argv[1], os.O_RDWR | os.O_NOCTTY), bytes.fromhex(sys.argv[2]))"
-#: Says `listening`, then prints what comes until there are as many bytes as wanted.
+#: Prints `listening`, reads the requested number of bytes, and prints them in hexadecimal.
 HEAR = """
 import os, sys
 port, wanted, heard = os.open(sys.argv[1], os.O_RDWR | os.O_NOCTTY), int(sys.argv[2]), b""
@@ -69,14 +69,14 @@ def test_a_pulled_cable_loses_what_is_sent(lab: Lab) -> None:
 
 
 def pass_by(lab: Lab) -> None:
-    """What was sent before on any line has been carried: one daemon has them all, and this byte comes after it."""
+    """Wait until all earlier bytes are delivered. One daemon serves all lines, so a later byte arrives after them."""
     listener = Listener(lab, "n2", "/dev/term/c", 1)
     send(lab, "n1", "/dev/term/c", "ff")
     assert listener.heard() == "ff"
 
 
 def arrived(lab: Lab, end: str) -> int:
-    """Bytes in the receiver of a line's end."""
+    """Return the number of unread bytes at one end of a line."""
     port = os.open(os.readlink(lab.places.top / "serial" / end), os.O_RDWR | os.O_NOCTTY)
     try:
         return int.from_bytes(fcntl.ioctl(port, termios.FIONREAD, bytes(4)), sys.byteorder)

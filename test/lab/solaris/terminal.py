@@ -1,4 +1,4 @@
-"""A command of a lab host at a terminal, at which a test types."""
+"""Runs a command of a lab host on a pseudo-terminal, so that a test can interact with it."""
 
 import os
 import pty
@@ -10,7 +10,7 @@ from sunlab.lab import Lab
 
 
 class Terminal:
-    """A command in a node with a terminal of its own."""
+    """A command on node n1 with its own terminal."""
 
     def __init__(self, lab: Lab, *argv: str) -> None:
         self.master, slave = pty.openpty()
@@ -19,18 +19,18 @@ class Terminal:
         self.said = ""
 
     def until(self, pattern: str) -> str:
-        """Read on until it has said this; what it said since the last time."""
+        """Read until the output matches `pattern`. Return the output since the previous call."""
         deadline = time.monotonic() + 20
         while not re.search(pattern, self.said):
-            assert time.monotonic() < deadline, f"waited in vain for {pattern}: {self.said!r}"
+            assert time.monotonic() < deadline, f"timed out waiting for {pattern}: {self.said!r}"
             if select.select([self.master], [], [], 0.1)[0]:
                 try:
                     self.said += os.read(self.master, 4096).decode()
                 except OSError:
                     assert re.search(pattern, self.said), self.said
-        said = self.said
+        output = self.said
         self.said = ""
-        return said
+        return output
 
     def type(self, text: str) -> None:
         os.write(self.master, text.encode())

@@ -1,4 +1,4 @@
-"""A host that boots a clone of the file system that its votes are kept on, as another boot environment is."""
+"""A node boots another boot environment, which has a clone of the file system with its vote file."""
 
 from pathlib import Path
 from typing import Iterator
@@ -34,7 +34,7 @@ def life(site: Site) -> str:
 
 
 def boots(site: Site, environment: str, instead_of: str) -> None:
-    """As far as the daemon can tell: its folder is that environment's, and nothing of /var/run is there."""
+    """Imitate a boot for the coordinator: /var/sundog comes from `environment`, and /var/run/sundog is empty."""
     site.sh(
         "n1",
         f"svcadm disable -s {COORDINATOR} && zfs set mountpoint=none rpool/ROOT/{instead_of} && "
@@ -52,6 +52,6 @@ def test_a_clone_of_the_vote_file_does_not_vote_and_the_cluster_takes_the_node_i
     boots(site, "be2", instead_of="be1")
     assert "VOTE-COPIED" in site.sh("n1", "sundog log --local -n 50")
     assert "ledger.copied" in site.sh("n1", "ls /var/sundog")
-    site.until("n1 has a vote of another life", lambda: (now := life(site)) != first and now.endswith("+"))
+    site.until("n1 has a new store ID", lambda: (now := life(site)) != first and now.endswith("+"))
     boots(site, "be1", instead_of="be2")
     assert "VOTE-COPIED" not in site.sh("n1", "sundog log --local -n 5")

@@ -1,4 +1,4 @@
-"""ifconfig: the old way of looking at interfaces and of adding addresses to them, on the same objects as ipadm."""
+"""The legacy command ifconfig shows and changes the same interfaces and addresses as ipadm."""
 
 import os
 from typing import Iterator

@@ -1,4 +1,4 @@
-"""ipadm and dladm of both systems: what they print, refuse and keep over a boot."""
+"""ipadm and dladm on illumos and Solaris: output, errors, and persistence across a boot."""
 
 import os
 from typing import Iterator

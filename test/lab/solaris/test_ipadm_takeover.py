@@ -1,4 +1,4 @@
-"""Addresses that move between hosts: their neighbours learn it at once, and nobody takes one that answers."""
+"""An address moves between hosts: neighbours learn the move at once, and an address in use is a duplicate."""
 
 from typing import Iterator
 
@@ -31,7 +31,7 @@ def hosts(built: Hosts) -> Hosts:
 
 
 def create(hosts: Hosts, node: str, kind: str) -> None:
-    if kind == "v6":  # no other comes before the interface's link-local address
+    if kind == "v6":  # an IPv6 address needs the interface's link-local address first
         hosts.sh(node, "ipadm show-addr net0/v6 > /dev/null 2>&1 || ipadm create-addr -t -T addrconf net0/v6")
     hosts.sh(node, f"ipadm create-addr -t -T static -a {FLOATING[kind]} net0/web")
 
@@ -45,7 +45,7 @@ def learn(hosts: Hosts, kind: str) -> None:
 
 
 def believed(hosts: Hosts, kind: str) -> str:
-    """The MAC address under which the client would send to the floating address now."""
+    """Return the MAC address of the floating address in the client's neighbour cache."""
     words = hosts.sh("client", f"ip neighbour show {FLOATING[kind].partition('/')[0]}").split()
     return words[words.index("lladdr") + 1]
 

@@ -1,4 +1,4 @@
-"""IPMP: a group's addresses leave a link whose cable is pulled, and clients reach them all the time after that."""
+"""IPMP: the addresses of a group move off a link whose cable is pulled, and stay reachable for clients."""
 
 import os
 from typing import Iterator

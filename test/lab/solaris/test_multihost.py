@@ -1,4 +1,4 @@
-"""The pool property multihost of lab hosts: who may import a pool that another host keeps up (zpoolprops(7), mmp.h)."""
+"""The pool property multihost in the lab: importing a pool that is active on another host (zpoolprops(7), mmp.h)."""
 
 import os
 import time
@@ -53,9 +53,9 @@ def sh(lab: Lab, node: str, command: str) -> str:
 
 
 def fails(lab: Lab, node: str, command: str) -> str:
-    done = lab.exec(node, ["sh", "-c", command], check=False)
-    assert done.returncode == 1, done
-    return done.stderr
+    result = lab.exec(node, ["sh", "-c", command], check=False)
+    assert result.returncode == 1, result
+    return result.stderr
 
 
 def sequence(lab: Lab, node: str) -> int:
@@ -67,7 +67,7 @@ def beating(lab: Lab, node: str) -> None:
     first = sequence(lab, node)
     deadline = time.monotonic() + 20
     while sequence(lab, node) == first:
-        assert time.monotonic() < deadline, "nobody renews the record"
+        assert time.monotonic() < deadline, "the multihost record is not being renewed"
         time.sleep(0.02)
 
 
@@ -87,8 +87,8 @@ def test_a_pool_that_another_host_keeps_up_is_refused_even_by_force(lab: Lab) ->
 
 def test_a_pool_of_a_dead_host_is_refused_after_the_check_and_taken_by_force(lab: Lab) -> None:
     lab.kill("n1")
-    said = fails(lab, "n2", "zpool import -o cachefile=none tank")
-    assert said.startswith(
+    stderr = fails(lab, "n2", "zpool import -o cachefile=none tank")
+    assert stderr.startswith(
         "cannot import 'tank': pool was previously in use from another system.\nLast accessed by n1 (hostid="
     )
     sh(lab, "n2", "zpool import -f -o cachefile=none tank")
@@ -107,7 +107,7 @@ def test_an_exported_pool_is_imported_without_a_check_and_its_process_is_gone(la
 
 
 def test_a_frozen_owner_is_not_noticed_so_that_multihost_is_no_fence(lab: Lab) -> None:
-    """As measured on real hosts: the check passes while the owner's time stands still (a paused machine)."""
+    """As measured on real hosts: the activity check passes while the owner is paused."""
     lab.freeze("n1")
     sh(lab, "n2", "zpool import -f -o cachefile=none tank")
     assert sh(lab, "n2", "zpool list -H -o health tank") == "ONLINE\n"

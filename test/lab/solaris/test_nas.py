@@ -1,5 +1,4 @@
-"""A NAS of the lab and NFS mounts of two hosts: what they share, what a NAS that does not answer does to them, and a
-group with all that can be mounted and shared."""
+"""NFS mounts of a lab NAS on two hosts: shared data, an unresponsive NAS, and a group of all storage types."""
 
 import base64
 import os
@@ -50,14 +49,14 @@ def lab(hosts: Lab) -> Iterator[Lab]:
 
 
 def sh(lab: Lab, node: str, line: str, status: int = 0) -> str:
-    """A line of shell with that exit status; what it printed on both outputs."""
-    done = lab.exec(node, ["/bin/sh", "-c", line], check=False)
-    assert done.returncode == status, done
-    return done.stdout + done.stderr
+    """Run a shell command that must exit with `status`. Return its stdout and stderr."""
+    result = lab.exec(node, ["/bin/sh", "-c", line], check=False)
+    assert result.returncode == status, result
+    return result.stdout + result.stderr
 
 
 def waits(lab: Lab, node: str, pattern: str) -> bool:
-    """Is such a process there, in the kernel for the answer of a file system?"""
+    """Return whether a process that matches `pattern` is waiting in the kernel for a file system."""
     found = sh(lab, node, f"cat /proc/$(pgrep -f -o '{pattern}')/wchan 2>/dev/null || true")
     return "fuse" in found or "request_wait" in found
 
@@ -175,8 +174,8 @@ def test_what_cannot_be_mounted_is_said(lab: Lab) -> None:
 
 def test_a_mount_of_a_nas_that_is_off_is_tried_again(lab: Lab) -> None:
     lab.kill("filer")
-    said = sh(lab, "n2", "mount -F nfs -o retry=1 filer:/export/home /far", 33)
-    assert said.endswith("nfs mount: giving up on: /far\n")
+    output = sh(lab, "n2", "mount -F nfs -o retry=1 filer:/export/home /far", 33)
+    assert output.endswith("nfs mount: giving up on: /far\n")
     with lab.popen("n2", ["sh", "-c", MOUNT], stderr=subprocess.PIPE) as mount:
         assert mount.stderr is not None
         assert b"RPC: Rpcbind failure" in mount.stderr.readline()

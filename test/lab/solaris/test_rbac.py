@@ -1,4 +1,4 @@
-"""Rights in real nodes: auths, profiles, pfexec, and who may change services, with the package's own fragments."""
+"""RBAC on lab hosts with the package's own fragments: auths, profiles, pfexec, and changes to services."""
 
 import os
 import subprocess
@@ -73,15 +73,15 @@ def test_an_operator_restarts_his_own_instances_only(lab: Lab) -> None:
     assert as_ann(lab, "svcadm", "disable", "-t", "site/sundog").returncode == 0
     assert as_ann(lab, "svcadm", "enable", "-t", "site/sundog").returncode == 0
     for words, name in ((("restart",), "other"), (("disable", "-t"), "other"), (("disable",), "sundog")):
-        done = as_ann(lab, "svcadm", *words, f"site/{name}")
-        assert (done.returncode, done.stderr) == (1, f"svcadm: svc:/site/{name}:default: Permission denied.\n")
+        result = as_ann(lab, "svcadm", *words, f"site/{name}")
+        assert (result.returncode, result.stderr) == (1, f"svcadm: svc:/site/{name}:default: Permission denied.\n")
 
 
 def test_svccfg_takes_changes_from_whom_it_may(lab: Lab) -> None:
     change = ("svccfg", "-s", "site/other:default", "setprop", "general/note", "=", "astring:", "x")
     rights(lab, "-A", "solaris.smf.manage")
-    done = as_ann(lab, *change)
-    assert (done.returncode, done.stderr) == (1, "svccfg: Permission denied.\n")
+    result = as_ann(lab, *change)
+    assert (result.returncode, result.stderr) == (1, "svccfg: Permission denied.\n")
     rights(lab, "-A", "solaris.smf.*")
     assert as_ann(lab, *change).returncode == 0
     assert as_ann(lab, "svccfg", "-s", "site/other:default", "listprop", "general/note").returncode == 0
@@ -96,8 +96,8 @@ def test_svcprop_keeps_protected_values(lab: Lab) -> None:
     ):
         lab.exec("n1", ["svccfg", "-s", "site/other:default", *words])
     rights(lab, "-A", "solaris.smf.manage")
-    done = as_ann(lab, "svcprop", "-p", "secret/word", "site/other")
-    assert (done.returncode, done.stdout) == (1, "")
+    result = as_ann(lab, "svcprop", "-p", "secret/word", "site/other")
+    assert (result.returncode, result.stdout) == (1, "")
     lab.exec("n1", ["tee", "-a", "/etc/security/auth_attr"], input="solaris.a.read:::Read::\n")
     rights(lab, "-A", "solaris.a.read")
     assert as_ann(lab, "svcprop", "-p", "secret/word", "site/other").stdout == "swordfish\n"

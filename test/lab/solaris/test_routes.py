@@ -1,4 +1,4 @@
-"""route, netstat -rn, ping and arp of a node: what they print, and what route -p keeps over a boot."""
+"""route, netstat -rn, ping and arp on a lab host: their output, and persistent routes across a boot."""
 
 import os
 import select
@@ -60,21 +60,22 @@ def test_ping_says_alive_or_no_answer_and_arp_names_the_neighbour(hosts: Hosts) 
     assert hosts.lab.exec("n1", ["ping", "10.87.0.77", "1"], check=False).stdout == "no answer from 10.87.0.77\n"
     assert hosts.sh("n1", "arp 10.87.0.200") == "10.87.0.200 (10.87.0.200) at 2:8:20:0:1:0"
     assert "10.87.0.200" in hosts.sh("n1", "arp -an")
-    done = hosts.lab.exec("n1", ["arp", "10.87.0.99"], check=False)
-    assert (done.returncode, done.stdout) == (1, "10.87.0.99 (10.87.0.99) -- no entry\n")
+    result = hosts.lab.exec("n1", ["arp", "10.87.0.99"], check=False)
+    assert (result.returncode, result.stdout) == (1, "10.87.0.99 (10.87.0.99) -- no entry\n")
 
 
 def test_a_pulled_cable_is_told_by_route_monitor(hosts: Hosts) -> None:
     monitor = hosts.lab.popen("n1", ["route", "-n", "monitor"], stdout=subprocess.PIPE)
     assert monitor.stdout is not None
     try:
-        while not select.select([monitor.stdout], [], [], 0.05)[0]:  # it listens once it has told something
+        # the first output shows that the monitor is listening
+        while not select.select([monitor.stdout], [], [], 0.05)[0]:
             hosts.sh("n1", "ipadm create-addr -t -T static -a 10.87.0.9/24 net0/t; ipadm delete-addr net0/t")
         hosts.lab.unplug("n1", "net0")
-        said = b""
-        while b"RTM_IFINFO" not in said:
-            said = monitor.stdout.readline()
-        assert b"flags:<UP,BROADCAST,MULTICAST,IPv4>" in said
+        line = b""
+        while b"RTM_IFINFO" not in line:
+            line = monitor.stdout.readline()
+        assert b"flags:<UP,BROADCAST,MULTICAST,IPv4>" in line
     finally:
         hosts.lab.plug("n1", "net0")
         monitor.kill()

@@ -85,14 +85,14 @@ def test_svcs_says_so_when_nothing_matches_and_still_prints_the_header(host: Hos
 
 
 def test_svcs_l_shows_an_instance_in_full(host: Host) -> None:
-    said = host.do("svcs", "-l", "tied")
+    output = host.do("svcs", "-l", "tied")
     shape = (
         r"fmri         svc:/site/tied:default\nenabled      true\nstate        online\nnext_state   none\n"
         r"state_time   \w{3} \w{3} [ \d]\d \d\d:\d\d:\d\d \d{4}\nlogfile      /.*/site-tied:default.log\n"
         r"restarter    svc:/system/svc/restarter:default\ncontract_id  \d+ \n"
         r"dependency   require_all/restart svc:/site/up \(online\)\n"
     )
-    assert re.fullmatch(shape, said), said
+    assert re.fullmatch(shape, output), output
     assert "\n\nfmri  " in host.do("svcs", "-l", "up", "tied")
 
 
@@ -104,9 +104,9 @@ def test_svcs_l_says_when_enabled_is_temporary(host: Host) -> None:
 
 
 def test_svcs_x_explains_maintenance_and_its_impact(host: Host) -> None:
-    said = host.do("svcs", "-x", "bad").splitlines()
-    assert said[0] == "svc:/site/bad:default (?)" and said[1].startswith(" State: maintenance since ")
-    assert said[2:] == [
+    output = host.do("svcs", "-x", "bad").splitlines()
+    assert output[0] == "svc:/site/bad:default (?)" and output[1].startswith(" State: maintenance since ")
+    assert output[2:] == [
         "Reason: Start method exited with $SMF_EXIT_ERR_FATAL.",
         "   See: http://illumos.org/msg/SMF-8000-KS",
         f"   See: {host.home}/log/site-bad:default.log",
@@ -160,8 +160,8 @@ def test_svcadm_is_for_root(host: Host) -> None:
     )
     for folder in [one for one in host.home.parents if one != Path("/tmp")][:-1] + [host.home]:
         os.chmod(folder, 0o755)
-    said = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True).stdout
-    assert "svcadm: svc:/site/up:default: Permission denied." in said and host.state("up") == "online"
+    output = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True).stdout
+    assert "svcadm: svc:/site/up:default: Permission denied." in output and host.state("up") == "online"
 
 
 def test_a_mark_without_a_terminal_is_a_request_of_a_service(host: Host) -> None:
@@ -215,11 +215,11 @@ def test_svcprop_w_answers_when_the_group_is_next_written(host: Host) -> None:
 
 
 def test_svcadm_s_ends_with_what_became_of_the_instance(host: Host) -> None:
-    """The command asks this every 3 s, and looks again as long as it is told -1."""
+    """`svcadm -s` makes this request every 3 s, and repeats it while the status is -1."""
 
     def became(wanted: str, name: str) -> Said:
         asked = (host.run("svcadm-synch", wanted, name) for _ in range(1000))
-        return next(said for said in asked if said.status != -1)
+        return next(output for output in asked if output.status != -1)
 
     host.do("svcadm", "disable", "off")
     host.until_state("off", "disabled")
@@ -279,8 +279,8 @@ def test_svccfg_makes_a_service_from_a_batch(host: Host) -> None:
     ],
 )
 def test_svccfg_stops_at_the_first_failure_with_its_reason(host: Host, text: str, why: str) -> None:
-    said = host.run("svccfg", "-f", "-", text=text + "\nadd site/never\n")
-    assert said.status == 1 and said.err.startswith("svccfg (<stdin>, line ") and why in said.err
+    output = host.run("svccfg", "-f", "-", text=text + "\nadd site/never\n")
+    assert output.status == 1 and output.err.startswith("svccfg (<stdin>, line ") and why in output.err
     assert host.run("svcprop", "-q", "svc:/site/never").status == 1
 
 

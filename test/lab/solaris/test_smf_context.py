@@ -1,4 +1,4 @@
-"""What a method runs in, and what of it svc.startd must outlive (smf_method(7), svc.startd(8))."""
+"""The context in which SMF methods run, and unusual methods that svc.startd must survive (smf_method(7))."""
 
 import signal
 from pathlib import Path
@@ -33,7 +33,7 @@ def context(credential: str = "", folder: str = "", environment: str = "") -> st
 
 
 def told(inside: str) -> str:
-    """A transient service whose start method says what it runs in."""
+    """Return a transient service whose start method prints its directory, IDs and environment."""
     return method("start", "sh -c 'pwd; id -u; id -g; id -G; env'", inside=inside) + WAIT + duration("transient")
 
 
@@ -52,15 +52,15 @@ def told(inside: str) -> str:
 def test_a_method_has_the_folder_and_ids_of_its_context(host: Host, inside: str, folder: str, ids: object) -> None:
     host.manifest("a", told(inside))
     host.boot()
-    if ids is None:  # its home is not there: chdir(2) fails, which is 96
+    if ids is None:  # the user's home does not exist, so chdir(2) fails, which gives status 96
         host.until_state("a", "maintenance")
         assert f"chdir: {folder}: No such file or directory" in host.log("a")
         assert 'Method "start" exited with status 96' in host.log("a")
         return
     host.until_state("a", "online")
-    said = [line for line in host.log("a").splitlines() if not line.startswith("[")]
-    assert said[:3] == [folder, *ids[:2]]  # type: ignore[index]
-    assert set(ids[2:]) <= set(said[3].split())  # type: ignore[index]
+    lines = [line for line in host.log("a").splitlines() if not line.startswith("[")]
+    assert lines[:3] == [folder, *ids[:2]]  # type: ignore[index]
+    assert set(ids[2:]) <= set(lines[3].split())  # type: ignore[index]
 
 
 @pytest.mark.parametrize(
@@ -92,8 +92,8 @@ def test_a_methods_own_environment_replaces_the_instances_and_smf_names_are_drop
         context(environment=variables(ONE="1", TWO="2")) + told(context(environment=variables(TWO="3", SMF_FMRI="x"))),
     )
     host.boot().until_state("a", "online")
-    said = host.log("a").splitlines()
-    assert "TWO=3" in said and "ONE=1" not in said and "SMF_FMRI=svc:/site/a:default" in said
+    lines = host.log("a").splitlines()
+    assert "TWO=3" in lines and "ONE=1" not in lines and "SMF_FMRI=svc:/site/a:default" in lines
 
 
 @pytest.mark.parametrize("number", [35, 63])

@@ -1,4 +1,4 @@
-"""svc.startd with real processes: contracts, methods, restarts, time-outs, boots."""
+"""svc.startd with real processes: contracts, methods, restarts, timeouts and boots."""
 
 import os
 import signal
@@ -46,7 +46,7 @@ def test_a_service_whose_last_process_exits_by_itself_is_restarted_without_an_er
 
 
 def test_the_last_death_of_a_stop_is_no_fault_of_the_start_that_follows(host: Host) -> None:
-    """Several processes take a while to end, so that the contract becomes empty after the stop method is through."""
+    """Several processes take a while to exit, so the contract becomes empty after the stop method has returned."""
     host.manifest(
         "a",
         method("start", f"sh -c 'echo >>{host.home}/starts; for i in 1 2 3 4; do sleep 1000 & done'")
@@ -98,9 +98,9 @@ def test_a_failing_start_runs_three_times_and_svcs_says_why(host: Host) -> None:
 def test_a_start_that_is_not_configured_goes_to_maintenance_at_once(host: Host) -> None:
     host.manifest("a", method("start", "sh -c 'exit 96'") + method("stop", ":kill"))
     host.boot().until_state("a", "maintenance")
-    said = host.do("svcs", "-x")
-    assert "Reason: Start method exited with $SMF_EXIT_ERR_CONFIG.\n" in said
-    assert "   See: http://illumos.org/msg/SMF-8000-KS\n" in said
+    output = host.do("svcs", "-x")
+    assert "Reason: Start method exited with $SMF_EXIT_ERR_CONFIG.\n" in output
+    assert "   See: http://illumos.org/msg/SMF-8000-KS\n" in output
     assert host.log("a").count("Executing") == 1
 
 

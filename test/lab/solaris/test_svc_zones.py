@@ -1,6 +1,6 @@
-"""Zones under SMF on a Solaris 11.4 host: the restarter svc.zones, what it does and what it survives (svc.zones(8)).
+"""Zones under SMF on a Solaris 11.4 host: the restarter svc.zones, and its recovery from faults (svc.zones(8)).
 
-Enabling and disabling, goals, attach and detach are in test/conformance/zones.
+Enabling and disabling, goals, attach and detach are tested in test/conformance/zones.
 """
 
 import os
@@ -28,7 +28,7 @@ class Node:
         return self.lab.exec("n1", ["/bin/sh", "-c", line], check=False).returncode
 
     def instance(self) -> str:
-        """Its state, with a star while it changes."""
+        """Return the state of the zone's instance, with an asterisk during a transition."""
         return service_state(self.lab, "n1", ONE)
 
     def zone(self) -> str:
@@ -37,7 +37,7 @@ class Node:
     def until(self, test: Callable[[], bool], what: str) -> None:
         deadline = time.monotonic() + 60
         while not test():
-            assert time.monotonic() < deadline, f"waited in vain for {what}: {self.instance()}, {self.zone()}"
+            assert time.monotonic() < deadline, f"timed out waiting for {what}: {self.instance()}, {self.zone()}"
             time.sleep(0.15)
 
     def reaches(self, state: str) -> None:
@@ -164,8 +164,8 @@ def test_a_zone_whose_pool_is_not_imported_at_boot_is_unavailable_until_it_is_at
     node.lab.boot("n1")
     node.lab.wait_booted("n1")
     node.until(lambda: node.zone() == "unavailable", "the state unavailable")
-    said = node.lab.exec("n1", ["zoneadm", "-z", "one", "boot"], check=False)
-    assert (said.returncode, said.stderr) == (1, "zoneadm: zone 'one': zone is unavailable; attach required.\n")
+    result = node.lab.exec("n1", ["zoneadm", "-z", "one", "boot"], check=False)
+    assert (result.returncode, result.stderr) == (1, "zoneadm: zone 'one': zone is unavailable; attach required.\n")
     assert node.sh("zoneadm list -cp | grep :one:").split(":")[2] == "unavailable"
     node.sh("zpool import -f -o cachefile=none tank; zoneadm -z one attach && zoneadm -z one boot")
     node.reaches("online")

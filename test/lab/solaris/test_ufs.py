@@ -1,4 +1,4 @@
-"""UFS on disks that two lab hosts share: mount, fsck, a power cut, /etc/vfstab; and that no loop device is left."""
+"""UFS on disks that two lab hosts share: mount, fsck, power cuts, /etc/vfstab, and the cleanup of loop devices."""
 
 import fcntl
 import subprocess
@@ -24,7 +24,7 @@ def hosts() -> Iterator[Lab]:
 
 @pytest.fixture
 def lab(hosts: Lab) -> Iterator[Lab]:
-    """Both hosts on, and a new UFS that nobody has mounted."""
+    """Both hosts are on, and the disk has a new UFS that is not mounted."""
     for node in hosts.spec.nodes:
         hosts.disk(node, "c0t1d0s0", "ok")
     ensure_on(hosts)
@@ -36,25 +36,25 @@ def lab(hosts: Lab) -> Iterator[Lab]:
 
 
 def sh(lab: Lab, node: str, line: str, status: int = 0) -> str:
-    """A line of shell with that exit status; what it printed on both outputs."""
-    done = lab.exec(node, ["/bin/sh", "-c", line], check=False)
-    assert done.returncode == status, done
-    return done.stdout + done.stderr
+    """Run a shell command that must exit with `status`. Return its stdout and stderr."""
+    result = lab.exec(node, ["/bin/sh", "-c", line], check=False)
+    assert result.returncode == status, result
+    return result.stdout + result.stderr
 
 
 def loops(lab: Lab) -> list[str]:
-    """The loop devices of this lab: what is on them. Sources: linux/loop.h, LOOP_GET_STATUS64."""
-    found = []
+    """Return the names of this lab's loop devices. Source: linux/loop.h, LOOP_GET_STATUS64."""
+    names = []
     for device in Path("/dev").glob("loop[0-9]*"):
         with open(device, "rb") as file:
             info = bytearray(232)
             try:
                 fcntl.ioctl(file, 0x4C05, info)
             except OSError:
-                continue  # it is free
+                continue  # the device is unused
         name = info[56:120].split(b"\0")[0].decode()
-        found += [name] if name.startswith(f"{lab.spec.lab}:") else []
-    return sorted(found)
+        names += [name] if name.startswith(f"{lab.spec.lab}:") else []
+    return sorted(names)
 
 
 def test_a_new_ufs_is_mounted_shown_and_unmounted(lab: Lab) -> None:
@@ -86,15 +86,15 @@ def test_without_a_log_a_power_cut_leaves_what_mount_refuses_until_fsck(lab: Lab
     write_fsynced(lab, "n1", "/u/order", "paid")
     lab.kill("n1")
     assert sh(lab, "n2", f"fsck -F ufs -m {RDSK}", 32).endswith(f"ufs fsck: sanity check: {RDSK} needs checking\n")
-    done = lab.exec("n2", ["mount", "-F", "ufs", DSK, "/u"], check=False)
-    assert (done.returncode, done.stderr, done.stdout) == (
+    result = lab.exec("n2", ["mount", "-F", "ufs", DSK, "/u"], check=False)
+    assert (result.returncode, result.stderr, result.stdout) == (
         32,
         f"mount: The state of {DSK} is not okay\n\tand it was attempted to be mounted read/write\n",
         "mount: Please run fsck and try again\n",
     )
-    said = sh(lab, "n2", f"fsck -F ufs -y {RDSK}")
-    assert "** Phase 5 - Check Cylinder Groups\n" in said
-    assert "***** FILE SYSTEM WAS MODIFIED *****" in said
+    output = sh(lab, "n2", f"fsck -F ufs -y {RDSK}")
+    assert "** Phase 5 - Check Cylinder Groups\n" in output
+    assert "***** FILE SYSTEM WAS MODIFIED *****" in output
     sh(lab, "n2", f"mount -F ufs {DSK} /u")
     assert sh(lab, "n2", "cat /u/order") == "paid"
 

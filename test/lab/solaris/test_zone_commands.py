@@ -1,6 +1,6 @@
-"""Zone commands on an illumos and on a Solaris host: states, networks, terminals, brands, and what a boot starts.
+"""Zone commands on an illumos and a Solaris host: states, networks, terminals, brands and autoboot.
 
-They add to the cases of test/conformance/zones.
+These tests supplement the cases of test/conformance/zones.
 """
 
 import os
@@ -96,10 +96,10 @@ def test_a_zone_with_a_process_that_is_not_gone_stays_shutting_down(hosts: Hosts
     assert inside.stdout is not None
     assert inside.stdout.readline() == b"there\n"
     parent = hosts.sh("n1", "pgrep -f '^/usr/bin/python3 -IS /usr/sbin/zlogin -S web'")
-    hosts.sh("n1", f"kill -STOP {parent}")  # it does not collect its child, dead or not
+    hosts.sh("n1", f"kill -STOP {parent}")  # a stopped parent does not reap its child
     halt = hosts.lab.popen("n1", ["zoneadm", "-z", "web", "halt"])
     try:
-        hosts.until(lambda: state(hosts, "web") == "shutting_down", "the beginning of the end")
+        hosts.until(lambda: state(hosts, "web") == "shutting_down", "the state shutting_down")
         assert hosts.fails("n1", "zoneadm -z web detach") == (
             "zoneadm: zone 'web': detach operation is invalid for shutting_down zones."
         )
@@ -136,8 +136,8 @@ def test_misuse_is_refused(hosts: Hosts) -> None:
 def test_a_zone_whose_packages_lag_behind_is_attached_with_an_update(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web detach && echo older > /tank/web/root/etc/release")
     hosts.fails("n1", "zoneadm -z web attach")
-    said = hosts.sh("n1", "cat /var/tmp/web.attach_log.*")
-    assert "Packages in zone web are out of sync with the global zone. To proceed, retry with the -u flag." in said
+    log = hosts.sh("n1", "cat /var/tmp/web.attach_log.*")
+    assert "Packages in zone web are out of sync with the global zone. To proceed, retry with the -u flag." in log
     hosts.sh("n1", "zoneadm -z web attach -u")
     assert hosts.sh("n1", "cat /tank/web/root/etc/release") == hosts.sh("n1", "uname -v")
 
@@ -305,7 +305,7 @@ def test_the_configuration_that_one_host_exports_makes_the_zone_on_another(hosts
     hosts.sh("n1", "zonecfg -z copy delete -F; zonecfg -z copy2 delete -F")
 
 
-# --- what a boot of the host starts
+# --- autoboot
 
 
 def test_the_zones_service_boots_zones_with_autoboot_with_the_host_and_shuts_them_down_in_order(hosts: Hosts) -> None:
@@ -319,7 +319,7 @@ def test_the_zones_service_boots_zones_with_autoboot_with_the_host_and_shuts_the
     service_is("zones", "online")
     assert state(hosts, "web") == "running"
     service_is("site/page", "online", "web")
-    # Meanwhile: its services are ruled from outside.
+    # The zone's services can be managed from the global zone.
     hosts.sh("n1", "svcadm -z web disable site/page")
     service_is("site/page", "disabled", "web")
     hosts.sh("n1", "rm /tank/web/root/root/stopped && svcadm -z web enable site/page")

@@ -1,6 +1,6 @@
-"""Zones of a lab host, from zonecfg to uninstall, with real processes on a real pool that two hosts share.
+"""The life cycle of zones in the lab, with real processes on a real pool that two hosts share.
 
-What one host can show by its commands alone is in test/conformance/zones.
+Behaviour that the commands of a single host can show is tested in test/conformance/zones.
 """
 
 import subprocess
@@ -18,7 +18,7 @@ os.fchown(file, 123, 456)
 os.write(file, b"kept")
 os.fsync(file)
 """
-#: What an attach wants of a zone that was not detached.
+#: Prepares a zone that was not detached for an attach.
 TAKE = "mount -F zfs shop/web1/ROOT/zbe /shop/web1/root && rm -r /shop/web1/root/var/pkg/linked"
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("lab-zones")]
 
@@ -38,7 +38,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
 
 @pytest.fixture
 def hosts(built: Hosts) -> Hosts:
-    """The zone is installed on n1 and halted; n2 knows it and does not have it."""
+    """The zone is installed and halted on n1, and only configured on n2."""
     for node in ("n1", "n2"):
         if node not in built.lab.init_pids():
             built.lab.boot(node)

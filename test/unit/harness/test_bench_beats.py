@@ -1,4 +1,4 @@
-"""The bench of what beats cost must still find a cluster that beats."""
+"""The heartbeat benchmark still builds a working cluster."""
 
 import sys
 from pathlib import Path
@@ -11,6 +11,7 @@ import beats  # noqa: E402
 def test_four_nodes_beat_and_each_role_is_counted() -> None:
     roles = beats.measure(4, 2.0)["roles"]
     assert set(roles) == {"leader", "vote holder", "follower"}
-    # Two links, ten beats in each L of 2 s: an answer to each, and to the leader one from each of the others.
+    # Two links carry ten heartbeats in each timeout of 2 s. A follower receives a reply to each of its heartbeats, and
+    # the leader receives those of all other nodes.
     assert roles["follower"]["received_per_s"] >= 10 and roles["leader"]["received_per_s"] >= 30
     assert roles["leader"]["cpu_percent"] > 0

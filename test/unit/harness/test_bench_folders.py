@@ -1,4 +1,4 @@
-"""A bench's folder has the key of its cluster: nothing of it stays."""
+"""A benchmark removes its temporary directory, which contains the cluster key."""
 
 import contextlib
 import sys

@@ -1,4 +1,4 @@
-"""Chaos kills daemons: it must know their processes, and count no fault that did not happen."""
+"""The chaos test finds the daemons that it kills, and counts only faults that it has injected."""
 
 import random
 import subprocess
@@ -15,7 +15,7 @@ TOP = Path(__file__).parents[3]
 
 
 class Running:
-    """A lab whose hosts all run."""
+    """A fake lab whose hosts are all running."""
 
     def init_pids(self) -> tuple[str, ...]:
         return NODES
@@ -30,13 +30,13 @@ def daemon() -> Iterator["subprocess.Popen[bytes]"]:
 
 
 def storm(monkeypatch: pytest.MonkeyPatch, found: list[int]) -> tuple[dict[str, int], list[str]]:
-    """What is counted and said when a daemon is to be killed and these processes are found of it."""
+    """Inject a daemon fault when the daemon has the pids `found`. Return the fault counts and the log lines."""
     monkeypatch.setattr(chaos_site, "pids", lambda lab, node, word: found)
     count: dict[str, int] = {}
-    said: list[str] = []
+    log_lines: list[str] = []
     lab: Any = Running()
-    chaos.Storm(lab, random.Random(1), said.append, count).daemon()
-    return count, said
+    chaos.Storm(lab, random.Random(1), log_lines.append, count).daemon()
+    return count, log_lines
 
 
 @pytest.mark.parametrize(("name", "command"), [("sundogd", "sundogd"), ("failfast", "sundog-failfast")])
@@ -47,8 +47,8 @@ def test_a_daemon_is_known_by_the_module_that_its_command_runs(name: str, comman
 def test_a_daemon_that_was_killed_is_counted(
     monkeypatch: pytest.MonkeyPatch, daemon: "subprocess.Popen[bytes]"
 ) -> None:
-    count, said = storm(monkeypatch, [daemon.pid])
-    assert daemon.wait(20) == -9 and count == {"daemon": 1} and len(said) == 1
+    count, log_lines = storm(monkeypatch, [daemon.pid])
+    assert daemon.wait(20) == -9 and count == {"daemon": 1} and len(log_lines) == 1
 
 
 def test_a_daemon_that_was_not_found_is_not_counted(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,4 +1,4 @@
-"""The watcher of chaos must see what it is there for: every way for a group to be active twice, and no other."""
+"""The observer of the chaos test detects every double activation, and reports no false one."""
 
 import io
 import json
@@ -15,7 +15,7 @@ NOTHING: tuple[frozenset[str], str] = (frozenset(), "on")
 
 
 class Scene(Watch):
-    """What each node has is what the test says."""
+    """An observer for which the test sets the state of each node."""
 
     def __init__(self) -> None:
         super().__init__(Places("none"), io.StringIO())

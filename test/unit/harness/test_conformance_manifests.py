@@ -1,4 +1,4 @@
-"""The conformance suite feeds hosts with manifests that SMF's own DTD accepts."""
+"""The manifests that the conformance suite generates are valid under SMF's DTD."""
 
 import subprocess
 from pathlib import Path
@@ -30,10 +30,10 @@ DTD = Path(__file__).parents[2] / "data/service_bundle.dtd.1"
 def test_a_manifest_is_valid(tmp_path: Path, body: str) -> None:
     file = tmp_path / "m.xml"
     file.write_text(manifest("x", body))
-    done = subprocess.run(
+    result = subprocess.run(
         ["xmllint", "--noout", "--nonet", "--dtdvalid", str(DTD), str(file)],
         capture_output=True,
         text=True,
         check=False,
     )
-    assert done.returncode == 0, done.stderr
+    assert result.returncode == 0, result.stderr

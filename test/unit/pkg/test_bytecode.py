@@ -1,4 +1,4 @@
-"""Byte code of the installed library: never stale, compiled only where it is missing, and removed without a trace."""
+"""Byte code of the installed library is never stale, is compiled only if missing, and is removed completely."""
 
 import os
 import subprocess

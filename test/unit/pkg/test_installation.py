@@ -1,4 +1,4 @@
-"""The programs start from a checkout, and with only what the package carries. test_demo.py runs the wheel."""
+"""The programs start from a checkout, and with only the bundled libraries. test_demo.py tests the wheel."""
 
 import os
 import runpy
@@ -12,7 +12,7 @@ pytestmark = pytest.mark.slow
 
 TOP = Path(__file__).parents[3]
 CLUSTER = TOP / "lib/sunlab/demo/files/cluster.yaml"
-#: What is imported only on first use, then the console's first page.
+#: Imports the libraries that are loaded on first use, then requests the console's first page.
 SERVE = """
 import sys
 sys.path[:0] = sys.argv[1:]
@@ -25,11 +25,13 @@ with serve({}, ".") as served:
 
 
 def run(*argv: object, cwd: Path) -> str:
-    """What it prints. The environment names no checkout."""
-    plain = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
-    done = subprocess.run([str(word) for word in argv], cwd=cwd, env=plain, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
+    """Run a command without PYTHONPATH, and return its output."""
+    environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
+    result = subprocess.run(
+        [str(word) for word in argv], cwd=cwd, env=environment, capture_output=True, text=True, check=False
+    )
+    assert result.returncode == 0, result.stderr
+    return result.stdout
 
 
 def test_the_commands_run_from_a_checkout_and_import_nothing_of_the_current_folder(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""What the package delivers: manifests that SMF takes, methods that are there, a list of files that is whole."""
+"""The package delivers valid SMF manifests, all their methods, and a complete list of files."""
 
 import shlex
 import shutil
@@ -34,13 +34,13 @@ def execs(name: str) -> "dict[str, ElementTree.Element]":
 @pytest.mark.skipif(shutil.which("xmllint") is None, reason="xmllint is not installed: run bin/bootstrap")
 @pytest.mark.parametrize("path", MANIFESTS, ids=ids)
 def test_a_manifest_is_valid(path: Path) -> None:
-    done = subprocess.run(
+    result = subprocess.run(
         ["xmllint", "--noout", "--nonet", "--dtdvalid", TOP / "test/data/service_bundle.dtd.1", path],
         capture_output=True,
         text=True,
         check=False,
     )
-    assert done.returncode == 0, done.stderr
+    assert result.returncode == 0, result.stderr
 
 
 @pytest.mark.parametrize("type_name", [*resource.names(), "group"])
@@ -126,10 +126,10 @@ def test_a_daemon_whose_end_needs_svc_startd_is_not_stopped_by_kill(name: str) -
 
 
 def test_the_package_lists_what_the_tree_holds() -> None:
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, TOP / "pkg/generate", "--check"], capture_output=True, text=True, check=False
     )
-    assert done.returncode == 0, done.stderr
+    assert result.returncode == 0, result.stderr
 
 
 def test_nobody_but_root_may_change_the_commands_that_run_as_root() -> None:

@@ -1,4 +1,4 @@
-"""The manual pages, read by mandoc(1), which is the man(1) of illumos."""
+"""The manual pages are formatted correctly by mandoc(1), which man(1) uses on illumos."""
 
 import re
 import runpy
@@ -21,9 +21,9 @@ NAMED = {
 
 
 def shown(roff):
-    done = subprocess.run(["mandoc", "-man", "-Tascii", "-Wwarning"], input=roff, capture_output=True, text=True)
-    assert (done.returncode, done.stderr) == (0, "")
-    return re.sub(".\b", "", done.stdout)
+    result = subprocess.run(["mandoc", "-man", "-Tascii", "-Wwarning"], input=roff, capture_output=True, text=True)
+    assert (result.returncode, result.stderr) == (0, "")
+    return re.sub(".\b", "", result.stdout)
 
 
 @pytest.mark.parametrize("page", MAN["PAGES"], ids=lambda page: page.name)

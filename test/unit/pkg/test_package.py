@@ -1,4 +1,4 @@
-"""The IPS package installs on every platform, carries what it needs, and leaves an operator's files alone."""
+"""The IPS package installs on every platform, bundles its libraries, and preserves the operator's files."""
 
 import re
 import runpy
@@ -18,7 +18,7 @@ OWN = "service/high-availability/sundog-state"
 
 @pytest.fixture(scope="module")
 def build() -> Iterator[dict[str, Any]]:
-    """What pkg/build defines."""
+    """The globals of pkg/build."""
     sys.path.insert(0, str(TOP / "pkg"))
     yield runpy.run_path(str(TOP / "pkg/build"), run_name="build")
     sys.path.remove(str(TOP / "pkg"))
@@ -63,7 +63,7 @@ def test_what_the_product_imports_travels_inside_at_one_version() -> None:
 
 
 def test_the_folders_of_the_operator_stay_when_the_package_goes() -> None:
-    """Those that no installed package names are taken away with all in them; the released package named them."""
+    """pkg removes a directory with its content once no installed package names it. The released package named both."""
     assert ("type=require", [OWN]) in dependencies()
     for folder in ("etc/sundog", "var/sundog"):
         assert f"path={folder} " not in (TOP / "pkg/sundog.p5m").read_text()
@@ -100,7 +100,7 @@ def test_the_licence_of_pyserial_comes_from_its_header(build: dict[str, Any]) ->
 
 
 def test_the_manifest_has_the_form_of_pkgfmt(build: dict[str, Any]) -> None:
-    """The expected text is what pkgfmt(1) of OmniOS made of these lines."""
+    """The expected text is the output of pkgfmt(1) on OmniOS for these lines."""
     given = """\
 depend type=require-any fmri=pkg:/runtime/python-313 fmri=pkg:/runtime/python-39 fmri=pkg:/runtime/python-310
 license LICENSE license=MPL-2.0
@@ -175,7 +175,7 @@ def test_a_damaged_wheel_in_the_cache_is_not_used(
         shutil.copy(wheel, tmp_path)
     monkeypatch.setenv("PIP_NO_INDEX", "1")
     monkeypatch.delenv("PIP_FIND_LINKS", raising=False)
-    damaged = wheels.fetch(tmp_path)[0]  # a whole cache needs no index
+    damaged = wheels.fetch(tmp_path)[0]  # a complete cache needs no index
     damaged.write_bytes(b"cut off")
     with pytest.raises(wheels.FetchError, match="copy them into"):
         wheels.fetch(tmp_path)
