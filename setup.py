@@ -84,6 +84,7 @@ setup(
             "axe-playwright-python==0.1.8",
             # The checkers are pinned: a new release must not fail a tree that has not changed.
             "ruff==0.17.8",
+            "mkdocs==1.6.1",
             "mypy==2.5.0; python_version >= '3.11'",
             "types-PyYAML==6.0.12.20261223; python_version >= '3.11'",
         ],

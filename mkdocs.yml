@@ -1,0 +1,85 @@
+# The manual as a searchable site: `mkdocs build --strict` writes it to build/site.
+site_name: Sundog
+site_description: High availability for Solaris 11.4 and illumos
+site_dir: build/site
+
+theme:
+  name: readthedocs
+  highlightjs: false  # It would be loaded from another site, and most code blocks are terminal sessions.
+
+plugins:
+  - search
+
+hooks:
+  - pkg/mkdocs_hook.py
+
+markdown_extensions:
+  - toc:
+      permalink: true
+
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+
+nav:
+  - index.md
+  - Getting started:
+      - Overview and quick start: overview.md
+      - concepts.md
+      - install.md
+      - first-cluster.md
+      - choose-votes.md
+      - single.md
+      - trial.md
+      - glossary.md
+  - Operation:
+      - tasks.md
+      - looking.md
+      - console.md
+      - maintenance.md
+      - changes.md
+      - troubleshooting.md
+      - disaster-recovery.md
+      - safety.md
+  - Configuration reference:
+      - reference/configuration.md
+      - reference/resources.md
+      - reference/placement.md
+      - reference/monitors.md
+      - reference/service-monitors.md
+      - reference/host-monitors.md
+      - reference/recovery.md
+      - reference/quorum.md
+      - reference/witness.md
+      - reference/fencing.md
+      - reference/alerts.md
+      - reference/cluster-links.md
+      - reference/secrets.md
+  - Operation reference:
+      - reference/commands.md
+      - reference/health.md
+      - reference/events.md
+      - reference/causes.md
+      - reference/journal.md
+      - reference/backup.md
+      - reference/rights.md
+      - reference/console.md
+      - reference/control.md
+      - reference/replies.md
+      - reference/daemons.md
+      - reference/files.md
+  - Development:
+      - developer/architecture.md
+      - developer/timing.md
+      - developer/design-notes.md
+      - developer/add-a-type.md
+      - developer/libraries.md
+      - developer/lab.md
+      - developer/simulation.md
+      - developer/measurements.md
+  - Project:
+      - changelog.md
+      - contributing.md
+      - security.md
