@@ -22,9 +22,7 @@ SITE_PATHS = {
 }
 REPOSITORY_PATHS = {site_path: path for path, site_path in SITE_PATHS.items()}
 #: Matches code too, so that text in code is never taken for a link.
-CODE_OR_LINK = re.compile(
-    r"(?s:```.*?```)|`[^`\n]*`|\[(?P<label>[^\[\]]*)\]\((?P<path>[^)#: ]+)(?P<anchor>#[^)]*)?\)"
-)
+CODE_OR_LINK = re.compile(r"(?s:```.*?```)|`[^`\n]*`|\[(?P<label>[^\[\]]*)\]\((?P<path>[^)#: ]+)(?P<anchor>#[^)]*)?\)")
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:

@@ -47,9 +47,9 @@ def parse(command, words):
         assert not rest, f"too many operands: {rest}"
 
 
-def test_a_task_begins_with_its_commands():
+def test_each_task_states_its_purpose_before_its_commands():
     assert TASKS
-    assert [task for task, text in TASKS.items() if not text.startswith("\n```\n")] == []
+    assert [task for task, text in TASKS.items() if not re.match(r"(?s)\n[A-Z].*?[.:]\n\n```\n", text)] == []
 
 
 def test_the_commands_of_the_tasks_are_there_with_their_options():

@@ -74,8 +74,8 @@ def test_a_probe_command_that_hangs_could_not_tell_and_one_that_fails_says_no(si
 
 
 def test_the_tasks_on_the_log_and_on_alerts(site: Site) -> None:
-    assert site.sh("n1", " && ".join(task("Read the log of all hosts"))).count("backup begins") == 2
-    assert "file: sent" in site.sh("n1", " && ".join(task("Try the alerts")))
+    assert site.sh("n1", " && ".join(task("Read the cluster log"))).count("backup begins") == 2
+    assert "file: sent" in site.sh("n1", " && ".join(task("Test the alerts")))
     assert site.control("n1").ask(op="alert-test")["alerts"][0]["ok"]
     assert site.sh("n1", "cat /var/tmp/told").count("site: this is a test of alert file") == 2
 

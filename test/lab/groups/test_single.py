@@ -113,7 +113,8 @@ def test_host_monitors_read_the_commands_of_a_host_and_a_zone_while_the_coordina
 
 def test_nothing_is_restarted_while_the_monitor_is_frozen_or_the_resource_suspended(site):
     (freeze, thaw), (suspend, resume) = (
-        blocks("tasks.md", task)[0].splitlines() for task in ("Keep a monitor from acting", "Work on one resource")
+        blocks("tasks.md", task)[0].splitlines()
+        for task in ("Freeze a monitor", "Put a resource into maintenance mode")
     )
     server = site.sh("n1", "cat /var/tmp/pid")
     site.sh("n1", f"{freeze}\nrmdir /var/tmp/pages")

@@ -211,7 +211,7 @@ def test_a_healthy_server_that_is_too_busy_to_answer_its_checks_is_left_alone(si
 
 def test_a_zone_boots_again_with_its_changed_file(site: Watched) -> None:
     here, _ = site.places("shop")
-    export, vi, apply = commands("Change a zone's file")
+    export, vi, apply = commands("Change a zone's configuration")
     file = vi.split()[1].replace("zones/", "")
     edit = f"sed -i '$a add attr; set name=owner; set type=string; set value=ann; end' {file}"
     site.lab.exec(here, ["/bin/sh", "-ec", f"cd /var/tmp; {export}; {edit}; {apply} --yes"], timeout=120)

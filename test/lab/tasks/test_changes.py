@@ -53,27 +53,27 @@ def test_a_day_of_changes(tmp_path):
         assert "runs on n1 without bad" in run_command(f"{apply} --no-check", 1)
         assert site.sh("n1", SERVER) == server and site.status("n1")["groups"]["web"]["epoch"] == 1
 
-        listing, rollback = commands("Undo a change")
+        listing, rollback = commands("Undo a configuration change")
         assert "3 (active)" in run_command(listing)
         run_command(f"{rollback} --yes")
         site.until_owner("n2", "n1")
         site.until("the instance of the resource is gone", lambda: "web,bad" not in site.sh("n1", "svcs -a"))
-        assert "2 of 2 standbys are ready" in run_command(*commands("Prove the standbys"))
+        assert "2 of 2 standbys are ready" in run_command(*commands("Check that the standbys are ready"))
 
         site.until_fit("n2", "n2", 60)
-        preview, move = commands("Move several groups")
+        preview, move = commands("Switch several groups over")
         assert "web would move from n1 to n2" in run_command(preview)
         run_command(move)
         assert "10.142.0.101" in site.sh("n2", "ipadm show-addr")
         assert "10.142.0.101" not in site.sh("n1", "ipadm show-addr")
-        timeline, asked = map(run_command, commands("Look back at a move"))
+        timeline, asked = map(run_command, commands("Review a failover or switchover"))
         assert "from n1 to n2" in timeline and "root asks: move web" in asked
-        here, there = commands("See what runs where")
+        here, there = commands("Show the cluster status")
         assert "this is n2" in run_command(here) and "reported by n2" in site.sh("n1", there)
-        archive = run_command(*commands("Tell support")).split()[0]
+        archive = run_command(*commands("Create a support bundle")).split()[0]
         assert "cluster.yaml" in run_command(f"tar tzf {archive}")
 
-        for line in commands("Configure the next cluster"):
+        for line in commands("Copy the configuration to a new cluster"):
             run_command(line.replace("10.0.0.", "10.142.0."))
         assert "m1: {addresses: [10.2.0.1," in run_command("cat shop2/cluster.yaml")
         rehearsal = run_command(commands("Find single points of failure")[0] + " --faults 12", 1)

@@ -87,7 +87,7 @@ def leaves_and_comes_back(site: Site) -> None:
         assert not terminal.process.poll(), terminal.text
         return terminal
 
-    remove, disable = commands("Take a host out")
+    remove, disable = commands("Remove a node")
     assert disable in " ".join(masked(typed("n1", remove).text))
     typed("n4", disable)
     site.until(
@@ -99,7 +99,7 @@ def leaves_and_comes_back(site: Site) -> None:
     )
     site.sh("n4", "rm -r /etc/sundog/* /var/sundog/*")
 
-    invite, join, enable = commands("Add a host")
+    invite, join, enable = commands("Add a node")
     inviting = typed("n1", invite)
     assert join in inviting.text
     typed(

@@ -39,7 +39,7 @@ for _ in range(800):
 
 def typed(site, node, heading):
     """Run the commands under a heading of docs/tasks.md, and return their output."""
-    commands = re.search(rf"## {heading}\n+```\w*\n(.*?)```", TASKS, re.DOTALL)[1]
+    commands = re.search(rf"## {heading}\n.*?```\w*\n(.*?)```", TASKS, re.DOTALL)[1]
     return site.lab.exec(node, ["sh", "-ec", commands], timeout=PATIENCE_S).stdout
 
 

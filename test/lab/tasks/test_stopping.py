@@ -87,8 +87,8 @@ def server(site: Site) -> str:
 
 def test_a_group_runs_on_through_a_stretch_another_timeout_and_the_end_of_all_coordinators(three: Served) -> None:
     """The commands are those of docs/tasks.md."""
-    stretch, show, reset = lines("Stretch time-outs for a while")
-    suspend, disable, enable, resume = lines("Stop Sundog while the groups run on")
+    stretch, show, reset = lines("Lengthen timeouts temporarily")
+    suspend, disable, enable, resume = lines("Stop Sundog and leave the groups running")
     three.until(
         "the version of every node is known",
         lambda: all(one["version"] for one in three.status("n2")["nodes"].values()),
@@ -105,7 +105,7 @@ def test_a_group_runs_on_through_a_stretch_another_timeout_and_the_end_of_all_co
         "n2",
         f"sed 's/timeout: {RESTARTS_WITHIN_S}s/timeout: {longer_s}s/' /etc/sundog/cluster.yaml > /tmp/cluster.yaml",
     )
-    for line in lines("Change the timeout or a link"):
+    for line in lines("Change the heartbeat timeout or links"):
         three.sh("n2", f"cd /tmp && {line}")
 
     three.sh("n2", suspend)

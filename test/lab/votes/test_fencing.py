@@ -177,7 +177,7 @@ def test_an_operator_switches_a_node_off(site: Kept) -> None:
 def test_without_its_plug_a_node_holds_its_groups_until_an_operator_confirms(site: Kept) -> None:
     site.spent = True
     site.configure(fence=each(ipmi, manual))
-    confirm, remove = (line.replace("n2", "n1") for line in commands("Replace a host"))
+    confirm, remove = (line.replace("n2", "n1") for line in commands("Replace a failed node"))
     assert "still sending heartbeats" in site.sh("n2", f"{confirm} --yes 2>&1; true")
     site.lab.kill("n1", plug=True)
     waits = "waits for fencing of n1: ipmi"

@@ -65,7 +65,7 @@ def test_a_disk_is_added_replaced_and_removed_while_the_group_runs_and_breaks_th
     assert "the voters are disk1, n1, n2" in output
     pair.until("the disk answers", lambda: pair.holder("n1", "disk1").get("state") == "answers")
     assert "disk1" in pair.sh("n1", "cat /etc/sundog/cluster.yaml")
-    add, remove = (line.removeprefix("sundog quorum ") for line in commands("Replace a disk that votes"))
+    add, remove = (line.removeprefix("sundog quorum ") for line in commands("Replace a quorum disk"))
     assert "the voters are disk1, disk2, n1, n2" in change(pair, "n2", add)
     assert "the voters are disk2, n1, n2" in change(pair, "n1", remove)
     pair.until("the new disk answers", lambda: pair.holder("n1", "disk2").get("state") == "answers")

@@ -67,7 +67,7 @@ def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_k
         ["w1", "witness"],
     ]
     server = site.sh("n1", "pgrep -x sleep")
-    make, change = commands("Change the cluster's key")
+    make, change = commands("Rotate the cluster key")
     new = site.sh("n1", f"{make}; cat /root/new-key").strip()
     site.sh("n2", f"umask 077; echo {new} > /root/new-key")
     for expected in ("accepts the new key as well as", "sends with the new key", "uses only the new key"):

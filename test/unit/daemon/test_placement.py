@@ -23,7 +23,7 @@ GROUPS = ("web", "a", "b", "c", "d")
 
 async def typed(cluster, heading):
     """Run the commands under a heading of docs/tasks.md, and return their exit statuses."""
-    block = re.search(f"## {heading}\n\n```\n(.*?)```", (TOP / "docs/tasks.md").read_text(encoding="utf-8"), re.DOTALL)
+    block = re.search(f"## {heading}\n.*?```\n(.*?)```", (TOP / "docs/tasks.md").read_text(encoding="utf-8"), re.DOTALL)
     return [
         await asyncio.to_thread(run, ["--control", cluster["n3"].smf.control, *shlex.split(line, True)[1:]])
         for line in block[1].splitlines()
@@ -48,9 +48,9 @@ def test_five_groups_on_one_host_are_balanced_and_failures_are_forecast(tmp_path
             lambda: [one.state for one in cluster["n3"].run.node.ledger.groups.values()] == ["online"] * len(GROUPS), 30
         )
         assert "n1 is not among" in (await cluster["n3"].ask(op="status"))["status"]["groups"]["web"]["misplaced"]
-        assert await typed(cluster, "Even out the load") == [0, 0], capsys.readouterr()
+        assert await typed(cluster, "Balance the load") == [0, 0], capsys.readouterr()
         assert sorted(Counter(map(cluster.owner, GROUPS)).values()) == [1, 2, 2] and cluster.owner() != "n1"
-        assert await typed(cluster, "See what a failure would do") == [0, 1], capsys.readouterr()
+        assert await typed(cluster, "Predict the effect of a failure") == [0, 1], capsys.readouterr()
         output = capsys.readouterr().out
         assert "Nothing was moved" in output and "Votes: 1 of 3, 2 needed" in output
         assert not (await cluster["n3"].ask(op="simulate", fail="n9"))["ok"]

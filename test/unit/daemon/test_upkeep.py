@@ -91,7 +91,7 @@ def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_
 def test_an_upgrade_waits_for_each_new_coordinator_and_stops_at_the_first_failure(tmp_path, monkeypatch):
     """n3 gets a new package, n1 has it already, and pkg fails on n2."""
     (tmp_path / "via").write_text('echo "$2" > "$1.ran"; case $1 in n1) exit 4;; n2) exit 1;; esac\n')
-    dry, real = task("Upgrade Sundog, host by host")
+    dry, real = task("Upgrade Sundog")
 
     async def scene(cluster):
         await ready(cluster)

@@ -28,7 +28,7 @@ async def done(operator, heading):
 
 
 async def hosts_are_emptied(cluster, ann):
-    for heading in ("Empty a host", "Patch hosts, one by one"):
+    for heading in ("Drain a node", "Patch the operating system"):
         await typed(ann, "group", "online", "web", "--node", "n1")
         *previews, drain, resume = lines(heading)
         for preview in previews:
@@ -41,18 +41,18 @@ async def hosts_are_emptied(cluster, ann):
 
 async def groups_are_operated(cluster, ann):
     assert "write --node n2" in await typed(ann, "group", "move", "web", "n2", status=1)
-    for heading in ("Move a group", "Insist on a stop"):
+    for heading in ("Switch a group over", "Force a group to stop"):
         await typed(ann, "group", "online", "web", "--node", "n1")
         await done(ann, heading)
         assert cluster.owner() == "n2"
-    assert "are cleared" in (await done(ann, "Clear a group"))[0]
-    assert "accepts the resource identities" in (await done(ann, "Accept a pool that was replaced"))[0]
-    explained, logged = await done(ann, "See why a group does not run")
+    assert "are cleared" in (await done(ann, "Clear a group's failures"))[0]
+    assert "accepts the resource identities" in (await done(ann, "Accept a replaced pool"))[0]
+    explained, logged = await done(ann, "Find out why a group is offline")
     assert "n3" in explained and "GROUP-ONLINE" in logged
 
 
 async def groups_are_paused(cluster, ann):
-    for heading in ("Pause the cluster", "Pause one group"):
+    for heading in ("Put the cluster into maintenance mode", "Put a group into maintenance mode"):
         suspend, resume = lines(heading)
         await typed(ann, *suspend)
         for refused in ("group move web", "group restart web", "node drain n2 --reason early"):
@@ -72,7 +72,7 @@ async def rules_change(cluster, ann):
     file = cluster.tmp_path / "cluster.yaml"
     file.write_text(cluster.text() + "    apart: [web]\n    after: [web]\n")
     assert "no running group stops" in await typed(ann, "diff", cluster.tmp_path)
-    apply, balance = lines("Keep two groups apart")
+    apply, balance = lines("Keep two groups on different nodes")
     await typed(ann, *apply)
     await ann.settled(2)
     assert cluster.owner() == cluster.owner("web2")
@@ -89,7 +89,7 @@ async def rules_change(cluster, ann):
 
 
 async def the_log_tells(cluster, ann):
-    asked = (await done(ann, "Look back at a move"))[1]
+    asked = (await done(ann, "Review a failover or switchover"))[1]
     assert all(f"asks: {what}" in asked for what in ("drain node n1", "suspend the cluster", "reset timeouts of web"))
     assert "the last 20 matching entries" in await typed(ann, "log", "--code", "ASKED") and "the last" not in asked
     assert "did you mean GROUP-BACK?" in await typed(ann, "log", "--code", "GROUP-BAK")
@@ -97,7 +97,7 @@ async def the_log_tells(cluster, ann):
 
 
 async def all_is_shut_down(cluster, ann):
-    stop, start = lines("Shut all down, and start it again")
+    stop, start = lines("Shut down and restart the cluster")
     await typed(ann, *stop)
     assert not cluster.owner()
     await typed(ann, *start)

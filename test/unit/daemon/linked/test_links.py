@@ -126,7 +126,7 @@ def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, ca
         async def typed(line):
             return await asyncio.to_thread(run, ["--control", data["data"].smf.control, *line.split()[1:]])
 
-        assert [await typed(line) for line in task("Tell another cluster")] == [0, 0]
+        assert [await typed(line) for line in task("Send an event to another cluster")] == [0, 0]
         assert capsys.readouterr().out.count("the restart of web.app is done") == 3 and len(starts) == 2
         for words, error in (("shop bad", "status 1"), ("shop other", "has no other"), ("x y", "no remote cluster")):
             assert await typed(f"sundog event send {words}") == 1 and error in capsys.readouterr().err
