@@ -47,7 +47,7 @@ def test_five_groups_on_one_host_are_balanced_and_failures_are_forecast(tmp_path
         await cluster.until(
             lambda: [one.state for one in cluster["n3"].run.node.ledger.groups.values()] == ["online"] * len(GROUPS), 30
         )
-        assert "n1 is not among" in (await cluster["n3"].ask(op="status"))["status"]["groups"]["web"]["misplaced"]
+        assert "n1 is no longer among" in (await cluster["n3"].ask(op="status"))["status"]["groups"]["web"]["misplaced"]
         assert await typed(cluster, "Balance the load") == [0, 0], capsys.readouterr()
         assert sorted(Counter(map(cluster.owner, GROUPS)).values()) == [1, 2, 2] and cluster.owner() != "n1"
         assert await typed(cluster, "Predict the effect of a failure") == [0, 1], capsys.readouterr()
