@@ -38,7 +38,7 @@ def test_the_commands_run_from_a_checkout_and_import_nothing_of_the_current_fold
     for name in ("socket", "json", "sundog", "sunlab"):
         (tmp_path / f"{name}.py").write_text("raise SystemExit('trapped')")
     assert "usage: sunlab" in run(TOP / "bin/sunlab", "--help", cwd=tmp_path)
-    assert "cluster shop is good" in run(TOP / "bin/sundog", "check", CLUSTER, cwd=tmp_path)
+    assert "cluster shop is valid" in run(TOP / "bin/sundog", "check", CLUSTER, cwd=tmp_path)
 
 
 def test_the_command_and_the_console_start_with_only_the_carried_versions(
@@ -52,7 +52,7 @@ def test_the_command_and_the_console_start_with_only_the_carried_versions(
     library = tmp_path / layout.LIBRARY
     (library / "sundog").symlink_to(TOP / "lib/sundog")
     python = sys.executable, "-IS"
-    assert "cluster shop is good" in run(
+    assert "cluster shop is valid" in run(
         *python, library / "sundog/launch.py", "-m", "sundog.cli.main", "check", CLUSTER, cwd=tmp_path
     )
     assert run(*python, "-c", SERVE, library, TOP / "test", cwd=tmp_path) == "200\n"
