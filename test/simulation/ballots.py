@@ -1,7 +1,7 @@
-"""Which ledger has been chosen, worked out from the vote holders' disks alone, without believing any node.
+"""Determines which ledger has been chosen, from the voters' storage alone and without trusting any node.
 
-A holder accepts a value when the writer's block stands there under (ballot, version) and no block there has begun a
-higher ballot (Gafni & Lamport, 2003: phase 2). A value accepted by a majority of holders is chosen, for ever.
+A voter has accepted a value when it stores the writer's block under (ballot, version), and none of its blocks has begun
+a higher ballot (Gafni & Lamport, 2003: phase 2). A value that a majority of voters has accepted is chosen permanently.
 """
 
 from typing import Callable, Iterable, Mapping, Optional
@@ -12,14 +12,16 @@ from sundog.core.vote import voters
 
 
 class Forked(Exception):
-    """Two values for one version, or for one ballot and version."""
+    """Two values exist for one version, or for one ballot and version."""
 
 
 class Ballots:
-    """`chosen` is told of every version when it is chosen first, with the ledger before it.
+    """The chosen versions of one generation of the ledger.
 
-    `holders`: those of the first configuration. `alive` says whether a life of a holder still remembers what it kept.
-    `binds` is told whose ballot it is when another holder first accepts it: that one waits for its writer from then on.
+    `holders` are the voters of the first configuration. `chosen` is called with the previous and the new ledger when a
+    version is first chosen. `alive` returns whether a voter still has the storage with a given store ID. `binds` is
+    called with a ballot's writer when another voter first accepts the ballot, because that voter waits for the writer
+    from then on.
     """
 
     def __init__(
@@ -33,31 +35,31 @@ class Ballots:
         self.holders = frozenset(holders)
         self.alive = alive
         self._binds = binds
-        self.latest = first or Ledger()  # `first`: of a forced quorum
+        self.latest = first or Ledger()  # `first` is given after a forced quorum
         self.by_version: dict[int, Ledger] = {self.latest.version: self.latest}
         self._chosen = chosen
-        self._ballots: set[Ballot] = set()  # that another than the writer accepted
+        self._ballots: set[Ballot] = set()  # accepted by a voter other than the writer
         self._accepted: dict[tuple[Ballot, int], set[tuple[str, str]]] = {}
         self._values: dict[tuple[Ballot, int], Ledger] = {}
-        self._undecided: dict[tuple[Ballot, int], Ledger] = {}  # of these, those beyond `latest`
+        self._undecided: dict[tuple[Ballot, int], Ledger] = {}  # the values that are newer than `latest`
 
     def supersede(self) -> None:
-        """Quorum was forced: this chain must still not fork, but what it chooses means nothing any more."""
+        """Stop reporting chosen versions after a forced quorum. The chain is still checked for divergence."""
         self._chosen = lambda before, after: None
         self._binds = lambda writer: None
 
     def holder_changed(self, holder: str, life: str, before: dict[str, Block], after: dict[str, Block]) -> None:
-        """A node's daemon has made its part as a holder durable."""
+        """Record the blocks that a node has just made durable as a voter."""
         for writer, block in after.items():
             old = before.get(writer)
             if old is not None and (block.mbal, block.bal, block.version) < (old.mbal, old.bal, old.version):
-                raise Forked(f"{holder} has forgotten version {old.version} of {writer} under {old.bal}")
+                raise Forked(f"{holder} has lost version {old.version} of {writer} under {old.bal}")
             if block is not old:
                 highest = max((other.mbal for other in after.values()), default=block.mbal)
                 self.accept(holder, life, block, highest)
 
     def read_back(self, holder: str, life: str, block: Block, blocks: tuple[Block, ...]) -> None:
-        """A writer has written to a passive disk, and this is what it read afterwards."""
+        """Record the blocks that a writer read from a quorum device after it wrote `block`."""
         self.accept(holder, life, block, max((other.mbal for other in blocks), default=block.mbal))
 
     def accept(self, holder: str, life: str, block: Block, highest: Ballot) -> None:
@@ -80,14 +82,17 @@ class Ballots:
             self._is_chosen(block.version, value, f"by {sorted(holders)} under {block.bal}")
 
     def _is_agreed(self, value: Ledger, by: set[tuple[str, str]]) -> bool:
-        """By a majority of each set that the value itself names; a holder's other life is another holder."""
+        """Return whether a majority of each voter set that `value` names has accepted it.
+
+        A voter with another store ID counts as another voter.
+        """
         if not value.voters:
             return 2 * len({holder for holder, life in by if not life.endswith("+")} & self.holders) > len(self.holders)
         sets = [value.voters, value.next_voters] if value.next_voters else [value.voters]
         return all(2 * len(by & set(voters.items())) > len(voters) for voters in sets)
 
     def spared(self, holder: str) -> bool:
-        """Could this holder lose what it keeps, and a majority of every set that may be in force still remember?"""
+        """Return whether every voter set that may be active keeps a majority if this voter loses its storage."""
         return all(
             value.voters and 2 * len(self._intact(voters) - {holder}) > len(voters)
             for value in self.open()
@@ -96,24 +101,24 @@ class Ballots:
         )
 
     def open(self) -> list[Ledger]:
-        """The newest ledger, and what some holder has accepted that may yet be chosen after it."""
+        """Return the newest ledger, and the accepted values that may still be chosen after it."""
         return [self.latest, *self._undecided.values()]
 
     def _intact(self, voters: Mapping[str, str]) -> set[str]:
         return {holder for holder, life in voters.items() if self.alive(holder, life)}
 
     def _is_chosen(self, version: int, ledger: Ledger, how: str) -> None:
-        known = self.by_version.get(version)
-        if known is None:
+        existing = self.by_version.get(version)
+        if existing is None:
             before = self.latest
             self.by_version[version] = ledger
             if version > before.version and voters.ARBITER not in ledger.voters:
                 self._now_latest(before, ledger)
-        elif known is not ledger and known != ledger:
+        elif existing is not ledger and existing != ledger:
             raise Forked(f"version {version} was chosen before with another value; now {how}")
 
     def follow(self, ledger: Ledger) -> None:
-        """The newest by a leader's own word: where an arbiter without memory votes, no holder can prove another."""
+        """Take a leader's ledger as the newest. A ping tie-breaker stores nothing, so no voter can prove otherwise."""
         if self.latest is not ledger:
             self._now_latest(self.latest, ledger)
 
@@ -123,7 +128,7 @@ class Ballots:
         self._chosen(before, ledger)
 
     def objection(self, ledger: Ledger) -> Optional[str]:
-        """Why `ledger`, which a node takes for chosen, is not."""
+        """Return why `ledger`, which a node considers chosen, is not chosen; None if it is."""
         known = self.by_version.get(ledger.version)
         if known is None:
             return f"version {ledger.version} has not been chosen by a majority"

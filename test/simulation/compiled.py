@@ -1,8 +1,10 @@
-"""Compiles the core and the simulation with mypyc, for runs of thousands of hours: faster than under PyPy.
+"""Compiles the core and the simulator with mypyc, which is faster than PyPy for runs of thousands of hours.
 
-usage: python test/simulation/compiled.py FOLDER, ten minutes later FOLDER/run --seeds 0:9999, as test/simulation/run.
-Needs gcc and the headers of this Python (Debian: python3-dev). It compiles twice: first to count which way the code
-takes how often, then by that. Every step is the same, and so is the fingerprint of a run; exit status 1: it is not.
+usage: python test/simulation/compiled.py FOLDER
+
+The build takes ten minutes, and needs gcc and the headers of this Python (Debian: python3-dev). Then use FOLDER/run
+like test/simulation/run, for example with --seeds 0:9999. The code is compiled twice, for profile-guided optimisation.
+The result must have the same fingerprint as the source; the exit status is 1 if it does not.
 """
 
 import argparse
@@ -16,7 +18,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
 _SEEDS = "0:1"
-#: What a step goes through. The rest stays as it is; mypyc cannot compile all of it.
+#: The modules that every step executes. The others are not compiled, because mypyc cannot compile all of them.
 _HOT = (
     "sundog/config/model",
     "sundog/core/*",
@@ -57,7 +59,7 @@ _TRAIN = "from simulation.trial import trial\nfor seed in range(100, 106): trial
 
 
 def plain(text: str) -> str:
-    """A module's source with dataclasses and named tuples written out as plain classes, which mypyc makes fast."""
+    """Return the source with dataclasses and named tuples expanded to plain classes, which mypyc makes fast."""
     tree = ast.parse(text)
     body: list[ast.stmt] = []
     for node in _Plain().visit(tree).body:
@@ -65,12 +67,12 @@ def plain(text: str) -> str:
             _write_out(node)
         body += _constants(node) if isinstance(node, ast.Assign) else [node]
     tree.body = [body[0], *ast.parse(_HEAD).body, *body[1:]]
-    # A ballot of known types would be taken apart, and put together again for every comparison.
+    # mypyc would unbox a ballot with known element types, and box it again for every comparison.
     return ast.unparse(tree).replace("Ballot = tuple[int, str]", "Ballot = tuple[Any, ...]")
 
 
 def _constants(node: ast.Assign) -> list[ast.stmt]:
-    """mypyc looks up what is not Final in the module's dictionary."""
+    """Declare constants as Final. mypyc looks up all other names in the module's dictionary."""
     target = node.targets[0]
     value = node.value
     both = isinstance(target, ast.Tuple) and isinstance(value, ast.Tuple)
@@ -81,9 +83,9 @@ def _constants(node: ast.Assign) -> list[ast.stmt]:
 
 
 def _made_by(value: ast.expr) -> str:
-    """Said, since modules that import each other may ask for the type before mypy has found it."""
-    known = isinstance(value, ast.Call) and isinstance(value.func, ast.Name) and value.func.id[0].isupper()
-    return f"[{ast.unparse(value.func)}]" if known else ""
+    """Return the explicit type for Final. Modules that import each other may need it before mypy infers it."""
+    is_constructor = isinstance(value, ast.Call) and isinstance(value.func, ast.Name) and value.func.id[0].isupper()
+    return f"[{ast.unparse(value.func)}]" if is_constructor else ""
 
 
 class _Plain(ast.NodeTransformer):
@@ -93,7 +95,7 @@ class _Plain(ast.NodeTransformer):
         return node if infinite is None else ast.parse(infinite, mode="eval").body
 
     def visit_Compare(self, node: ast.Compare) -> ast.AST:
-        """mypyc fails at `one in (*some, other)`."""
+        """Rewrite `x in (*some, other)`, which mypyc cannot compile."""
         self.generic_visit(node)
         node.comparators = [
             ast.parse(f"tuple([{ast.unparse(one)[1:-1]}])", mode="eval").body
@@ -146,13 +148,13 @@ def _write_out(node: ast.ClassDef) -> None:
 
 
 def _given(field: ast.AnnAssign) -> dict[str, str]:
-    """The arguments of dataclasses.field, where it has its default from there."""
-    made = isinstance(field.value, ast.Call) and ast.unparse(field.value.func) == "field"
-    return {str(one.arg): ast.unparse(one.value) for one in field.value.keywords} if made else {}
+    """Return the keyword arguments of `dataclasses.field`, if the field is defined with it."""
+    uses_field = isinstance(field.value, ast.Call) and ast.unparse(field.value.func) == "field"
+    return {str(one.arg): ast.unparse(one.value) for one in field.value.keywords} if uses_field else {}
 
 
 def _shown(field: ast.AnnAssign) -> str:
-    """For make_dataclass; what a field's metadata say is looked up there."""
+    """Return the field's entry for `make_dataclass`, through which its metadata are looked up."""
     name = ast.unparse(field.target)
     return f"({name!r}, Any, {ast.unparse(field).partition(' = ')[2]})" if "metadata" in _given(field) else repr(name)
 
@@ -172,7 +174,7 @@ def _kept(field: ast.AnnAssign) -> str:
 
 
 def written(folder: Path) -> list[str]:
-    """Copy the sources there, those of _HOT written out; returns the paths of these."""
+    """Copy the sources to `folder` and rewrite the modules in `_HOT`. Return the paths of those modules."""
     for part in ("lib/sundog", "test/simulation"):
         shutil.copytree(TOP / part, folder / Path(part).name, ignore=shutil.ignore_patterns("__pycache__"))
     hot = sorted(path for name in _HOT for path in folder.glob(f"{name}.py"))
@@ -182,9 +184,11 @@ def written(folder: Path) -> list[str]:
 
 
 def excuse(folder: Path, files: list[str]) -> None:
-    """mypyc compiles nothing that mypy objects to, and the simulation is not written for mypy."""
-    said = subprocess.run([sys.executable, "-m", "mypy", *files], cwd=folder, stdout=subprocess.PIPE, text=True).stdout
-    for name, number in set(re.findall(r"^(\S+):(\d+): error", said, re.MULTILINE)):
+    """Mark each line that mypy rejects as ignored. mypyc needs clean types, and the simulator has none."""
+    output = subprocess.run(
+        [sys.executable, "-m", "mypy", *files], cwd=folder, stdout=subprocess.PIPE, text=True
+    ).stdout
+    for name, number in set(re.findall(r"^(\S+):(\d+): error", output, re.MULTILINE)):
         lines = (folder / name).read_text(encoding="utf-8").split("\n")
         lines[int(number) - 1] += "  # type: ignore"
         (folder / name).write_text("\n".join(lines), encoding="utf-8")
@@ -202,7 +206,7 @@ def main() -> None:
     run.chmod(0o755)
 
     def python(code: str, flags: str = "") -> None:
-        # Floating point as Python has it: nothing is added and multiplied in one.
+        # Disable fused multiply-add, so that floating-point results are the same as Python's.
         env = {**os.environ, "PYTHONPATH": str(folder), "CFLAGS": f"-march=native -ffp-contract=off {flags}"}
         subprocess.run([sys.executable, "-c", code], cwd=folder, env=env, check=True)
 
@@ -211,12 +215,14 @@ def main() -> None:
     python(_TRAIN)
     shutil.rmtree(folder / "build")
     python(_BUILD.format(files=files), f"-fprofile-use={counts} -Wno-missing-profile")
-    marks = []
-    for how in (run, TOP / "test/simulation/run"):
-        said = subprocess.run([how, "--seeds", _SEEDS], stdout=subprocess.PIPE, text=True, check=True).stdout
-        marks.append(said.split("fingerprint ")[1].split()[0])
-    if marks[0] != marks[1]:
-        sys.exit(f"compiled: seeds {_SEEDS} do not do what they do here: fingerprints {' and '.join(marks)}")
+    fingerprints = []
+    for program in (run, TOP / "test/simulation/run"):
+        output = subprocess.run([program, "--seeds", _SEEDS], stdout=subprocess.PIPE, text=True, check=True).stdout
+        fingerprints.append(output.split("fingerprint ")[1].split()[0])
+    if fingerprints[0] != fingerprints[1]:
+        sys.exit(
+            f"compiled: seeds {_SEEDS} behave differently from the source: fingerprints {' and '.join(fingerprints)}"
+        )
 
 
 if __name__ == "__main__":

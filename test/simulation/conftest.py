@@ -1,4 +1,4 @@
-"""What worlds may have in common."""
+"""Fixtures shared by the simulation tests."""
 
 import pytest
 
@@ -7,5 +7,7 @@ from sundog.core.ledger import formats
 
 @pytest.fixture
 def first_release(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its owners stop a group by themselves as soon as SMF gives one of its resources up, and tell the leader later."""
+    """Behave like the first release: an owner stops a group as soon as SMF gives up on one of its resources, and
+    informs the leader afterwards.
+    """
     monkeypatch.setattr(formats, "SHOWN", {})

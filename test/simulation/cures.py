@@ -1,12 +1,16 @@
-"""What is done about ill resources, judged from resources, power and the ledger that holders have.
+"""Checks invariants R1 to R5, about recovery actions, from resources, power and the chosen ledger.
 
-R1  no group is offline for 10 L while a sound host could start it, whatever is ill there (health.py looks for it)
-R2  no group moves more often on account of illness within recovery.window than its `moves` allow; a move does not
-    count if the host had a fault or has booted since, or the configuration has changed
-R3  no resource is restarted more often within its window than its `restarts` allow, by one run of a daemon and SMF;
-    they begin anew after a fault of the host or of a group that it needs
-R4  a group whose stop was held up is online again, and its host is not reset for it
-R5  no host is reset for an ill group that no other could take, nor under a sound one of which that is true
+L is `timing.timeout`. Stable hosts are defined in hardware/health.py.
+
+* R1: No group is offline for 10 L while a stable host could start it, even if it is unhealthy there. This one is
+  checked in hardware/health.py.
+* R2: No group fails over for resource failures more often within `recovery.window` than its `moves` allow. A failover
+  does not count if the host had a fault or has booted since, or if the configuration has changed.
+* R3: One run of a coordinator and SMF together restart no resource more often within its window than its `restarts`
+  allow. The count starts again after a fault of the host or of a required group.
+* R4: A group whose graceful stop was aborted is online again, and its host is not reset for it.
+* R5: No host is reset for an unhealthy group that no other host could take, or while it runs a healthy group that no
+  other host could take.
 """
 
 from typing import TYPE_CHECKING, Union
@@ -22,41 +26,41 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_LEAST = 0.9  # of a window, by the fastest clock
-_CLEARED_S = 30.0  # a `clear` that was asked for may be carried out so much later
-_SOON = 3  # L after which the ledger says that a group runs on
-_LATE = 2  # L after which a leader knows of a host what is to be known
+_LEAST = 0.9  # as a fraction of the window, measured by the fastest clock
+_CLEARED_S = 30.0  # a requested `clear` may take effect this much later
+_SOON = 3  # in L: until the ledger shows that a group is still online
+_LATE = 2  # in L: until a leader knows the state of a host
 
 
 class Cures:
     def __init__(self, world: "World") -> None:
         self.world = world
-        self.cleared_at: dict[str, float] = {}  # group -> when an operator last asked for a `clear`
-        self._moves: dict[str, list[tuple[float, str, int]]] = {}  # when, from where, by which configuration
-        self._excuses: dict[str, int] = {}  # group -> how often its restarts may have begun anew
-        self._excused: dict[tuple[int, str, str], int] = {}  # of these, how many a resource has used
+        self.cleared_at: dict[str, float] = {}  # group -> time of the operator's last `clear`
+        self._moves: dict[str, list[tuple[float, str, int]]] = {}  # time, source node, configuration version
+        self._excuses: dict[str, int] = {}  # group -> how often its restart count may have been reset
+        self._excused: dict[tuple[int, str, str], int] = {}  # how many of those each resource has used
         self._restarts: dict[tuple[int, str, str], list[float]] = {}
-        self._kept: dict[str, tuple[int, float]] = {}  # group -> epoch, and since when it is to be online
+        self._kept: dict[str, tuple[int, float]] = {}  # group -> epoch, and time since which it should be online
 
     def _resources(self, group: str) -> tuple[Resource, ...]:
-        found = self.world.cluster.groups.get(group)
-        return found.resources if found is not None else ()
+        configured = self.world.cluster.groups.get(group)
+        return configured.resources if configured is not None else ()
 
     def _steps(self, group: str) -> list[Steps]:
         return [one.steps for one in self._resources(group)] or [Steps()]
 
     def wanting(self, group: str) -> list[str]:
-        """What of an online group does not run, or would serve if it were restarted."""
+        """Describe each resource of an online group that does not run, or that a restart would make healthy."""
         return [
-            f"{group}.{name} should run on {machine.key}, it is {state if illness is None else 'ill'}"
+            f"{group}.{name} should run on {machine.key}, it is {state if fault is None else 'unhealthy'}"
             for machine in self.world.active_on(group)
             if machine.smf is not None
             for name, state in machine.smf.groups[group].states.items()
-            for illness in [self.world.ills.of(machine.key, group, name)]
-            if state != "on" or (illness is not None and illness.until_restart)
+            for fault in [self.world.ills.of(machine.key, group, name)]
+            if state != "on" or (fault is not None and fault.until_restart)
         ]
 
-    # ---- R2, R5: what the ledger orders
+    # ---- R2, R5: decisions in the ledger
 
     def chosen(self, name: str, old: GroupEntry, new: GroupEntry) -> None:
         if name in self._kept and (new.epoch != self._kept[name][0] or new.state in (ONLINE, OFFLINE)):
@@ -79,11 +83,11 @@ class Cures:
             self._moved(name, new)
 
     def _is_up(self, name: str, entry: GroupEntry) -> bool:
-        """Has nobody but the leader begun to stop it?"""
+        """Return whether the group still serves on its owner, so that only the leader has decided to stop it."""
         return any(
-            one.smf is not None and name in one.smf.groups and one.smf.groups[name].serves
-            for one in self.world.active_on(name)
-            if one.name == entry.owner
+            machine.smf is not None and name in machine.smf.groups and machine.smf.groups[name].serves
+            for machine in self.world.active_on(name)
+            if machine.name == entry.owner
         )
 
     def _moved(self, name: str, entry: GroupEntry) -> None:
@@ -104,14 +108,14 @@ class Cures:
         ]
         moves.append((world.now, owner, version))
         if len(moves) > max(one.moves for one in steps):
-            self.world.invariants.fail("R2", f"{name} moves for the {len(moves)}. time within the window ({entry.why})")
+            self.world.invariants.fail("R2", f"{name} fails over {len(moves)} times within the window ({entry.why})")
 
     def resets(self, machine: "Machine") -> None:
-        """Of a host that is about to be reset."""
+        """Check R4 and R5 for a host that is about to be reset."""
         for name, entry in self.world.invariants.latest.groups.items():
             if name in self._kept and entry.state == STOP_FAILED and entry.is_with(machine.name, machine.boot_id):
                 self.world.invariants.fail(
-                    "R4", f"{machine.key} is reset for {name}, which runs there: its stop was held up"
+                    "R4", f"{machine.key} is reset for {name}, which runs there: its stop was aborted"
                 )
             if (
                 entry.resets
@@ -124,8 +128,8 @@ class Cures:
     def _reset_for(self, group: str, machine: "Machine") -> None:
         others = [one for one in self.world.machines.values() if one is not machine]
         for name, entry in self.world.invariants.latest.held(machine.name, machine.boot_id).items():
-            ills = [self.world.ills.of(machine.key, name, one.name) for one in self._resources(name)]
-            lost = any(one is not None and one.cure == RESET for one in ills)
+            faults = [self.world.ills.of(machine.key, name, one.name) for one in self._resources(name)]
+            lost = any(one is not None and one.cure == RESET for one in faults)
             if (name == group or (entry.state == ONLINE and not lost)) and not any(
                 self._could_take(name, one) for one in others
             ):
@@ -134,7 +138,10 @@ class Cures:
                 )
 
     def _could_take(self, name: str, machine: "Machine") -> bool:
-        """Or could, so lately that a leader need not know better; which host is barred it may never learn."""
+        """Return whether the host can take the group, or could so recently that a leader need not know better.
+
+        A leader may never learn that a host is fenced from its disks.
+        """
         group = self.world.cluster.groups.get(name)
         late_s = _LATE * self.world.cluster.timing.timeout_s
         return (
@@ -152,17 +159,17 @@ class Cures:
     # ---- R3
 
     def excuse(self, group: str) -> None:
-        """Something outside the group has failed, and will end at some time."""
+        """Allow the group's restart count to be reset once, because something outside the group has failed."""
         self._excuses[group] = self._excuses.get(group, 0) + 1
 
     def reconfigured(self, machine: "Machine", old: Cluster, new: Cluster) -> None:
-        """A resource that a configuration replaces is another one, with all its restarts."""
+        """Forget the restarts of resources that a new configuration replaces."""
         for group in old.groups.keys() & new.groups.keys():
             for resource in affected(old, new, group):
                 self._restarts.pop((machine.run, group, resource), None)
 
     def restarted(self, machine: "Machine", order: Union[Restart, AnswerRestart]) -> None:
-        at = machine.run, order.group, order.resource
+        key = machine.run, order.group, order.resource
         steps = (
             next(
                 (one.steps for one in machine.smf.groups[order.group].resources if one.name == order.resource), Steps()
@@ -171,39 +178,39 @@ class Cures:
             else Steps()
         )
         since = self.world.now - _LEAST * steps.restart_window_s
-        restarts = self._restarts[at] = [one for one in self._restarts.get(at, ()) if one > since] + [self.world.now]
-        if len(restarts) > steps.restarts and self._excused.get(at, 0) < self._excuses.get(order.group, 0):
-            self._excused[at] = self._excused.get(at, 0) + 1
+        restarts = self._restarts[key] = [one for one in self._restarts.get(key, ()) if one > since] + [self.world.now]
+        if len(restarts) > steps.restarts and self._excused.get(key, 0) < self._excuses.get(order.group, 0):
+            self._excused[key] = self._excused.get(key, 0) + 1
             del restarts[:-1]
         if len(restarts) > steps.restarts:
             self.world.invariants.fail(
                 "R3",
-                f"{order.group}.{order.resource} is restarted on {machine.key} for the "
-                f"{len(restarts)}. time within {steps.restart_window_s:g} s",
+                f"{order.group}.{order.resource} is restarted on {machine.key} "
+                f"{len(restarts)} times within {steps.restart_window_s:g} s",
             )
 
     # ---- R4
 
     def kept(self, group: str, epoch: int) -> None:
-        """Its stop was held up, and all of it runs."""
+        """Record that the group's graceful stop was aborted, and that all its resources run."""
         self._kept.setdefault(group, (epoch, self.world.now))
 
     def stops(self, group: str) -> None:
-        """At any price."""
+        """Record that the group is being stopped by force."""
         self._kept.pop(group, None)
 
-    def look(self, sound: set[str]) -> None:
+    def look(self, stable: set[str]) -> None:
         soon_s = _SOON * self.world.cluster.timing.timeout_s
         for name, (epoch, since) in list(self._kept.items()):
             entry = self.world.entry(name)
-            if entry.owner not in sound:
+            if entry.owner not in stable:
                 self._kept[name] = epoch, self.world.now
             elif self.world.now > since + soon_s:
                 self.world.invariants.fail(
-                    "R4", f"the stop of {name} on {entry.owner} was held up, and it is {entry.state} ({entry.why})"
+                    "R4", f"the stop of {name} on {entry.owner} was aborted, and it is {entry.state} ({entry.why})"
                 )
 
 
 def _failed_online(entry: GroupEntry) -> int:
-    """How often it has failed where it is, the last time when it was online."""
-    return next((one.count for one in entry.failures if one.node == entry.owner and one.ran), 0)
+    """Return how often the group has failed on its owner, if the last failure happened while it was online."""
+    return next((failure.count for failure in entry.failures if failure.node == entry.owner and failure.ran), 0)

@@ -1,10 +1,12 @@
-"""Forced quorums, judged from the outside: each begins a generation of the ledger with a chain of versions of its own.
+"""Simulates forced quorums, and checks invariants F1 and F2.
 
-F1  a node starts no group and fences nobody by the ledger of a generation that has been superseded
-F2  a generation begins with what the best informed survivor knew, and keeps what operators have set there
+Each forced quorum begins a new generation of the ledger, with its own chain of versions.
 
-A node that no frame of the later generation has reached cannot know of it. Nothing protects from that, so in a storm
-the operator switches such a host off before it acts (`watched`), as docs/disaster-recovery.md demands.
+* F1: A node does not start a group or fence a node on the basis of a superseded generation.
+* F2: A generation begins with the ledger of the best-informed survivor, and keeps the operators' settings.
+
+A node cannot know of a later generation until one of its frames arrives, and nothing protects against that. In a storm,
+the simulated operator therefore powers such a host off before it acts, as docs/disaster-recovery.md requires.
 """
 
 from typing import TYPE_CHECKING, Optional, Sequence
@@ -21,7 +23,7 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.invariants import Invariants
 
-_EPOCH_S = 1_800_000_000  # the time of day at which a world begins
+_EPOCH_S = 1_800_000_000  # the wall-clock time at which a simulation begins
 
 
 class Generations:
@@ -29,7 +31,7 @@ class Generations:
         self.invariants = invariants
         self.world = invariants.world
         self.chains: dict[int, Ballots] = {0: invariants.ballots}
-        self.told: dict[str, int] = {}  # machine -> the latest generation that a frame has shown it
+        self.told: dict[str, int] = {}  # machine -> the latest generation that it has seen in a frame
         self.watched = False
 
     def of_ballot(self, ballot: Ballot) -> Ballots:
@@ -41,7 +43,7 @@ class Generations:
     # ---- the command
 
     def reachable(self, at: str) -> list["Machine"]:
-        """The hosts whose coordinators answer a request from there."""
+        """Return the hosts whose coordinators answer a request from host `at`."""
         wire = self.world.wire
         nodes = self.world.known_cluster(self.world.machines[at]).nodes
         return [
@@ -53,10 +55,10 @@ class Generations:
         ]
 
     def force(self, at: str) -> Optional[forcing.Objection]:
-        """`sundog quorum force --yes` on that host; why it is refused, or None."""
+        """Run `sundog quorum force --yes` on host `at`. Return the reason for a refusal, or None."""
         machine = self.world.machines[at]
         machines = self.reachable(at)
-        survivors = [one.node.survivor(one.clock.read()) for one in machines]
+        survivors = [survivor.node.survivor(survivor.clock.read()) for survivor in machines]
         objection = forcing.objection(machine.node.cluster, survivors)
         if objection is None:
             now_us = int((_EPOCH_S + self.world.now) * 1_000_000)
@@ -78,10 +80,12 @@ class Generations:
         configured = {thing for group in self.world.cluster.groups.values() for thing in group.holds}
         for name, pool in self.world.pools.items():
             if f"pool {name}" not in configured:
-                pool.export()  # by the operator: no group of the survivors inherits the right to force it
+                pool.export()  # by the operator: no surviving group inherits the right to force the import
 
     def _keeps(self, new: Ledger, known: Ledger) -> None:
-        """F2. A ledger that was only accepted may be one step further, and differ by that."""
+        """Check F2. A ledger that was accepted but not chosen may be one version ahead, and may differ for
+        that reason.
+        """
 
         def set_by_operators(ledger: Ledger) -> object:
             return (
@@ -97,10 +101,10 @@ class Generations:
             and not self._skips_a_generation(new, known)
             and set_by_operators(new) != set_by_operators(known)
         ):
-            self.invariants.fail("F2", "the forced ledger has lost what operators had set")
+            self.invariants.fail("F2", "the forced ledger has lost the operators' settings")
 
     def _skips_a_generation(self, new: Ledger, known: Ledger) -> bool:
-        """May it go on from a later generation than any survivor has entered?"""
+        """Return whether `new` may continue from a later generation than any survivor has entered."""
         return any(known.generation < generation < new.generation for generation in self.chains)
 
     # ---- F1
@@ -108,12 +112,12 @@ class Generations:
     def heard(self, machine: "Machine", body: Body) -> None:
         self.told[machine.key] = max(self.told.get(machine.key, 0), generation_of(body) or 0)
 
-    def may_act(self, machine: "Machine", what: str) -> bool:
-        """Before a host starts a group or fences another. False: the operator has switched it off."""
+    def may_act(self, machine: "Machine", action: str) -> bool:
+        """Check F1 before a host starts a group or fences a node. Return False if the operator powers the host off."""
         if not self.is_stale(machine):
             return True
         if not self.watched or self.told.get(machine.key, 0) > machine.stored.ledger.generation:
-            self.invariants.fail("F1", f"{machine.key} {what} by a ledger from before quorum was forced")
+            self.invariants.fail("F1", f"{machine.key} {action} by a ledger from before quorum was forced")
             return True
         machine.power_off("switched off by an operator: it does not hear the survivors")
         self.world.timeline.at(self.world.now + self.world.boot_s(), machine.power_on)

@@ -1,8 +1,10 @@
-"""Looks for anything that breaks a core, as a program of its own: storms of every profile in turn, and the scenarios.
+"""Searches for a storm, scenario or test that fails with the core on PYTHONPATH.
 
-Run by `mutants` with a changed core on PYTHONPATH; `python -m simulation.hunt SECONDS [FIRST]`, FIRST being the storm,
-scenario or test that found it last time, or the tests to begin with. Prints one line of JSON: what broke, where, and
-after how many seconds of CPU; `rule` null: nothing did.
+usage: python -m simulation.hunt SECONDS [FIRST]
+
+mutants.py runs this program against a mutated core. FIRST is the storm, scenario or test that failed last time, or the
+test file to begin with. The output is one line of JSON with the violated rule, the place, and the CPU seconds used.
+`rule` is null if nothing failed.
 """
 
 import json
@@ -34,7 +36,7 @@ _PROFILES = (
 )
 _STORM_S = 60.0
 _STORMS_FIRST = 10
-#: Tests of a world with the core in it; not those of the judges, and no storms.
+#: Test files that exercise the core, without those that test the invariant checkers.
 _TESTS = (
     "scenarios",
     "leaving",
@@ -65,7 +67,7 @@ Found = tuple[Optional[str], str]  # rule, where
 
 
 def rule_of(error: BaseException) -> str:
-    """What broke, in a word."""
+    """Return the name of the violated invariant, or "scenario" for a plain assertion."""
     return error.rule if isinstance(error, Broken) else "scenario"
 
 
@@ -91,7 +93,7 @@ def directed(only: str = "") -> Iterator[Found]:
 
 
 class Watch:
-    """A plugin of pytest: keeps the first failure, stops when the CPU is spent. `only`: one test, by its name."""
+    """A pytest plugin that keeps the first failure, and stops at the CPU limit. `only` selects one test by name."""
 
     def __init__(self, cpu_s: float, only: str = "") -> None:
         self.cpu_s = cpu_s
@@ -100,14 +102,14 @@ class Watch:
 
     def pytest_collection_modifyitems(self, items: list[Any]) -> None:
         items[:] = [
-            one
-            for one in items
-            if (not self.only or one.name == self.only) and not any(part in one.name for part in _NOT)
+            item
+            for item in items
+            if (not self.only or item.name == self.only) and not any(part in item.name for part in _NOT)
         ]
 
     def pytest_runtest_logfinish(self) -> None:
         if time.process_time() > self.cpu_s:
-            raise pytest.exit.Exception("the CPU is spent", 0)
+            raise pytest.exit.Exception("CPU limit reached", 0)
 
     def pytest_exception_interact(self, node: Any, call: Any) -> None:
         if self.found[0] is None:
@@ -115,9 +117,9 @@ class Watch:
 
 
 def tests(cpu_s: float, only: str = "", of: Sequence[str] = _TESTS) -> Found:
-    """The tests in pytest, which knows their fixtures and parameters; the path stays as it is."""
+    """Run the tests through pytest, which supplies fixtures and parameters, without changing `sys.path`."""
     here = Path(__file__).parent
-    watch = Watch(cpu_s, only)
+    plugin = Watch(cpu_s, only)
     quiet = ["-p", "no:cacheprovider", "-p", "no:terminal"]
     pytest.main(
         [
@@ -129,13 +131,15 @@ def tests(cpu_s: float, only: str = "", of: Sequence[str] = _TESTS) -> Found:
             "--import-mode=importlib",
             *(str(next(here.glob(f"*/test_{name}.py"))) for name in of),
         ],
-        plugins=[watch],
+        plugins=[plugin],
     )
-    return watch.found
+    return plugin.found
 
 
 def tries(cpu_s: float, first: str) -> Iterator[Found]:
-    """What found it last time, or the tests most likely to; some storms, each scenario, then storms without end."""
+    """Yield the result of each attempt: `first`, a few storms, the scenarios, the tests, and then storms
+    indefinitely.
+    """
     profile, _, seed = first.partition(" seed ")
     if seed:
         yield storm(int(seed) * len(_PROFILES) + _PROFILES.index(profile))
@@ -155,7 +159,7 @@ def hunt(cpu_s: float, first: str = "") -> dict[str, object]:
     for rule, where in tries(cpu_s, first):
         if rule is not None or time.process_time() > cpu_s:
             return {"rule": rule, "where": where, "cpu_s": time.process_time()}
-    raise AssertionError("storms have no end")
+    raise AssertionError("unreachable: the storms never run out")
 
 
 if __name__ == "__main__":

@@ -1,22 +1,27 @@
-"""What must hold in every world after every step. Judged from the outside: from disks, power, clocks and resources.
+"""Checks the safety invariants after every step, from disks, power, clocks and resources.
 
-I1  no group is active on two machines that can write
-I2  no group is active without a deadline in failfast, unless detached; no deadline is later than the lease allows
-I3  the ledger never forks, never goes back on a node, and nobody takes for chosen what no majority holds
-I4  epochs grow with every activation and are never shared
-I5  nothing starts without a permit that the newest ledger bears out; -f only when the previous importer cannot write
-I6  the ledger moves along LEGAL only, and takes a group from nobody who can still write
-I7  no two nodes lead at once
-I8  no lease is granted to a node where something is active that the ledger does not assign to it
-I9  a host that was paused with its clock past its lease starts nothing, and is gone or has a new lease within L
-I10 where the fence is required, no group is taken from a boot that is not known to be over: off by its device, off by
-    an operator's word, or followed by a later boot of the same host
-I11 a new leader waits for every lease that an earlier one can have granted
-I12 a node gives its ledger up for another only when nothing is active there
-D1  no pool is imported from a stale half of a mirror without consent (hardware/mirrors.py)
-M1  what is suspended neither starts nor is sent elsewhere, and nothing starts on a drained node,
-    except a group that returns to a partner whose stop was given up there
-H1, about the health that is reported, is in truthful.py. F1 and F2, about forced quorums, are in generations.py.
+L is `timing.timeout`.
+
+* I1: No group is active on two machines that can write.
+* I2: No group is active without a failfast deadline, unless its node is detached. No deadline is later than the lease
+  allows.
+* I3: The ledger never diverges and never goes back on a node. No node considers a ledger chosen that no majority has.
+* I4: Epochs grow with every activation, and are never shared.
+* I5: Nothing starts without a permit that agrees with the newest ledger. An import is forced only if the previous
+  importer cannot write.
+* I6: The ledger makes only `LEGAL` transitions, and takes no group from a host that can still write.
+* I7: No two nodes lead at the same time.
+* I8: No lease is granted to a node with an active group that the ledger does not assign to it.
+* I9: A host that was paused with its clock past its lease starts nothing, and is down or has a new lease within L.
+* I10: Where fencing is required, a group is taken only from a boot that is known to have ended: its fence device or an
+  operator has confirmed that, or the same host has booted again.
+* I11: A new leader waits for every lease that an earlier leader may have granted.
+* I12: A node discards its ledger for another one only while nothing is active on it.
+* D1: No pool is imported from a stale half of a mirror without consent (hardware/mirrors.py).
+* M1: A suspended group neither starts nor moves. Nothing starts on a drained node, except a group that returns to an
+  affinity partner whose stop was aborted there.
+
+H1, about the reported health, is in truthful.py. F1 and F2, about forced quorums, are in generations.py.
 """
 
 from typing import TYPE_CHECKING, Iterable, Optional, Sequence
@@ -41,15 +46,15 @@ if TYPE_CHECKING:
     from simulation.world import World
 
 NEVER = float("-inf")
-_AGE_DRIFT = 0.11  # two clocks, 5 % off each
-#: What two nodes with a ping arbiter give up: their ledger may fork, and is judged by what it leads to alone.
+_AGE_DRIFT = 0.11  # two clocks, each wrong by 5 %
+#: Invariants that two nodes with ping targets give up. Their ledger may diverge, so only its consequences are checked.
 WEAK = frozenset({"I3", "I4", "I5 permit", "I6", "I7", "I8", "I10", "I11", "M1", "S1"})
 
 
 class Broken(AssertionError):
-    """An invariant does not hold. The text says which, when and what led there.
+    """An invariant does not hold. The message names it, and gives the time and the preceding events.
 
-    `script`, `at` (virtual seconds) and `lanes` are there when a trial broke.
+    `script`, `at` (virtual seconds) and `lanes` are set if the violation happened in a random run.
     """
 
     script: Optional[Script] = None
@@ -58,7 +63,7 @@ class Broken(AssertionError):
 
     @property
     def rule(self) -> str:
-        """What broke: I1 to I12, L1, L2, R1 to R7, or a word."""
+        """The name of the invariant, such as I1, L2 or R7, or a word such as "liveness" or "crash"."""
         return str(self).partition(":")[0]
 
 
@@ -67,14 +72,16 @@ class Invariants:
         self.world = world
         self.ballots = Ballots(holders, self._chosen, self._remembers, self._binds)
         self.generations = Generations(self)
-        self.epochs: dict[str, tuple[int, str]] = {}  # group -> highest epoch activated, and by which boot
-        self._past: set[str] = set()  # boots that another one has replaced in the ledger
-        self._shown: dict[str, Ledger] = {}  # machine -> the ledger it showed last
-        self._led_until: dict[str, float] = {}  # machine -> until when it led, by its own clock
-        self._lease_bound: dict[str, float] = {}  # machine -> what its grants allow, by its own clock
+        self.epochs: dict[str, tuple[int, str]] = {}  # group -> highest activated epoch, and the boot that activated it
+        self._past: set[str] = set()  # boots that a later boot has replaced in the ledger
+        self._shown: dict[str, Ledger] = {}  # machine -> its ledger after the last step
+        self._led_until: dict[str, float] = {}  # machine -> end of its leadership, by its own clock
+        self._lease_bound: dict[str, float] = {}  # machine -> latest lease end that its grants allow, by its own clock
         self._acknowledged_at: dict[str, float] = {}  # node -> its newest probe that a majority acknowledged
         self._led_stale: set[str] = set()  # nodes that last led a superseded generation
-        self.waived = frozenset() if world.pings is None else WEAK if world.pings.honest else WEAK | {"I1", "I5"}
+        self.waived: frozenset[str] = frozenset()
+        if world.pings is not None:
+            self.waived = WEAK if world.pings.honest else WEAK | {"I1", "I5"}
 
     def fail(self, rule: str, text: str) -> None:
         if rule in self.waived:
@@ -86,7 +93,7 @@ class Invariants:
         return self.ballots.latest
 
     def begin_generation(self, first: Ledger) -> Ballots:
-        """Quorum is forced: from now on the chain that begins with this ledger counts."""
+        """Switch to the chain that begins with `first`, after a forced quorum."""
         before = self.latest
         self.ballots.supersede()
         self.ballots = Ballots((), self._chosen, self._remembers, self._binds, first)
@@ -101,7 +108,7 @@ class Invariants:
     def resource_started(self, machine: "Machine", group: str, permit: Permit) -> None:
         self.world.note(machine.key, f"starts {group}.{permit.epoch}" + (" by force" if permit.force else ""))
         if machine.misled:
-            return  # nothing can tell it: an assumption of docs/safety.md. Others are judged on
+            return  # The host cannot detect its pause, which docs/safety.md excludes. The others are still checked.
         for other in self.world.active_on(group):
             if other is not machine and other.can_write:
                 self.fail("I1", f"{group} starts on {machine.key} while it is active on {other.key}")
@@ -113,33 +120,33 @@ class Invariants:
             self.fail("I2", f"{group} starts on {machine.key} without a deadline in failfast")
 
     def _is_nobody_elses(self, machine: "Machine") -> None:
-        """The same pool or address in two groups is as bad as one group twice."""
+        """Check I1 across groups: the same pool or address in two groups is as dangerous as one group on two hosts."""
         assert machine.smf is not None
         held = machine.smf.holds
         for other in self.world.machines.values():
             if other is not machine and other.can_write and other.smf is not None:
-                for thing, group in other.smf.holds.items():
-                    if thing in held:
+                for identity, group in other.smf.holds.items():
+                    if identity in held:
                         self.fail(
                             "I1",
-                            f"{thing} starts on {machine.key} with {held[thing]} while it is active on "
+                            f"{identity} starts on {machine.key} with {held[identity]} while it is active on "
                             f"{other.key} with {group}",
                         )
 
     def _permit_is_right(self, machine: "Machine", group: str, permit: Permit) -> None:
         entry = self.latest.groups.get(group, GroupEntry())
-        right = (
+        is_valid = (
             permit.group == group
             and permit.node == machine.name == entry.owner
             and permit.epoch == entry.epoch
             and entry.boot_id == machine.boot_id
             and entry.state != OFFLINE
         )
-        if not right:
+        if not is_valid:
             self.fail("I5 permit", f"{machine.key} has {permit}, but the ledger says {entry}")
 
     def went_on(self, machine: "Machine", woke_at: float) -> None:
-        """L after a host that was paused past its lease has gone on; after another pause it is asked anew."""
+        """Check I9, one timeout after a host resumed from a pause past its lease. A later pause has its own check."""
         if machine.woke_at == woke_at and machine.estranged and machine.smf is not None and machine.smf.active:
             self.fail("I9", f"{machine.smf.active} is active on {machine.key} L after its pause, without a new lease")
 
@@ -161,31 +168,46 @@ class Invariants:
             self.fail("I2", f"{machine.key} sets its deadline {machine.deadline - bound:.3f} s beyond its lease")
 
     def granted(self, machine: "Machine", leader: str, grant: frames.Grant) -> None:
-        """A grant has reached a machine: from when its heartbeat left, and never longer than L - guard (rule 3)."""
-        # One that answers no heartbeat of this run, as to a boot before, is no lease; nor is one for a beat of the very
-        # instant of a pause, which may be from before it (rule 12).
-        answers = machine.node is not None and machine.node._following._beats.get(grant.seq) == grant.sent_at
-        for group in machine.smf.active if machine.smf and answers and grant.sent_at > machine.woke_at else []:
+        """Check a grant that has reached a machine.
+
+        A lease lasts at most L - guard from the heartbeat's send time (rule 3).
+        """
+        # A grant is no lease unless it answers a heartbeat of this coordinator run. Neither is a grant for a heartbeat
+        # sent at the very instant of a pause, which may predate the pause (rule 12).
+        is_reply = machine.node is not None and machine.node._following._beats.get(grant.seq) == grant.sent_at
+        for group in machine.smf.active if machine.smf and is_reply and grant.sent_at > machine.woke_at else []:
             entry = self.latest.groups.get(group, GroupEntry())
             if (entry.owner, entry.boot_id) != (machine.name, machine.boot_id) or entry.state == OFFLINE:
-                self.fail("I8", f"{leader} grants {machine.key} a lease while {group} is active there without right")
+                self.fail(
+                    "I8", f"{leader} grants {machine.key} a lease while {group} is active there but not assigned to it"
+                )
         timing = Timing(grant.lease_s) if grant.lease_s else machine.timing
         until = grant.sent_at + timing.timeout_s - timing.guard_s
         acknowledged_at = self._acknowledged_at.get(leader, NEVER)
-        # An instant from before a pause with the clock has no true time any more.
-        by = self.world.machines.get(leader, machine)
-        known = answers and grant.sent_at > machine.woke_at and by.clock.read() > by.woke_at + timing.timeout_s
-        # One that ran out on its way, as to a host that was frozen, is no lease; its leader may have died since.
-        if known and machine.clock.read() < until and machine.clock.true(until) > acknowledged_at + timing.timeout_s:
+        # A clock reading from before a pause cannot be converted to true time.
+        grantor = self.world.machines.get(leader, machine)
+        is_comparable = (
+            is_reply and grant.sent_at > machine.woke_at and grantor.clock.read() > grantor.woke_at + timing.timeout_s
+        )
+        # A grant that expired in transit, for example to a frozen host, is no lease, and its leader may have died
+        # since.
+        if (
+            is_comparable
+            and machine.clock.read() < until
+            and machine.clock.true(until) > acknowledged_at + timing.timeout_s
+        ):
             self.fail("I2", f"{leader} grants {machine.key} a lease beyond what its own last acknowledged probe allows")
-        if answers:
+        if is_reply:
             self._leased(machine, until)
 
     def _leased(self, machine: "Machine", until: float) -> None:
         self._lease_bound[machine.key] = max(self._lease_bound.get(machine.key, until), until)
 
     def _is_detached(self, machine: "Machine") -> bool:
-        """By any chosen ledger that it knows: its groups may have been freed since, and I6 judges that."""
+        """Return whether the node is detached in its own ledger.
+
+        Its groups may have been released since; I6 checks that.
+        """
         return machine.node is not None and machine.node.ledger.is_detached(machine.name, machine.boot_id)
 
     # ---- I3, I6: the ledger
@@ -196,7 +218,7 @@ class Invariants:
         if machine.stored.ledger.generation > before.ledger.generation:
             if machine.stored.ledger.forced.survivors.get(machine.name) == machine.incarnation:
                 machine.distrusted = ""
-            return  # it has dropped its blocks, and acknowledged nothing in this generation yet
+            return  # The node has dropped its blocks, and has acknowledged nothing in this generation yet.
         if machine.distrusted:
             self.fail("I3", f"{machine.key} votes with a vote file that is older than what it acknowledged")
         chain = self.generations.chains[machine.stored.ledger.generation]
@@ -210,14 +232,14 @@ class Invariants:
         self._guard(lambda: self.generations.of_ballot(block.bal).read_back(disk.name, disk.life, block, blocks))
 
     def forgot(self, machine: "Machine") -> None:
-        """What the machine had learned is gone with its vote file."""
+        """Forget which ledger and generation the machine had seen, because its vote file is gone."""
         self._shown.pop(machine.key, None)
         self.generations.told.pop(machine.key, None)
 
     def gives_up(self, machine: "Machine") -> None:
-        """I12, when a daemon is about to set its vote file aside."""
+        """Check I12 when a coordinator is about to discard its vote file."""
         if machine.smf is not None and machine.smf.active:
-            self.fail("I12", f"{machine.key} gives its ledger up while {machine.smf.active} is active there")
+            self.fail("I12", f"{machine.key} discards its ledger while {machine.smf.active} is active there")
 
     def _remembers(self, holder: str, life: str) -> bool:
         if holder in self.world.partitions:
@@ -229,49 +251,51 @@ class Invariants:
         if self.world.health is not None:
             self.world.health.sound(writer)
 
-    def _guard(self, judge) -> None:  # type: ignore[no-untyped-def]
+    def _guard(self, check) -> None:  # type: ignore[no-untyped-def]
         try:
-            judge()
-        except Forked as fork:
-            self.fail("I3", str(fork))
+            check()
+        except Forked as error:
+            self.fail("I3", str(error))
 
     def daemon_started(self, machine: "Machine") -> None:
         self._lease_bound.pop(machine.key, None)
         self._led_until.pop(machine.key, None)
 
     def stepped(self, machine: "Machine", now: float) -> None:
-        """After every step of a node: what it shows must be what the holders have chosen."""
+        """Check after each step that the node's ledger is a chosen one, and that a new leader is entitled to lead."""
         node = machine.node
         assert node is not None
         ledger = node.ledger
-        shown = self._shown.get(machine.key)
-        if ledger is not shown:
+        previous = self._shown.get(machine.key)
+        if ledger is not previous:
             self._shown[machine.key] = ledger
             chain = self.generations.chains[ledger.generation]
             if self.world.pings is not None and node.leader == machine.name:
                 chain.follow(ledger)
-            if shown is not None and (ledger.generation, ledger.version) < (shown.generation, shown.version):
-                self.fail("I3", f"{machine.key} goes back from version {shown.version} to {ledger.version}")
-            objection = chain.objection(ledger)
-            if objection:
-                self.fail("I3", f"{machine.key} takes for chosen: {objection}")
+            if previous is not None and (ledger.generation, ledger.version) < (previous.generation, previous.version):
+                self.fail("I3", f"{machine.key} goes back from version {previous.version} to {ledger.version}")
+            reason = chain.objection(ledger)
+            if reason:
+                self.fail("I3", f"{machine.key} wrongly considers its ledger chosen: {reason}")
         until = node.leads_until
-        known = self._led_until.get(machine.key, NEVER)
-        if until != known:
+        led_until = self._led_until.get(machine.key, NEVER)
+        if until != led_until:
             if until > now:
                 self._led_until[machine.key] = until
-            if known <= now < until and not self.generations.is_stale(machine):
+            if led_until <= now < until and not self.generations.is_stale(machine):
                 self._one_leader(machine)
                 self._waits_for_others(machine, node)
 
     def probed(self, machine: "Machine", now: float, until: float) -> None:
-        """Before what a step asks for is carried out: it may grant leases by a new acknowledgement."""
+        """Record a leader's newest acknowledgement before the step's effects run, because they may grant leases based
+        on it.
+        """
         node = machine.node
         if until <= now or node is None:
             return
         if until > now + Timing(node.voting.writer.own.timeout_s).authority_s + 1e-6:
-            self.fail("I11", f"{machine.key} means to lead for {until - now:.3f} s, longer than holders wait for it")
-        # A leader's own lease is by its last probe that a majority acknowledged, and outlasts its leadership.
+            self.fail("I11", f"{machine.key} intends to lead for {until - now:.3f} s, longer than voters wait for it")
+        # A leader's own lease counts from its last probe that a majority acknowledged, and outlasts its leadership.
         probed_at = node.voting.acknowledged_at
         timing = Timing(node.ledger.lease_s(node.cluster.timing))
         self._leased(machine, probed_at + timing.timeout_s - timing.guard_s)
@@ -282,15 +306,18 @@ class Invariants:
             )
 
     def _one_leader(self, machine: "Machine") -> None:
-        """I7, when a node begins to lead. A pause with the clock that is shorter than the guard is left to it.
+        """Check I7 when a node begins to lead. The guard covers a pause of the clock that is shorter than the guard.
 
-        One that cannot see a longer pause yet may lead by answers from before it: no majority takes its writes.
+        A node that cannot detect a longer pause yet may lead on the basis of old replies, but no majority accepts its
+        writes.
         """
         if machine.unaware:
             return
         for other in self.world.machines.values():
             paused = other.clock.read() < other.woke_at + other.pace.timeout_s
-            slack = float("inf") if other.unaware else machine.pace.guard_s if paused else 0.0
+            slack = machine.pace.guard_s if paused else 0.0
+            if other.unaware:
+                slack = float("inf")
             if (
                 other is not machine
                 and other.node is not None
@@ -302,12 +329,12 @@ class Invariants:
                 self.fail("I7", f"{machine.key} begins to lead while {other.key} leads")
 
     def _waits_for_others(self, machine: "Machine", node: Node) -> None:
-        """I11: what a new leader counts other leaders' leases from is no earlier than their last acknowledged probe."""
+        """Check I11: a new leader counts other leaders' leases from no earlier than their last acknowledged probe."""
         if node.voting.led_at <= machine.woke_at:
             return
         counts_from = machine.clock.true(node.voting.led_at)
         for name, probed_at in self._acknowledged_at.items():
-            # A holder measures the age by its own clock: what that is off, the wait that follows is off the other way.
+            # A voter measures the age with its own clock. The wait that follows has the opposite error.
             slack = max(machine.pace.guard_s, _AGE_DRIFT * (self.world.now - probed_at))
             if name != machine.name and probed_at > counts_from + slack and name not in self._led_stale:
                 self.fail(
@@ -334,8 +361,8 @@ class Invariants:
                 self.world.cures.chosen(name, old, entry)
         self._maintained(before, after)
         self.world.strays.judge(before, after)
-        for wrong in rules.wrong_starts(self.world.cluster, before, after):
-            self.fail("P1", wrong)
+        for violation in rules.wrong_starts(self.world.cluster, before, after):
+            self.fail("P1", violation)
         for node, member in before.members.items():
             later = after.members.get(node, member)
             if later.boot_id != member.boot_id:
@@ -356,7 +383,7 @@ class Invariants:
         )
 
     def _maintained(self, before: Ledger, after: Ledger) -> None:
-        """M1."""
+        """Check M1."""
         for name, entry in after.groups.items() if before.upkeep else ():
             old = before.groups.get(name, GroupEntry())
             starts = entry.epoch != old.epoch
@@ -366,25 +393,25 @@ class Invariants:
                 and not self._rejoins(name, entry, after)
             ):
                 self.fail("M1", f"{name} starts on {entry.owner}, which is drained")
-            why = held(before.upkeep, name)
-            if why is None or held(after.upkeep, name) is None:
+            suspension = held(before.upkeep, name)
+            if suspension is None or held(after.upkeep, name) is None:
                 continue
             if starts or (entry.state == STOPPING and old.state == ONLINE and entry.target):
                 self.fail("M1", f"{name} goes to {entry.target or entry.owner} ({entry.why}), though it is suspended")
 
     def _legal(self, name: str, old: GroupEntry, new: GroupEntry) -> None:
-        wrong: Optional[str] = None
+        violation: Optional[str] = None
         if new.epoch == old.epoch:
             if not _reaches(old.state, new.state, starting=False):
-                wrong = f"{old.state} -> {new.state} in one epoch"
+                violation = f"{old.state} -> {new.state} in one epoch"
             elif old.owner != new.owner and old.state != OFFLINE:
-                wrong = f"owner {old.owner} -> {new.owner} in one epoch"
+                violation = f"owner {old.owner} -> {new.owner} in one epoch"
         elif new.epoch != old.epoch + 1:
-            wrong = f"epoch {old.epoch} -> {new.epoch}"
+            violation = f"epoch {old.epoch} -> {new.epoch}"
         elif not (_reaches(old.state, OFFLINE, starting=False) and _reaches(STARTING, new.state, starting=False)):
-            wrong = f"{old.state} -> {new.state} with a new epoch"
-        if wrong:
-            self.fail("I6", f"group {name}: {wrong}")
+            violation = f"{old.state} -> {new.state} with a new epoch"
+        if violation:
+            self.fail("I6", f"group {name}: {violation}")
 
     def _freed(self, name: str, old: GroupEntry, new: GroupEntry) -> None:
         if old.state == OFFLINE or (new.epoch == old.epoch and new.state != OFFLINE):
@@ -394,7 +421,7 @@ class Invariants:
                 self.fail("I6", f"the ledger takes {name} from {machine.key} ({new.why}), where it is still active")
 
     def _confirmed(self, name: str, old: GroupEntry, new: GroupEntry, after: Ledger) -> None:
-        """I10. Only of what is taken by force: an orderly stop has its owner's word."""
+        """Check I10 for a group that is taken by force. An orderly stop is confirmed by the owner itself."""
         cluster = self.world.cluster
         owner = old.owner
         forced = new.force and not old.force and old.state != OFFLINE and new.holds == old.holds
@@ -402,7 +429,7 @@ class Invariants:
             return
         device = self.world.devices[owner]
         member = after.members[owner]
-        # Another boot of the same host is a member, or that host has booted since and stops what came up with it.
+        # Another boot of the same host is a member, or the host has booted since and stops whatever came up with it.
         followed = (member.boot_id != old.boot_id and member.hostid == device.machine.hostid) or int(
             old.boot_id.rpartition(".")[2]
         ) < device.machine.ran_in
@@ -414,17 +441,17 @@ class Invariants:
     def activated(self, machine: "Machine", effect: effects.Activate) -> None:
         epoch = effect.permit.epoch
         boot = machine.boot_id
-        known, by = self.epochs.get(effect.group, (0, ""))
+        highest, activated_by = self.epochs.get(effect.group, (0, ""))
         self.world.note(machine.key, f"activate {effect.group}.{epoch}: {effect.permit.why}")
-        if epoch < known or (epoch == known and by != boot):
-            self.fail("I4", f"{boot} activates {effect.group} with epoch {epoch}; {by} had {known}")
+        if epoch < highest or (epoch == highest and activated_by != boot):
+            self.fail("I4", f"{boot} activates {effect.group} with epoch {epoch}; {activated_by} had {highest}")
         self.epochs[effect.group] = (epoch, boot)
 
-    # ---- at the end of a healed world
+    # ---- after all faults have ended
 
     def online_once(self) -> list[str]:
-        """What is not as the operator wants it: sentences, none when all is well."""
-        wrong = []
+        """Describe each group that is not in its wanted state. The list is empty if all is well."""
+        problems = []
         for name in self.world.cluster.groups:
             entry = self.latest.groups.get(name, GroupEntry())
             online = [machine.key for machine in self.world.active_on(name) if machine.can_write]
@@ -437,17 +464,17 @@ class Invariants:
             blocked = entry.state == STOP_FAILED and self.world.cluster.recovery.on_stop_failed == "block"
             wanted = entry.wanted == ONLINE and healthy and not blocked
             if wanted and not (len(online) == 1 and entry.state == ONLINE):
-                wrong.append(
+                problems.append(
                     f"{name} should be online, it is {entry.state} at {entry.owner}, active on {online} ({entry.why})"
                 )
             if entry.wanted == OFFLINE and online and not blocked:
-                wrong.append(f"{name} should be offline, it is active on {online}")
-            wrong += self.world.cures.wanting(name) if wanted and online else []
-        return wrong
+                problems.append(f"{name} should be offline, it is active on {online}")
+            problems += self.world.cures.wanting(name) if wanted and online else []
+        return problems
 
 
 def _reaches(state: str, end: str, *, starting: bool) -> bool:
-    """Do legal changes lead from one state to the other (through a new start only if `starting`)?"""
+    """Return whether legal transitions lead from `state` to `end`. A new start is allowed only if `starting`."""
     seen = {state}
     todo = [state]
     while todo:

@@ -1,4 +1,4 @@
-"""What a world is made of: nodes, holders that vote, groups, devices, and in the end machines."""
+"""Builds a simulated cluster: nodes, quorum devices, groups, fence devices and machines."""
 
 from dataclasses import replace
 from random import Random
@@ -33,13 +33,13 @@ from sundog.core.vote import voters
 Made = TypeVar("Made", bound="Layout")
 
 _STEPS = Steps(restarts=2, restart_window_s=30.0, moves=1)
-_OVER_THE_NETWORK_S = 0.04  # half an exchange with a witness or an ensemble, at most
+_OVER_THE_NETWORK_S = 0.04  # the longest one-way delay to a witness or a ZooKeeper ensemble
 
 
 def with_group(
     cluster: Cluster, name: str, order: tuple[str, ...], pool: bool, failback: str, steps: Steps = _STEPS
 ) -> Cluster:
-    """The same cluster with one more group: an address, and the pool under it unless there is none."""
+    """Return the cluster with one more group, which has an address and, if `pool` is set, a pool under it."""
     address = Cidr(f"fd00::{crc32(name.encode()) >> 16:x}:{crc32(name.encode()) & 0xFFFF:x}/64")
     resources = [Resource("ip", "floating-ip", ("data",) if pool else (), (address,), steps=steps)]
     if pool:
@@ -49,15 +49,18 @@ def with_group(
 
 
 def with_address(cluster: Cluster, name: str, address: Cidr) -> Cluster:
-    """The same cluster, in which the group has another address."""
+    """Return the cluster with another address for the group."""
     group = cluster.groups[name]
-    resources = tuple(replace(one, params=(address,)) if one.name == "ip" else one for one in group.resources)
+    resources = tuple(
+        replace(resource, params=(address,)) if resource.name == "ip" else resource for resource in group.resources
+    )
     return replace(cluster, groups={**cluster.groups, name: replace(group, resources=resources)})
 
 
 class Layout:
-    """Everything is drawn from `seed`. `drift`: how far a clock's rate may be off (0.02: 2 %), within what the guard
-    covers.
+    """The parts of a simulated cluster. All randomness comes from `seed`.
+
+    `drift` is the largest error of a clock's rate (0.02 is 2 %), and must be within what the guard covers.
     """
 
     def __init__(self, seed: int, timeout_s: float, links: int, drift: float) -> None:
@@ -71,7 +74,7 @@ class Layout:
         )
         self.wire = Wire(self.timeline, self.random, names)
         self.machines: dict[str, Machine] = {}
-        self.pings: Optional[Pings] = None  # where an arbiter breaks the tie
+        self.pings: Optional[Pings] = None  # set if ping targets are the tie-breaker
         self.partitions: dict[str, Partition] = {}
         self.pools = Pools()
         self.devices: dict[str, Device] = {}  # by node
@@ -90,7 +93,7 @@ class Layout:
         return self
 
     def arbiter(self: Made, honest: bool = True, on_double_owner: str = "stop-both") -> Made:
-        """Ping targets break the tie of two nodes; not `honest`: both may reach them while they are cut."""
+        """Use ping targets as the tie-breaker of two nodes. Unless `honest`, both may reach them during a partition."""
         self.cluster = replace(self.cluster, arbiter=PingArbiter(("10.0.0.254",)), on_double_owner=on_double_owner)
         self.pings = Pings(self, honest)
         return self
@@ -100,7 +103,7 @@ class Layout:
         return self
 
     def ensemble(self: Made) -> Made:
-        """ZooKeeper votes alone."""
+        """Make a ZooKeeper ensemble the only voter."""
         nodes = {name: replace(node, votes=0) for name, node in self.cluster.nodes.items()}
         holder = ZooKeeperHolder("zookeeper", ("10.9.0.9:2181",))
         self.cluster = replace(self.cluster, nodes=nodes, holders={holder.name: holder})
@@ -115,7 +118,7 @@ class Layout:
         failback: str = "manual",
         steps: Steps = _STEPS,
     ) -> Made:
-        """A group that prefers `on`; it may run on `nodes`, by default on all."""
+        """Add a group that prefers node `on`, and may run on `nodes` (default: all)."""
         order = nodes or tuple(self.cluster.nodes)
         if on:
             order = (on, *(node for node in order if node != on))
@@ -129,14 +132,17 @@ class Layout:
         return self
 
     def fence(self: Made, *nodes: str, after: str = "start", by: str = "ipmi", delay_s: float = 0.0) -> Made:
-        """Devices that switch these nodes off, by default all; `by` scsi: that keep them from their disks."""
+        """Add fence devices for these nodes (default: all).
+
+        With `by="scsi"` they block disk access instead of power.
+        """
         level = FenceLevel(by, None, delay_s=delay_s, after=after)
         levels = dict.fromkeys(nodes or tuple(self.cluster.nodes), (level,))
         self.cluster = replace(self.cluster, fence={**self.cluster.fence, **levels})
         return self
 
     def build(self: Made) -> Made:
-        """Make the machines, with the power off."""
+        """Create the machines, powered off."""
         self.cluster = replace(self.cluster, source=f"configuration of seed {self.seed}")
         self.first = self.configurations[self.cluster.digest] = self.cluster
         self.invariants = Invariants(self, voters.wanted(self.cluster))
@@ -158,8 +164,8 @@ class Layout:
             self.partitions[name] = Partition(name, self.timeline, self.random, self.invariants.disk_read, usual_s)
 
     def add_machine(self, key: str, name: str, hostid: str) -> Machine:
-        """A host, with the power off. A second one may use a name, or a hostid, that another host has."""
-        # Now and then as far off as may be: that is where a guard is too small first.
+        """Add a host, powered off. It may have the same name or hostid as another host."""
+        # The extreme drifts are chosen often, because they are the first to expose a guard that is too small.
         off = self.random.choice((-1.0, 1.0, self.random.uniform(-1, 1)))
         clock = Clock(self.timeline, self.random.uniform(0, 1e5), 1 + self.drift * off)
         machine = self.machines[key] = Machine(self, key, name, hostid, clock)

@@ -1,7 +1,8 @@
-"""Takes each guard of the core away in turn and runs the simulator against what is left (mutation testing).
+"""Mutation testing: removes each guard of the core in turn, and runs the simulator against the result.
 
-A mutant that no seed and no scenario breaks within --cpu seconds must be explained in mutations/. What found a mutant
-the last time (mutations/mutants.md) is tried first. Exit status 1 when one survives without an explanation.
+A mutant that survives all storms and scenarios for --cpu seconds must be explained in mutations/. The test that killed
+a mutant last time (mutations/mutants.md) is tried first. The exit status is 1 if a mutant survives without an
+explanation.
 """
 
 import argparse
@@ -23,7 +24,7 @@ from simulation.mutations.mutation import Mutation
 from simulation.verdicts import Verdict
 
 TOP = Path(__file__).resolve().parents[2]
-#: Where the guards of a module are missed first.
+#: Core module -> the test file that is most likely to kill its mutants.
 _LIKELY = {
     "fencing": "fencing",
     "fence_requests": "fencing",
@@ -47,7 +48,7 @@ _PR_SET_PDEATHSIG = 1  # prctl(2) of Linux
 
 
 def mutant_tree(mutation: Mutation, directory: Path) -> Path:
-    """A library with the core changed; returns what to put on PYTHONPATH."""
+    """Copy the library with the mutation applied. Return the directory to put on PYTHONPATH."""
     lib = directory / "sundog"
     shutil.copytree(TOP / "lib" / "sundog", lib)
     path = lib / "core" / f"{mutation.module}.py"
@@ -56,10 +57,10 @@ def mutant_tree(mutation: Mutation, directory: Path) -> Path:
 
 
 def tried(mutation: Mutation, cpu_s: float, first: str) -> Verdict:
-    """What found the mutant out, if anything did. `first`: what is to be tried before all else."""
+    """Search for a failure with the mutated core, trying `first` before anything else."""
     with tempfile.TemporaryDirectory(prefix="mutant-") as directory:
         lib = mutant_tree(mutation, Path(directory))
-        done = subprocess.run(
+        process = subprocess.run(
             [sys.executable, "-m", "simulation.hunt", str(cpu_s), *([first] if first else [])],
             capture_output=True,
             text=True,
@@ -67,18 +68,18 @@ def tried(mutation: Mutation, cpu_s: float, first: str) -> Verdict:
             env={**os.environ, "PYTHONPATH": f"{lib}:{TOP / 'test'}", "PYTHONDONTWRITEBYTECODE": "1"},
             preexec_fn=lambda: _bound(cpu_s),
         )
-    if done.returncode > 0:
-        return Verdict("crash", (done.stderr.strip().splitlines() or [""])[-1], 0.0)
-    if done.returncode < 0:
-        return Verdict("loop", "one run without an end", 2 * cpu_s + 60)
-    found = json.loads(done.stdout.strip().splitlines()[-1])
-    return Verdict(found["rule"] or "", found["where"], found["cpu_s"])
+    if process.returncode > 0:
+        return Verdict("crash", (process.stderr.strip().splitlines() or [""])[-1], 0.0)
+    if process.returncode < 0:
+        return Verdict("loop", "a run did not terminate", 2 * cpu_s + 60)
+    result = json.loads(process.stdout.strip().splitlines()[-1])
+    return Verdict(result["rule"] or "", result["where"], result["cpu_s"])
 
 
 def _bound(cpu_s: float) -> None:
     seconds = int(2 * cpu_s + 60)
     resource.setrlimit(resource.RLIMIT_CPU, (seconds, seconds))
-    ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)  # it ends with us, whatever ends us
+    ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)  # the child dies with this process
 
 
 def arguments_of() -> argparse.Namespace:
@@ -87,13 +88,13 @@ def arguments_of() -> argparse.Namespace:
         description=__doc__,
         epilog="example: test/simulation/mutants --only takeover --cpu 60",
     )
-    parser.add_argument("--only", default="", metavar="TEXT", help="mutants whose name has this text")
-    parser.add_argument("--left", action="store_true", help="those on which the page has no verdict")
-    parser.add_argument("--unexplained", action="store_true", help="those that must be found out")
-    parser.add_argument("--cpu", type=float, default=600.0, help="seconds of CPU for each")
+    parser.add_argument("--only", default="", metavar="TEXT", help="only mutants whose name contains TEXT")
+    parser.add_argument("--left", action="store_true", help="only mutants without a result in the report")
+    parser.add_argument("--unexplained", action="store_true", help="only mutants that are expected to be killed")
+    parser.add_argument("--cpu", type=float, default=600.0, help="CPU seconds for each mutant")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1)
-    parser.add_argument("--page", type=Path, default=TOP / "test/simulation/mutations/mutants.md", help="the verdicts")
-    parser.add_argument("--write", action="store_true", help="put the new verdicts into it")
+    parser.add_argument("--page", type=Path, default=TOP / "test/simulation/mutations/mutants.md", help="the report")
+    parser.add_argument("--write", action="store_true", help="write the new results to the report")
     return parser.parse_args()
 
 
@@ -117,7 +118,7 @@ def main() -> int:
                 unexplained.append(mutation.name)
             say(verdicts.line(mutation, verdict))
             if arguments.write:
-                # Again and again: a long check that is ended keeps what it has.
+                # Write after every mutant, so that an interrupted run keeps its results.
                 known = {**verdicts.read(arguments.page), mutation.name: verdict}
                 arguments.page.write_text(verdicts.page(known))
     if arguments.write:
@@ -127,8 +128,8 @@ def main() -> int:
 
 
 def _found_by(known: dict[str, Verdict], mutation: Mutation) -> str:
-    found = known[mutation.name].where if mutation.name in known else ""
-    return found or _LIKELY.get(mutation.module, "")
+    killed_by = known[mutation.name].where if mutation.name in known else ""
+    return killed_by or _LIKELY.get(mutation.module, "")
 
 
 def say(text: str) -> None:

@@ -1,7 +1,8 @@
-"""Recovery looks at the present: judged from the faults that hosts really have, and from the ledger that holders have.
+"""Checks invariants R6 and R7, about repaired hosts, from the hosts' real faults and the chosen ledger.
 
-R6  no group stays for 10 L on a host that has lost its link, while a host that it left for the same reason is whole
-R7  whatever flaps or errs, no group leaves one host on account of illness more than 8 times in two minutes
+* R6: No group stays for 10 L on a host that has lost its link, while a host that it left for the same reason is
+  repaired.
+* R7: No group leaves one host for resource failures more than 8 times in two minutes, however links flap or checks err.
 """
 
 from typing import TYPE_CHECKING
@@ -16,9 +17,9 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_LONG = 10  # of L
-_SLOWEST = 1.1  # clock
-#: For how long a host has to be whole, by the number of its recent repairs (docs/reference/recovery.md).
+_LONG = 10  # in L
+_SLOWEST = 1.1  # factor on a wait
+#: How long a host must be healthy, by the number of its recent repairs (docs/reference/recovery.md).
 _WAITS_S = (0.0, 30.0, 120.0, 480.0, 1920.0)
 _MOST_MOVES = 8
 _WITHIN_S = 120.0
@@ -27,12 +28,12 @@ _WITHIN_S = 120.0
 class Repairs:
     def __init__(self, world: "World") -> None:
         self.world = world
-        self._stranded: dict[tuple[str, str], tuple[int, float]] = {}  # group, whole host -> epoch, and since when
+        self._stranded: dict[tuple[str, str], tuple[int, float]] = {}  # group, repaired host -> epoch, and start time
         self._left: dict[tuple[str, str], list[float]] = {}
 
     # ---- R6
 
-    def look(self, sound: set[str]) -> None:
+    def look(self, stable: set[str]) -> None:
         world = self.world
         before = self._stranded
         self._stranded = {}
@@ -40,28 +41,28 @@ class Repairs:
             return
         for name, group in world.cluster.groups.items():
             entry = world.entry(name)
-            for machine in self._ways_out(group, entry, sound):
+            for machine in self._ways_out(group, entry, stable):
                 epoch, since = before.get((name, machine.key), (entry.epoch, world.now))
                 since = since if epoch == entry.epoch else world.now
                 self._stranded[name, machine.key] = entry.epoch, since
                 wait_s = _WAITS_S[entry.repairs.get(machine.name, 0)] if self._has_failed(entry, machine) else 0.0
                 if world.now > since + _SLOWEST * wait_s + _LONG * world.cluster.timing.timeout_s:
                     world.invariants.fail(
-                        "R6", f"{name} stays on {entry.owner} ({entry.why}), though {machine.key} is whole again"
+                        "R6", f"{name} stays on {entry.owner} ({entry.why}), though {machine.key} is repaired"
                     )
 
-    def _ways_out(self, group: Group, entry: GroupEntry, sound: set[str]) -> list["Machine"]:
-        """The whole hosts that the group has left for a host fault, if nothing else ails it than its owner's link."""
+    def _ways_out(self, group: Group, entry: GroupEntry, stable: set[str]) -> list["Machine"]:
+        """Return the repaired hosts that the group left for a host fault, if its only problem is its owner's link."""
         if (
             entry.state != ONLINE
-            or entry.owner not in sound
+            or entry.owner not in stable
             or not group.rules.independent
             or not self._has_lost_its_link(group, self.world.machines[entry.owner])
         ):
             return []
-        whole = [
+        repaired = [
             one
-            for one in map(self.world.machines.__getitem__, sorted(sound))
+            for one in map(self.world.machines.__getitem__, sorted(stable))
             if one.name in group.nodes
             and group.name not in one.unfit
             and not one.barred
@@ -70,43 +71,43 @@ class Repairs:
         ]
         failures = {one.node: one.cause for one in entry.failures}
         unconfirmed = {node for node, cause in failures.items() if cause == causes.HOST_FAULT}
-        if any(node in entry.repairs or node not in [one.name for one in whole] for node in unconfirmed):
+        if any(node in entry.repairs or node not in [one.name for one in repaired] for node in unconfirmed):
             return []  # the fault may be on every host
         return [
             one
-            for one in whole
+            for one in repaired
             if failures.get(one.name) in (causes.HOST_FAULT, causes.PREFLIGHT)
             or (one.name in entry.repairs and one.name not in failures)
         ]
 
     def _has_lost_its_link(self, group: Group, owner: "Machine") -> bool:
-        ills = self._ills(group, owner)
+        faults = self._ills(group, owner)
         running = owner.smf is not None and group.name in owner.smf.groups and owner.smf.groups[group.name].serves
         return (
             running
             and not owner.monitor.slow_s
-            and all(one.steps.moves for one in group.resources)
-            and bool(ills)
-            and all(one.cure == MOVE and one.host and not one.lies for one in ills)
+            and all(item.steps.moves for item in group.resources)
+            and bool(faults)
+            and all(item.cure == MOVE and item.host and not item.lies for item in faults)
         )
 
     def _ills(self, group: Group, machine: "Machine") -> list["Illness"]:
         return [
-            one
-            for one in self.world.ills.now
-            if any(one.strikes(machine.key, group.name, resource.name) for resource in group.resources)
+            fault
+            for fault in self.world.ills.now
+            if any(fault.strikes(machine.key, group.name, resource.name) for resource in group.resources)
         ]
 
     @staticmethod
     def _has_failed(entry: GroupEntry, machine: "Machine") -> bool:
-        return any(one.node == machine.name for one in entry.failures)
+        return any(failure.node == machine.name for failure in entry.failures)
 
     # ---- R7
 
     def moved(self, name: str, node: str, cleared_at: float) -> None:
-        """The group leaves the node on account of illness. `cleared_at`: what was before that does not count."""
+        """Check R7 when the group leaves `node` for a resource failure. Failovers before `cleared_at` do not count."""
         now = self.world.now
         since = max(cleared_at, now - min(_WITHIN_S, self.world.cluster.recovery.window_s))
         left = self._left[name, node] = [at for at in self._left.get((name, node), ()) if at > since] + [now]
         if len(left) > _MOST_MOVES:
-            self.world.invariants.fail("R7", f"{name} leaves {node} for the {len(left)}. time in {now - left[0]:.0f} s")
+            self.world.invariants.fail("R7", f"{name} leaves {node} {len(left)} times in {now - left[0]:.0f} s")

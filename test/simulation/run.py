@@ -1,9 +1,10 @@
 """Runs the simulation over many seeds.
 
-Prints the simulated hours, how much faster than life that was, the faults by kind, and how long takeovers took.
-Exit status 1 when seeds broke an invariant: the faults of each are then shrunk to the fewest that still break it,
-printed with the story of every host, and written to a file for --replay. Interrupted (Ctrl-C, SIGTERM) it gives the
-summary of the seeds so far, with exit status 130 when none of them broke.
+Prints the simulated hours, the speed relative to real time, the faults by kind, and the failover times.
+
+The exit status is 1 if a seed violates an invariant. Its faults are then shrunk to the fewest that still cause the
+violation, printed with a trace of every host, and written to a file for --replay. After Ctrl-C or SIGTERM the summary
+covers the seeds so far, and the exit status is 130 if none of them failed.
 """
 
 import argparse
@@ -25,10 +26,10 @@ from simulation.script import Script
 from simulation.shrink import shortest
 from simulation.trial import Result, replay, trial
 
-_BEFORE_S = 2.0  # of the story, before the first fault
+_BEFORE_S = 2.0  # the trace begins this long before the first fault
 _MOST_LINES = 400
 _INTERRUPTED = 130
-_TOLD_EVERY_S = 600.0  # how far a long run has come
+_TOLD_EVERY_S = 600.0  # interval between progress lines
 
 Attempt = tuple[int, Optional[Result], Optional[Script]]
 
@@ -44,7 +45,7 @@ class Summary:
     takeovers: list[float] = field(default_factory=list)
     broken: dict[int, Script] = field(default_factory=dict)
     done: set[int] = field(default_factory=set)  # seeds
-    outcomes: dict[int, str] = field(default_factory=dict)  # of those that broke nothing
+    outcomes: dict[int, str] = field(default_factory=dict)  # seed -> digest of its result, for the seeds that passed
 
     def add(self, result: Result) -> None:
         self.virtual_s += result.virtual_s
@@ -60,38 +61,41 @@ class Summary:
 
     @property
     def fingerprint(self) -> str:
-        """Of every step and fault of the seeds: the same after a change that changes nothing that a node does."""
+        """A digest of all steps and faults.
+
+        It stays the same after any change that does not affect a node's behaviour.
+        """
         return hashlib.sha256(repr(sorted(self.outcomes.items())).encode()).hexdigest()[:12]
 
     def lines(self, took_s: float) -> Iterator[str]:
         for seed in sorted(self.broken):
             yield f"BROKEN: seed {seed}"
-        whole = len(self.done) - len(self.broken)
-        if not whole:
+        passed = len(self.done) - len(self.broken)
+        if not passed:
             return
         hours = self.virtual_s / 3600
         yield (
-            f"{whole} seeds, {hours:.1f} simulated hours in {took_s:.0f} s: "
-            f"{self.virtual_s / took_s:.0f} times life; {self.steps} steps, {self.frames} frames, "
+            f"{passed} seeds, {hours:.1f} simulated hours in {took_s:.0f} s: "
+            f"{self.virtual_s / took_s:.0f} times real time; {self.steps} steps, {self.frames} frames, "
             f"{self.resets} self-fencing resets; fingerprint {self.fingerprint}"
         )
         yield "faults: " + ", ".join(f"{kind} {count}" for kind, count in sorted(self.faults.items()))
         yield "health when settled: " + ", ".join(f"{name} {count}" for name, count in sorted(self.verdicts.items()))
         if self.takeovers:
             ordered = sorted(self.takeovers)
-            marks = ", ".join(
+            quantiles = ", ".join(
                 f"{name} {ordered[min(int(part * len(ordered)), len(ordered) - 1)]:.3f}"
                 for name, part in (("min", 0), ("median", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1))
             )
-            yield f"power-off of an owner to online elsewhere, s beyond L, of {len(ordered)}: {marks}"
+            yield f"seconds beyond the timeout in {len(ordered)} failovers after a power cut: {quantiles}"
 
 
 def attempt(seed: int, storm_s: float, timeout_s: float, profile: str) -> Attempt:
-    # The collector finds little in a world that is still needed; once a seed is enough.
+    # A running world produces little garbage, so one collection for each seed is enough.
     if sys.implementation.name == "cpython":
         gc.disable()
         gc.collect()
-        gc.freeze()  # compiled, each leaves a little behind
+        gc.freeze()  # in the compiled build, each world leaves some objects behind
     try:
         return seed, trial(seed, storm_s, timeout_s=timeout_s, profile=profile), None
     except Broken as broken:
@@ -109,22 +113,22 @@ def arguments_of(argv: Optional[Sequence[str]] = None) -> argparse.Namespace:
         + "".join(f"  {one.name:11} {one.about}\n" for one in profiles.PROFILES.values())
         + "  nightly     all of them in turn\n\nexample: test/simulation/run --hours 10 --profile partitions",
     )
-    parser.add_argument("--seed", type=int, help="one seed; with --hours as many from it on as they need")
-    parser.add_argument("--seeds", default="", help="FIRST:LAST; default: as many from 0 on as --hours needs")
+    parser.add_argument("--seed", type=int, help="run this seed; with --hours, the first seed")
+    parser.add_argument("--seeds", default="", help="FIRST:LAST; default: from 0, as many as --hours needs")
     parser.add_argument("--hours", type=float, help="simulated hours (without --seeds); default: 1")
     parser.add_argument("--profile", default="mixed", choices=profiles.NAMES)
     parser.add_argument("--storm", type=float, default=600.0, help="seconds of faults for each seed")
-    parser.add_argument("--timeout", type=float, default=2.0, help="L, seconds")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="processes")
-    parser.add_argument("--replay", type=Path, metavar="FILE", help="run the script of a failure once more")
+    parser.add_argument("--timeout", type=float, default=2.0, help="timing.timeout (L), in seconds")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="number of processes")
+    parser.add_argument("--replay", type=Path, metavar="FILE", help="replay the fault script of a failed seed")
     parser.add_argument(
         "--shrink",
         type=float,
         default=60.0,
         metavar="SECONDS",
-        help="how long to look for a shorter script of a failure; 0: not at all",
+        help="CPU time for shrinking the script of a failed seed; 0 disables shrinking",
     )
-    parser.add_argument("--out", type=Path, default=Path("."), help="directory for the script of a failure")
+    parser.add_argument("--out", type=Path, default=Path("."), help="directory for the script of a failed seed")
     return parser.parse_args(argv)
 
 
@@ -135,17 +139,19 @@ def main(argv: Optional[Sequence[str]] = None) -> int:
     began = time.perf_counter()
     summary = Summary()
     seeds = seeds_of(arguments)
-    whole = many(seeds, arguments, summary)
+    is_complete = many(seeds, arguments, summary)
     say("\n".join(summary.lines(time.perf_counter() - began)))
-    if not whole:
+    if not is_complete:
         left = [seed for seed in seeds if seed not in summary.done]
         say(
-            f"interrupted after the {len(summary.done)} seeds that are counted here"
-            + (f"; --seeds {left[0]}:{left[-1]} goes on" if left else "")
+            f"interrupted after {len(summary.done)} seeds"
+            + (f"; to continue, use --seeds {left[0]}:{left[-1]}" if left else "")
         )
-    for seed in sorted(summary.broken) if whole else ():
+    for seed in sorted(summary.broken) if is_complete else ():
         explain(summary.broken[seed], arguments)
-    return 1 if summary.broken else 0 if whole else _INTERRUPTED
+    if summary.broken:
+        return 1
+    return 0 if is_complete else _INTERRUPTED
 
 
 def say(text: str) -> None:
@@ -159,12 +165,12 @@ def replay_file(path: Path) -> int:
     except Broken as broken:
         tell(script, broken)
         return 1
-    say(f"seed {script.seed}: {len(script.faults)} faults, nothing broke")
+    say(f"seed {script.seed}: {len(script.faults)} faults, no invariant violated")
     return 0
 
 
 def explain(script: Script, arguments: argparse.Namespace) -> None:
-    """Shrink a failure, print its story, and keep its script."""
+    """Shrink the script of a failed seed, print its trace, and save the script."""
     try:
         replay(script)
     except Broken as broken:
@@ -172,13 +178,13 @@ def explain(script: Script, arguments: argparse.Namespace) -> None:
         tell(short, again)
         path = arguments.out / f"seed-{script.profile}-{script.seed}.jsonl"
         short.save(path)
-        say(f"again: test/simulation/run --replay {path}")
+        say(f"to replay: test/simulation/run --replay {path}")
     else:
-        say(f"seed {script.seed}: its script alone breaks nothing; run it with --seed {script.seed}")
+        say(f"seed {script.seed}: its script does not reproduce the violation; run it with --seed {script.seed}")
 
 
 def tell(script: Script, broken: Broken) -> None:
-    """The story in lanes, from a little before the first fault."""
+    """Print the trace from shortly before the first fault, then the faults and the violation."""
     first = script.faults[0].at if script.faults else 0.0
     lines = list(drawn(list(broken.lanes), first - _BEFORE_S))
     for line in lines[:1] + lines[1:][-_MOST_LINES:]:
@@ -200,7 +206,7 @@ def seeds_of(arguments: argparse.Namespace) -> list[int]:
 
 
 def many(seeds: list[int], arguments: argparse.Namespace, summary: Summary) -> bool:
-    """Fill the summary; False: interrupted before all seeds were tried."""
+    """Run the seeds and add their results to `summary`. Return False if the run was interrupted."""
     with ProcessPoolExecutor(arguments.jobs, initializer=_leave_signals_to_main) as pool:
         try:
             _many(pool, seeds, arguments, summary)
@@ -211,7 +217,9 @@ def many(seeds: list[int], arguments: argparse.Namespace, summary: Summary) -> b
 
 
 def _leave_signals_to_main() -> None:
-    """Of a signal to the whole group, as timeout(1) sends it."""
+    """Ignore signals in a worker. timeout(1) sends them to the whole process group, and the main process
+    handles them.
+    """
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.SIG_IGN)
 
@@ -219,7 +227,7 @@ def _leave_signals_to_main() -> None:
 def _many(pool: ProcessPoolExecutor, seeds: list[int], arguments: argparse.Namespace, summary: Summary) -> None:
     running: "set[Future[Attempt]]" = set()
     todo = iter(seeds)
-    tell_at = time.perf_counter() + _TOLD_EVERY_S
+    progress_at = time.perf_counter() + _TOLD_EVERY_S
     while True:
         for seed in todo:
             running.add(pool.submit(attempt, seed, arguments.storm, arguments.timeout, arguments.profile))
@@ -228,16 +236,16 @@ def _many(pool: ProcessPoolExecutor, seeds: list[int], arguments: argparse.Names
         if not running:
             return
         done, running = wait(running, return_when=FIRST_COMPLETED)
-        for one in done:
-            seed, result, script = one.result()
+        for future in done:
+            seed, result, script = future.result()
             summary.done.add(seed)
             if result is not None:
                 summary.add(result)
             elif script is not None:
                 summary.broken[seed] = script
-                say(f"seed {seed} breaks; going on with the others")
-        if time.perf_counter() > tell_at:
-            tell_at += _TOLD_EVERY_S
+                say(f"seed {seed} violates an invariant; continuing with the others")
+        if time.perf_counter() > progress_at:
+            progress_at += _TOLD_EVERY_S
             say(f"so far {len(summary.done)} seeds, {summary.virtual_s / 3600:.0f} simulated hours")
 
 

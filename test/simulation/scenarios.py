@@ -1,6 +1,7 @@
-"""Scenarios each made for one rule: whole cores pass them, and a core without the rule does not.
+"""Directed scenarios, each for one safety rule: the real core passes them, and a core without the rule fails.
 
-test_mutants.py takes rules out, hunt.py guards. Each raises AssertionError (Broken is one) when something is wrong.
+test_mutants.py runs them with a rule removed, and hunt.py with a guard removed. A scenario raises AssertionError, or
+its subclass `Broken`, on failure.
 """
 
 from functools import partial
@@ -18,7 +19,7 @@ def three(seed: int = 1) -> World:
 
 
 def storms(first: int = 0) -> tuple[Scenario, ...]:
-    """Seeds of the random test, shorter, each a scenario; `first` is the one that is known to hurt."""
+    """Return short random runs as scenarios. `first` is a seed that is known to fail without the rule."""
     return tuple(partial(trial, seed, storm_s=60.0, every_s=2.0) for seed in dict.fromkeys((first, *range(6))))
 
 
@@ -31,14 +32,14 @@ def owner_freezes() -> None:
 
 
 def owner_stalls() -> None:
-    """The daemon of an owner does nothing for a while; what it owns is still active."""
+    """The owner's coordinator stalls while its groups stay active."""
     world = three().settle().run(5)
     world.machines["n1"].stall()
     world.run(10)
 
 
 def owner_is_late() -> None:
-    """Every frame takes half a timeout: a lease counted from when its grant arrives would be too long."""
+    """Every frame takes half a timeout, so a lease counted from the arrival of its grant would be too long."""
     world = three().settle().run(5)
     for quality in world.wire.qualities.values():
         quality.shortest_s = 1.0
@@ -59,7 +60,7 @@ def start_by_hand() -> None:
 
 
 def leader_cut_one_way() -> None:
-    """The leader hears nobody, one of the others does not hear the leader: both would lead if a holder let them."""
+    """The leader is cut off from one node and then from the other. Two nodes would lead if a voter allowed it."""
     world = three().settle().run(5)
     leader = world.leader()
     others = [key for key in world.machines if key != leader]
@@ -91,8 +92,8 @@ def stop_fails() -> None:
 
 def daemon_restarts() -> None:
     world = three().settle().run(5).kill_daemon("n1", back_in_s=0.5).run(10)
-    assert world.online("web") == "n1" and world.resets == 0, "the restart of a daemon moved a group"
-    assert world.stopped("n1", "web") == float("-inf"), "the restart of a daemon stopped a group"
+    assert world.online("web") == "n1" and world.resets == 0, "the restart of a coordinator moved a group"
+    assert world.stopped("n1", "web") == float("-inf"), "the restart of a coordinator stopped a group"
 
 
 def group_fails_at_home() -> None:
@@ -105,13 +106,13 @@ def group_fails_at_home() -> None:
 
 
 def comes_back_unclean() -> None:
-    """A host brings a group up by itself at boot, and its daemon asks to join."""
+    """A host starts a group by itself at boot, and then its coordinator asks to join."""
     world = three().settle().run(5).power_off("n3").run(10)
     world.boot("n3", active=("web",)).run(5)
 
 
 def owner_is_suspended() -> None:
-    """Past its lease, in the middle of a start: the next method asks for its permit when the host goes on."""
+    """The owner is paused past its lease during a start. The next method asks for its permit when the host resumes."""
     world = three().settle().run(5)
     world.ask("move", "web", "n2")
     world.run(until=lambda: world.smf("n2").groups["web"].states == {"data": "on", "ip": "starting"})
@@ -127,7 +128,7 @@ def owner_freezes_with_a_dead_device() -> None:
 
 
 def fenced_twice() -> None:
-    """A node that was fenced comes back, and freezes when its device is dead."""
+    """A fenced node returns, and freezes again while its fence device is dead."""
     world = three().fence().settle().run(5).freeze("n1")
     world.run(until=lambda: world.online("web") == "n2").run(until=lambda: world.joined("n1"))
     world.devices["n1"].failing = True
@@ -137,7 +138,7 @@ def fenced_twice() -> None:
 
 
 def device_of_another_host() -> None:
-    """It says "off" of a node that lives, and nothing when that one freezes later."""
+    """A miswired fence device reports a running node as off, and does not answer when that node freezes later."""
     world = three().fence().settle().run(5).lead_elsewhere("n1")
     world.devices["n1"].astray = True
     world.ask_fence("fence", "n1", "n2")
@@ -149,7 +150,7 @@ def device_of_another_host() -> None:
 
 
 def barred_and_alive() -> None:
-    """An operator has the disks of a living owner closed to it; its address is up until its lease is over."""
+    """An operator fences a running owner from its disks. Its address stays up until its lease expires."""
     world = three().fence(by="scsi").settle().run(5).lead_elsewhere("n1")
     world.ask_fence("fence", "n1", "n2")
     world.run(until=lambda: world.online("web") == "n2")
@@ -164,7 +165,7 @@ def device_does_not_answer_and_the_operator_is_early() -> None:
 
 
 def forgets_all() -> None:
-    """n3 helped n1 to a change and lost its memory; the rest must not take its word against it."""
+    """n3 votes for a change by n1, and then loses its vote file. Its new vote must not undo the change."""
     for seed in range(6):
         world = three(seed).settle().run(5).kill_daemon("n2", None)
         world.run(0.5).ask("move", "web", "n3")
@@ -176,7 +177,9 @@ def forgets_all() -> None:
 
 
 def storms_of_memory() -> None:
-    """Nothing but changes of voters, lost vote files and the death of hosts, close together: seeds that hurt."""
+    """Run seeds that are known to be hard, with only voter changes, lost vote files and host failures in quick
+    succession.
+    """
     kinds = {"other voters": 6, "lost vote file": 4, "new label": 3, "power cut": 3, "cut off": 3, "daemon crash": 2}
     for seed in (0, 8, 11):
         world = world_of(seed).settle()
@@ -187,21 +190,21 @@ def storms_of_memory() -> None:
 
 
 def backup(world: World, key: str) -> Callable[[], None]:
-    """A copy of all that a host has; what is returned puts it back, and nothing on the host says that it is older."""
+    """Back up a host. Return a function that restores it, leaving no sign on the host that its files are old."""
     machine = world.machines[key]
     copy = machine.stored
-    counted = machine.incarnation
+    incarnation = machine.incarnation
 
-    def put_back() -> None:
+    def restore() -> None:
         machine.stored = copy
-        machine.incarnation = counted
+        machine.incarnation = incarnation
         world.invariants.forgot(machine)
 
-    return put_back
+    return restore
 
 
 def put_back_as_a_whole(world: Optional[World] = None) -> World:
-    """A host comes back from a backup of everything; its incarnation tells, and so its vote is out."""
+    """A host is restored from a full backup. Its incarnation reveals that, so it loses its vote."""
     world = (world or three()).settle()
     put_back = backup(world, "n3")
     world.run(5).power_off("n3").boot("n3").run(10).power_off("n3").run(1)
@@ -214,14 +217,14 @@ def two(seed: int = 1, honest: bool = True) -> World:
 
 
 def forks() -> None:
-    """Each goes on alone; after healing one gives way, and everything is online once."""
+    """Both nodes continue alone. After the partition heals, one yields, and each group is online once."""
     world = two(2, honest=False).settle().run(5).cut("n1").run(15).heal()
     world.run(until=lambda: all(map(world.online, ("web", "db"))) and world.voters_are_whole(), within_s=60)
-    assert (world.machines["n1"].files, world.machines["n2"].files) == (1, 2), "not the later named gave way"
+    assert (world.machines["n1"].files, world.machines["n2"].files) == (1, 2), "the wrong node yielded"
 
 
 def in_peace() -> None:
-    """While both are there the targets change nothing."""
+    """The ping targets do not vote while both nodes are up."""
     world = two().settle()
     version = world.invariants.latest.version
     world.run(20)
@@ -229,7 +232,7 @@ def in_peace() -> None:
 
 
 def targets_lost_alone() -> None:
-    """A node that is alone and loses its targets has no lease longer than L from its last round of pings."""
+    """A lone node that loses its ping targets has a lease for at most L after its last round of pings."""
     world = two().settle().run(5).power_off("n2").run(10)
     assert world.pings is not None
     world.pings.unreached.add("n1")
@@ -238,7 +241,9 @@ def targets_lost_alone() -> None:
 
 
 def one_forgets_what_two_did() -> None:
-    """n1 changes the ledger alone and dies; n2, which was cut off without targets, comes to them and does not know."""
+    """n1 changes the ledger alone and dies. n2, which was cut off, then reaches the targets without knowing
+    the change.
+    """
     world = two(4).settle().run(5)
     assert world.pings is not None
     world.pings.unreached.add("n2")
@@ -248,13 +253,15 @@ def one_forgets_what_two_did() -> None:
     world.run(2).power_off("n1")
     world.pings.unreached.clear()
     world.heal().run(10).boot("n1").run(20)
-    assert "FORK" in world.codes, "what one did alone was taken for what the other did"
+    assert "FORK" in world.codes, "the diverged ledgers were not detected"
 
 
 def answers_still() -> None:
-    """Both are cut from each other and reach the targets: what answers is left alone."""
+    """Both nodes reach the targets during a partition. Neither takes over a group whose address still answers."""
     world = two(5, honest=False).settle().run(5).cut("n1").run(15)
-    assert [len(world.active_on(group)) for group in ("web", "db")] == [1, 1], "a group that answers was taken"
+    assert [len(world.active_on(group)) for group in ("web", "db")] == [1, 1], (
+        "a group whose address answers was taken over"
+    )
 
 
 def doubled() -> None:
@@ -262,10 +269,10 @@ def doubled() -> None:
     assert world.pings is not None
     world.pings.hidden = True
     world.cut("n1").run(15).heal().run(20)
-    assert world.codes.get("DOUBLE-OWNER") and not world.active_on("web"), "two owners, and one of them goes on"
+    assert world.codes.get("DOUBLE-OWNER") and not world.active_on("web"), "a group with two owners was not stopped"
 
 
-#: All that is directed.
+#: All directed scenarios.
 ALL: tuple[Scenario, ...] = (
     owner_cut_off,
     owner_freezes,

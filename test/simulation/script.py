@@ -1,6 +1,7 @@
-"""A storm written down: which faults struck when, with what each of them drew. It can be saved, edited and run again.
+"""A fault script: the faults of a storm with their times and random values, which can be saved, edited and replayed.
 
-The file is JSON lines: first what the world is drawn from, then one fault a line (`at`: virtual seconds).
+The file has JSON lines. The first has the parameters of the run, and each further line is one fault, with `at` in
+virtual seconds.
 """
 
 import json
@@ -14,12 +15,15 @@ T = TypeVar("T")
 
 
 class Void(Exception):
-    """What a written fault drew is not there this time: the fault does not strike."""
+    """A value that the script recorded for a fault does not exist in this run, so the fault is skipped."""
 
 
 @dataclass(frozen=True)
 class Fault:
-    """`drawn` is filled while the fault lasts. `said`: what it did, for the reader only."""
+    """One injected fault. `drawn` collects its random values while it lasts.
+
+    `said` describes it, for the reader only.
+    """
 
     at: float
     kind: str
@@ -29,7 +33,7 @@ class Fault:
 
 @dataclass(frozen=True)
 class Script:
-    """`storm_s` after `settle` the faults end and the calm begins."""
+    """The parameters and faults of one run. The faults end `storm_s` after the cluster has settled."""
 
     seed: int
     profile: str
@@ -44,7 +48,7 @@ class Script:
 
     @classmethod
     def load(cls, path: Path) -> "Script":
-        """Raises ValueError with the line when the file is not one that `save` wrote."""
+        """Read a script. Raise ValueError with the line number if `save` cannot have written the file."""
         head = None
         faults = []
         for number, line in enumerate(path.read_text().splitlines(), 1):
@@ -61,9 +65,9 @@ class Script:
 
 
 class Draws:
-    """Random's methods, with a memory: what is drawn for a fault is kept with it, or comes from the script's fault.
+    """A random generator that records each value with the current fault, or replays the values from a script.
 
-    A machine or a disk is kept by its name. Draws beyond what the script has are made afresh.
+    A machine or disk is recorded by name. When the script has no more values for a fault, new ones are drawn.
     """
 
     def __init__(self, random: Random) -> None:
@@ -72,7 +76,7 @@ class Draws:
         self._script: Optional[deque[Any]] = None
 
     def within(self, fault: Optional[Fault], script: Optional[deque[Any]], call: Callable[[], T]) -> T:
-        """Whatever `call` draws belongs to this fault."""
+        """Call `call`, and attribute the values that it draws to `fault`."""
         outer = self._fault, self._script
         self._fault = fault
         self._script = script
@@ -82,17 +86,17 @@ class Draws:
             self._fault, self._script = outer
 
     def bound(self, call: Callable[..., T]) -> Callable[..., T]:
-        """`call` for later, with what it draws then belonging to the fault of now."""
+        """Wrap `call`, so that the values that it draws later are attributed to the current fault."""
         fault = self._fault
         script = self._script
         return lambda *args: self.within(fault, script, lambda: call(*args))
 
     def pick(self, draw: Callable[[], T], known: Callable[[Any], T]) -> T:
-        """Draw a value; or find again by `known` what the script has, which raises Void if it is not there."""
+        """Draw a value, or look up the script's next value with `known`, which raises `Void` if it does not exist."""
         try:
             value = known(self._script.popleft()) if self._script else draw()
         except (TypeError, ValueError):
-            raise Void("it draws something else this time") from None
+            raise Void("the fault draws another type of value in this run") from None
         if self._fault is not None:
             self._fault.drawn.append(plain(value))
         return value
@@ -117,21 +121,21 @@ class Draws:
 
 
 def plain(value: Any) -> Any:
-    """As JSON can keep it: a machine by its key, a disk by its name."""
+    """Return the value as JSON can store it: a machine as its key, a disk as its name."""
     if isinstance(value, str):
         return str(value)  # a member of an enum has a `name` too
     if isinstance(value, (list, tuple)):
-        return [plain(one) for one in value]
+        return [plain(item) for item in value]
     return getattr(value, "key", getattr(value, "name", value))
 
 
 def _find(name: Any, among: Sequence[T]) -> T:
-    for one in among:
-        if plain(one) == name:
-            return one
+    for candidate in among:
+        if plain(candidate) == name:
+            return candidate
     raise Void(name)
 
 
 def replayed(fault: Fault) -> tuple[Fault, deque[Any]]:
-    """A fault of a script, to strike again: a fresh record, and what it is to draw."""
+    """Return a fresh record for a fault of a script, and the values that it is to draw."""
     return Fault(fault.at, fault.kind, [], fault.said), deque(fault.drawn)

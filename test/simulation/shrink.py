@@ -1,6 +1,7 @@
-"""The shortest script that still breaks the same rule: delta debugging (Zeller & Hildebrandt, 2002, ddmin) over faults.
+"""Shrinks a fault script to the shortest one that still violates the same invariant.
 
-Then the storm ends with its last fault, and quiet time between faults is taken out as far as it still breaks.
+Delta debugging (ddmin; Zeller & Hildebrandt, 2002) removes faults. Then the storm is ended after its last fault, and
+the idle time between faults is shortened for as long as the violation remains.
 """
 
 import time
@@ -15,7 +16,7 @@ _QUIET_S = 0.5
 
 
 class Shrinker:
-    """`within_s`: seconds of CPU time after which the best so far must do."""
+    """Searches for a shorter script, for at most `within_s` seconds of CPU time."""
 
     def __init__(self, script: Script, rule: str, within_s: float = 60.0) -> None:
         self.best = script
@@ -36,7 +37,7 @@ class Shrinker:
         return self.best
 
     def _breaks(self, script: Script) -> bool:
-        """Does it break the same rule? If so it is the best so far."""
+        """Return whether the script violates the same invariant, and if so keep it as the best so far."""
         if self.tries and time.process_time() > self._end:
             return False
         self.tries += 1
@@ -45,20 +46,20 @@ class Shrinker:
         except Broken as broken:
             if broken.rule == self.rule:
                 self.broken = broken
-                # Only what struck is kept: faults that found nothing to break are gone already.
+                # The recorded script omits the faults that had no effect.
                 self.best = broken.script or script
                 return True
         return False
 
     def _cut_at(self, at: float) -> None:
-        """End the storm there; the world settles first, which the storm's length does not count."""
+        """End the storm at time `at`. The storm's length excludes the time in which the cluster first settles."""
         faults = tuple(fault for fault in self.best.faults if fault.at <= at)
         for storm_s in (at, at - 30, at - 55):
             if 0 < storm_s < self.best.storm_s and self._breaks(replace(self.best, faults=faults, storm_s=storm_s)):
                 continue
 
     def _fewer_faults(self) -> None:
-        """ddmin: leave out ever smaller parts while it still breaks."""
+        """Remove ever smaller runs of faults while the violation remains (ddmin)."""
         parts = 2
         while len(self.best.faults) > 0 and parts <= 2 * len(self.best.faults):
             faults = self.best.faults
@@ -79,7 +80,7 @@ class Shrinker:
 
 
 def _closer(script: Script, number: int, part: float) -> Script:
-    """The fault and all after it come earlier: only `part` of the quiet time before it is left."""
+    """Move fault `number` and all later ones earlier, leaving only `part` of the idle time before it."""
     before = script.faults[number - 1].at if number else min(script.faults[0].at, 5.0)
     earlier = (script.faults[number].at - before) * (1 - part)
     moved: list[Fault] = [replace(fault, at=fault.at - earlier) for fault in script.faults[number:]]
@@ -89,7 +90,7 @@ def _closer(script: Script, number: int, part: float) -> Script:
 def shortest(
     broken: Broken, within_s: float = 60.0, say: Callable[[str], None] = lambda text: None
 ) -> tuple[Script, Broken]:
-    """Shrink what broke; returns the script and how it breaks, with its story in lanes."""
+    """Shrink the script of a violation. Return the short script, and its violation with the full trace."""
     assert broken.script is not None
     shrinker = Shrinker(broken.script, broken.rule, within_s)
     script = shrinker.shortest()

@@ -1,27 +1,27 @@
-"""Virtual time: what happens when, in one order that depends on nothing but the seed."""
+"""Virtual time: an event queue whose order depends only on the seed, and the hosts' clocks."""
 
 from typing import Any, Callable
 
 
 class Timeline:
-    """Seconds of true time; no node ever sees them, only its own clock (see Clock)."""
+    """The event queue, in seconds of true time. A node never sees true time, only its own `Clock`."""
 
     def __init__(self) -> None:
         self.now = 0.0
-        # The last first. Under PyPy a third of what a heap takes.
+        # Sorted with the latest first. Under PyPy this takes a third of the time of a heap.
         self._due: list[float] = []
         self._calls: list[tuple[Callable[..., None], tuple[Any, ...]]] = []
 
     def at(self, when: float, call: Callable[..., None], *args: Any) -> None:
         due = self._due
         place = len(self._due)
-        while place and due[place - 1] <= when:  # most of what is new is due soon
+        while place and due[place - 1] <= when:  # most new events are due soon
             place -= 1
         due.insert(place, when)
         self._calls.insert(place, (call, args))
 
     def advance(self, until: float) -> bool:
-        """Let the next thing happen if it is due by `until`; False when there is none."""
+        """Run the next event if it is due by `until`. Return False if there is none."""
         if not self._due or self._due[-1] > until:
             self.now = max(self.now, until)
             return False
@@ -34,7 +34,7 @@ class Timeline:
 
 
 class Clock:
-    """A host's monotonic clock: its own zero, another one after each boot, and its own rate."""
+    """A host's monotonic clock, with its own rate and an origin that changes at each boot."""
 
     def __init__(self, timeline: Timeline, offset: float, rate: float) -> None:
         self.timeline = timeline
@@ -51,13 +51,13 @@ class Clock:
         return self._stopped_at < self.timeline.now
 
     def stop(self) -> None:
-        """Stand still, as a virtual machine's clock while it is suspended."""
+        """Stop the clock, as happens in a suspended virtual machine."""
         self._stopped_at = self.timeline.now
 
     def go_on(self) -> float:
-        """From just after where it stood, so that what was read before and after can be told apart.
+        """Restart the clock just after the time at which it stopped, so that earlier and later readings differ.
 
-        Returns for how many true seconds it stood.
+        Return for how many true seconds it was stopped.
         """
         stood_s = max(0.0, self.timeline.now - self._stopped_at)
         if stood_s:
@@ -66,5 +66,5 @@ class Clock:
         return stood_s
 
     def true(self, local: float) -> float:
-        """The true instant at which this clock shows `local`."""
+        """Return the true time at which this clock shows `local`."""
         return (local - self.offset) / self.rate

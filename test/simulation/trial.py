@@ -1,4 +1,6 @@
-"""One seed: a cluster drawn by chance, a storm of faults, then calm, in which everything must come right again."""
+"""Runs one seed: a random cluster, a storm of faults, and then a calm period in which the cluster must
+recover fully.
+"""
 
 from dataclasses import dataclass, field, replace
 from typing import Optional, Sequence
@@ -14,14 +16,17 @@ from simulation.world import World
 from sundog.config.model import DiskHolder
 from sundog.core.ledger.requests import EndMaintenance, ResetTimeouts
 
-#: After the last fault: reboots (23 s), a new leader, placement, slow methods that were under way (20 x 0.3 s each).
+#: Time to recover after the last fault: reboots (23 s), an election, placement, and slow methods (20 x 0.3 s each).
 CALM_S = 120.0
 _CALMS = 5
 
 
 @dataclass
 class Result:
-    """What one trial went through. `takeovers`: from a power cut in the calm to online elsewhere, beyond L, seconds."""
+    """The statistics of one run.
+
+    `takeovers` has the seconds beyond L from a power cut after the storm to online elsewhere.
+    """
 
     seed: int
     virtual_s: float
@@ -32,21 +37,21 @@ class Result:
     takeovers: list[float] = field(default_factory=list)
     codes: dict[str, int] = field(default_factory=dict)
     script: tuple[Fault, ...] = ()
-    verdicts: dict[str, int] = field(default_factory=dict, repr=False)  # judged by H1; not in the fingerprint
+    verdicts: dict[str, int] = field(default_factory=dict, repr=False)  # checked by H1; not in the fingerprint
 
 
 def trial(
     seed: int, storm_s: float = 120.0, every_s: Optional[float] = None, timeout_s: float = 2.0, profile: str = "mixed"
 ) -> Result:
-    """Run one seed. Raises Broken when an invariant does not hold, or when the calm does not bring things right.
+    """Run one seed. Raise `Broken` if an invariant is violated, or if the cluster does not recover after the storm.
 
-    The Broken has the script of what struck until then: `replay` of it breaks the same again.
+    The exception has the script of the faults so far, with which `replay` reproduces the violation.
     """
     return _run(Script(seed, profile, timeout_s, storm_s), every_s, None, False)
 
 
 def replay(script: Script, lanes: bool = False) -> Result:
-    """Run a script's faults instead of chance. `lanes`: the Broken that comes of it has the whole story in lanes."""
+    """Run the faults of a script instead of random ones. With `lanes`, a violation carries the full trace."""
     return _run(script, None, script.faults, lanes)
 
 
@@ -59,15 +64,19 @@ def _run(script: Script, every_s: Optional[float], faults: Optional[Sequence[Fau
         world.settle()
         if world.pings is None:
             Health(world)
-        truthful = Truthful(world)
-        kind = profiles.chosen(script.profile, script.seed)
+        health_checker = Truthful(world)
+        profile = profiles.chosen(script.profile, script.seed)
         storm = Storm(
-            world, every_s or profiles.chance(script.seed + 1).choice(kind.every_s), kind.factors, faults, kind.weights
+            world,
+            every_s or profiles.chance(script.seed + 1).choice(profile.every_s),
+            profile.factors,
+            faults,
+            profile.weights,
         )
         weather(world, storm, script.storm_s)
     except Broken as broken:
-        struck = storm.faults if storm is not None else []
-        broken.script = replace(script, faults=tuple(struck))
+        injected = storm.faults if storm is not None else []
+        broken.script = replace(script, faults=tuple(injected))
         broken.at = world.now
         broken.lanes = world.lanes or []
         raise
@@ -81,12 +90,12 @@ def _run(script: Script, every_s: Optional[float], faults: Optional[Sequence[Fau
         [took - script.timeout_s for took in world.takeovers],
         world.codes,
         tuple(storm.faults),
-        truthful.verdicts,
+        health_checker.verdicts,
     )
 
 
 def weather(world: World, storm: Storm, storm_s: float) -> None:
-    """The storm, then the calm, in which everything must come right."""
+    """Run the storm, end it, and check that the cluster recovers fully."""
     world.run(storm_s)
     storm.end()
     resume_all(world)
@@ -98,12 +107,12 @@ def weather(world: World, storm: Storm, storm_s: float) -> None:
     if world.pings is None or world.pings.honest:
         one_clean_takeover(world)
     else:
-        # What one did alone is forgotten, that a pool was last elsewhere, too: zpool(8) asks for the operator then.
+        # A split brain may lose the record of a pool's last importer, and zpool(8) then needs an operator.
         world.forget_takeovers()
 
 
 def resume_all(world: World) -> None:
-    """What was suspended or drained in the storm is in service again, as soon as somebody leads."""
+    """End every suspension and drain of the storm, as soon as there is a leader."""
     for _ in range(_CALMS):
         for name in world.invariants.latest.upkeep:
             kind, _, which = name.partition(" ")
@@ -117,7 +126,7 @@ def resume_all(world: World) -> None:
 
 
 def unstretch(world: World) -> None:
-    """The time-outs come back to those of the configuration."""
+    """Reset the timeout multiplier, and wait until the configured timeout applies."""
     if world.invariants.latest.stretches:
         world.answered(world.submit(ResetTimeouts()))
     timing = world.cluster.timing
@@ -125,42 +134,44 @@ def unstretch(world: World) -> None:
 
 
 def calm(world: World) -> None:
-    """Without faults every host comes up and every group that is wanted comes online, and so they stay."""
+    """Wait until every host is up and every wanted group is online, and check that this lasts."""
 
-    def well() -> bool:
+    def is_healthy() -> bool:
         return all(map(world.is_up, world.members)) and not world.invariants.online_once()
 
-    def barred() -> bool:
+    def is_any_fenced() -> bool:
         return any(machine.barred for machine in world.machines.values())
 
     for _ in range(_CALMS):
-        # What was ordered in the storm may come true only now.
+        # An action that was ordered during the storm may take effect only now.
         world.boot_barred()
-        world.run(until=lambda: well() or barred() or bool(world.invariants.latest.upkeep), within_s=CALM_S)
-        resume_all(world)  # the other side of a fork may bring a suspension back
-        # Some leases may be over already, and their hosts about to be reset.
+        world.run(
+            until=lambda: is_healthy() or is_any_fenced() or bool(world.invariants.latest.upkeep), within_s=CALM_S
+        )
+        resume_all(world)  # the other side of a split brain may bring a suspension back
+        # Some leases may have expired already, with their hosts about to be reset.
         world.run(5 * world.cluster.timing.timeout_s)
-        if well() and not barred():
+        if is_healthy() and not is_any_fenced():
             return
-    world.fail(f"not well for {5 * world.cluster.timing.timeout_s:g} s", *world.invariants.online_once())
+    world.fail(f"not healthy for {5 * world.cluster.timing.timeout_s:g} s", *world.invariants.online_once())
 
 
 def all_vote(world: World) -> None:
-    """The operator wants the first vote holders again: the ledger comes to name them, each with the life it has."""
+    """Configure the original voters again, and wait until the ledger names each with its current store ID."""
     first = world.first
     holders = world.first.holders
     nodes = {
         name: replace(spec, votes=first.nodes[name].votes if name in first.nodes else 1)
         for name, spec in world.cluster.nodes.items()
     }
-    if nodes.keys() != first.nodes.keys() and sum(one.votes for one in nodes.values()) + len(holders) in (2, 4):
+    if nodes.keys() != first.nodes.keys() and sum(node.votes for node in nodes.values()) + len(holders) in (2, 4):
         holders = {**holders, "disk9": DiskHolder("disk9", "/dev/rdsk/disk9")}
     world.apply(replace(world.cluster, nodes=nodes, holders=holders), next(iter(world.members)))
     world.run(until=world.voters_are_whole, within_s=CALM_S)
 
 
 def clear_all(world: World) -> None:
-    """The operator wants every group online again, whatever went before."""
+    """Clear all failures, and bring every group online."""
     for group in world.cluster.groups:
         for op in ("clear", "online"):
             ask = world.ask(op, group)
@@ -172,13 +183,13 @@ def clear_all(world: World) -> None:
 
 
 def one_clean_takeover(world: World) -> None:
-    """Cut the power of an owner in a calm cluster: the others take over."""
+    """Cut the power of an owner in a healthy cluster, and wait for the failover."""
     group = world.random.choice(sorted(world.cluster.groups))
     owner = world.online(group)
     if owner is None:
         return
     if world.pings is not None:
-        # What one did alone may be forgotten, so that a pool was last there, too: the other could not import it.
+        # A split brain may have lost the record of the pool's last importer, which would block the import.
         world.answered(world.ask("clear", group))
     world.forget_takeovers()
     world.power_off(owner)

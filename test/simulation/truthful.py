@@ -1,11 +1,15 @@
-"""H1: health is `ok` only if every wanted group serves, and would after any one more failure that it is meant to.
+"""Checks invariant H1: health is `ok` only if every wanted group serves, and would survive any one further failure that
+it is designed to survive.
 
-The verdict comes from the product's model (sundog/health), on evidence that `observe` reads from the nodes' cores.
-The truth comes from power, links, disks and resources alone. A group is meant to survive a failure if it would with
-all hardware in order. A world is settled when nothing has changed in it for as long as the slowest detector takes,
-which is that of a lost link. It is judged two heartbeats later, once for each settled state.
+The reported health comes from the product's model (sundog/health), with evidence that `observe` reads from the nodes'
+cores. The real health comes from power, links, disks and resources alone. A group is designed to survive a failure if
+it would do so with all hardware working.
 
-The simulator has no daemons to exchange reports, so the leader is given them directly, and fence tests are current.
+A world is settled when nothing has changed for as long as the slowest detector takes, which is that for a lost link.
+Each settled state is checked once, two heartbeats later.
+
+The simulator has no daemons that exchange reports, so the leader gets them directly, and fence tests are always
+current.
 """
 
 from dataclasses import replace
@@ -25,16 +29,16 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_LOOKS = 2  # within L
+_LOOKS = 2
 _SLOWEST_CLOCK = 0.95
 
 
 class Hardware(NamedTuple):
-    """What works. Hosts are named as nodes."""
+    """The hardware that works. Hosts are identified by their node names."""
 
     hosts: frozenset[str]
     electorate: frozenset[str]
-    votes: frozenset[str]  # of the electorate: those that have the life that votes
+    votes: frozenset[str]  # the voters that still have the store ID in the ledger
     cuts: frozenset[tuple[str, str, str]] = frozenset()  # link, from, to
     no_path: frozenset[tuple[str, str]] = frozenset()  # quorum device, host
     no_fence: frozenset[tuple[str, str]] = frozenset()  # host to be fenced, host that cannot do it
@@ -42,13 +46,13 @@ class Hardware(NamedTuple):
 
 
 class Truthful:
-    """`verdicts` counts the judged verdicts by health."""
+    """Checks H1 in each settled state. `verdicts` counts the checks by reported health."""
 
     def __init__(self, world: "World") -> None:
         self.world = world
         self.verdicts: dict[str, int] = {}
         self._state: object = None
-        self._changed_at: Optional[float] = None  # None: this state has been judged
+        self._changed_at: Optional[float] = None  # None if this state has been checked
         self._every_s = world.cluster.timing.timeout_s / _LOOKS
         world.timeline.at(world.now, self._look)
 
@@ -66,7 +70,10 @@ class Truthful:
         world.timeline.at(world.now + self._every_s, self._look)
 
     def _present_state(self) -> object:
-        """Most changes write a line of the story. The rest are changes of hardware."""
+        """Return a value that changes with the world.
+
+        Most changes add a line to the trace; the rest are in the hardware.
+        """
         world = self.world
         return (
             world.said,
@@ -91,7 +98,7 @@ class Truthful:
         world = self.world
         if self._present_state() != state:
             return
-        # A node without a leader is never ok, and the others have the leader's verdict.
+        # A node without a leader never reports ok, and followers report the leader's result.
         for machine in world.machines.values():
             if world.is_up(machine.key) and machine.leads:
                 health = verdict(problems_of(world, machine))
@@ -101,7 +108,7 @@ class Truthful:
                     world.invariants.fail("H1", f"{machine.key} says that health is ok, but {weakness}")
 
 
-# ---- the verdict
+# ---- the reported health
 
 
 def problems_of(world: "World", leader: "Machine") -> list[Problem]:
@@ -126,7 +133,7 @@ def problems_of(world: "World", leader: "Machine") -> list[Problem]:
 
 
 def _with_stale_pools(world: "World", ledger: Ledger) -> Ledger:
-    """An owner's daemon records since when a pool has a stale device. The simulated one records only the others."""
+    """Mark degraded pools as stale, as a real owner does. The simulated owner records only the current devices."""
     stale = {
         name: replace(entry, devices={f"pool {name}": PoolDevices((), stale_since=1)})
         for name, entry in ledger.groups.items()
@@ -136,7 +143,7 @@ def _with_stale_pools(world: "World", ledger: Ledger) -> Ledger:
 
 
 def _report(world: "World", machine: "Machine") -> NodeReport:
-    """As daemon/reports/own.py makes it."""
+    """Build a node's report as daemon/reports/own.py does."""
     node = machine.node
     name = machine.name
     assert node is not None and machine.smf is not None
@@ -172,7 +179,7 @@ def _can_fence(world: "World", host: str, target: str) -> bool:
     return device is None or not (device.failing or device.hanging or host in device.unreachable)
 
 
-# ---- the truth
+# ---- the real health
 
 
 def weaknesses(world: "World") -> Iterator[str]:
@@ -184,11 +191,11 @@ def weaknesses(world: "World") -> Iterator[str]:
         if world.mirrors.is_degraded(group):
             yield f"the pool of {group} has lost a half"
     real = _real_hardware(world)
-    whole = _whole_hardware(world)
+    intact = _whole_hardware(world)
     links = tuple(world.wire.qualities)
     # No cluster is meant to survive the loss of its only link, though the side with a quorum disk may.
-    for failure in (*world.cluster.nodes, *(whole.electorate - whole.hosts), *(links if len(links) > 1 else ())):
-        lost = _survivors(world, whole, failure, wanted) - _survivors(world, real, failure, wanted)
+    for failure in (*world.cluster.nodes, *(intact.electorate - intact.hosts), *(links if len(links) > 1 else ())):
+        lost = _survivors(world, intact, failure, wanted) - _survivors(world, real, failure, wanted)
         if lost:
             yield f"{', '.join(sorted(lost))} would not survive the failure of {failure}"
 
@@ -197,8 +204,8 @@ def _serves(world: "World", group: str) -> bool:
     owner = world.online(group)
     if owner is None or set(world.smf(owner).groups[group].states.values()) != {"on"}:
         return False
-    illnesses = (world.ills.of(owner, group, one.name) for one in world.cluster.groups[group].resources)
-    return all(one is None or one.lies for one in illnesses)
+    faults = (world.ills.of(owner, group, one.name) for one in world.cluster.groups[group].resources)
+    return all(one is None or one.lies for one in faults)
 
 
 def _whole_hardware(world: "World") -> Hardware:
@@ -207,11 +214,11 @@ def _whole_hardware(world: "World") -> Hardware:
 
 
 def _real_hardware(world: "World") -> Hardware:
-    """A link or disk that fails only now and then counts as working."""
+    """Return the hardware that works now. A link or disk that fails intermittently counts as working."""
     latest = world.invariants.latest
     machines = [world.machines[key] for key in world.members if world.is_up(key) and world.joined(key)]
     hosts = frozenset(one.name for one in machines)
-    lives = {
+    store_ids = {
         voters.ARBITER: voters.PING,
         **{one.name: one.stored.life for one in machines if not one.distrusted},
         **{name: disk.life for name, disk in world.partitions.items() if not disk.hung and disk.failing < 1},
@@ -227,7 +234,7 @@ def _real_hardware(world: "World") -> Hardware:
     return Hardware(
         hosts,
         frozenset(latest.voters),
-        frozenset(name for name, life in latest.voters.items() if lives.get(name) == life),
+        frozenset(name for name, life in latest.voters.items() if store_ids.get(name) == life),
         frozenset(world.wire.cuts),
         frozenset(no_path),
         frozenset(
@@ -244,7 +251,7 @@ def _survivors(world: "World", hardware: Hardware, failure: str, groups: list[st
     """Return the groups that some host with a majority could keep serving after that host, device or link fails."""
     hosts = hardware.hosts - {failure}
     links = [link for link in world.wire.qualities if link != failure]
-    found: set[str] = set()
+    surviving: set[str] = set()
     for leader in sorted(hosts):
         heard = {
             host
@@ -265,7 +272,7 @@ def _survivors(world: "World", hardware: Hardware, failure: str, groups: list[st
                 host in heard and (group, host) not in hardware.not_ready for host in world.cluster.groups[group].nodes
             )
             if owner in heard or (has_standby and (owner, leader) not in hardware.no_fence):
-                found.add(group)
-        if len(found) == len(groups):
+                surviving.add(group)
+        if len(surviving) == len(groups):
             break
-    return found
+    return surviving

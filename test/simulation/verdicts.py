@@ -1,4 +1,4 @@
-"""What the mutation check has found, as the page test/simulation/mutations/mutants.md: written and read here."""
+"""Reads and writes the results of mutation testing, in test/simulation/mutations/mutants.md."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -9,14 +9,14 @@ from simulation.mutations.mutation import Mutation, short
 
 _HEAD = """# The mutation check
 
-Written by `test/simulation/mutants --write`, which takes each guard of the core out in turn and lets storms and
-scenarios look for what breaks ([simulation.md](simulation.md), Mutation check).
+Written by `test/simulation/mutants --write`, which removes each guard of the core in turn and searches for a storm or
+scenario that fails ([simulation.md](simulation.md), Mutation check).
 
 {summary}
 
-*Found by*: the invariant that broke (I1 to I12, L1, L2, R1 to R7), `liveness` (not all came right when the faults had
-stopped), `scenario` (what a directed test asserts), `crash` (the core raised), `loop` (a run without an end). *After*:
-seconds of CPU from the start of the look; for those that nothing breaks, as long as it looked.
+*Found by* is the violated invariant (I1 to I12, L1, L2, R1 to R7), `liveness` (the cluster did not recover after the
+faults), `scenario` (an assertion of a directed test), `crash` (the core raised an exception) or `loop` (a run did not
+terminate). *After* is the CPU time until the failure or, for a surviving mutant, the length of the search.
 
 | core/ | taken out | becomes | found by | after | where, or why not |
 | --- | --- | --- | --- | --- | --- |
@@ -27,7 +27,11 @@ _NO_VERDICT = "?"
 
 @dataclass(frozen=True)
 class Verdict:
-    """`rule`: what broke; empty: nothing did in `cpu_s` seconds. `where`: the storm, scenario or test."""
+    """The result for one mutant.
+
+    `rule` is the violated invariant, or empty if nothing failed in `cpu_s` seconds. `where` is the storm, scenario or
+    test.
+    """
 
     rule: str
     where: str
@@ -35,25 +39,27 @@ class Verdict:
 
 
 def line(mutation: Mutation, verdict: Verdict) -> str:
-    """For the terminal."""
+    """Return one result as a line for the terminal."""
     head = verdict.rule or ("explained" if mutation.survives else "SURVIVES")
     return f"{head:9} {mutation.name}  [{_how(mutation, verdict)}; {verdict.cpu_s:.0f} s]"
 
 
 def page(known: Mapping[str, Verdict]) -> str:
-    """The whole page."""
-    rows = [_row(one, known.get(one.name)) for one in MUTATIONS]
-    found = sum(bool(known[one.name].rule) for one in MUTATIONS if one.name in known)
+    """Return the whole report as Markdown."""
+    rows = [_row(mutation, known.get(mutation.name)) for mutation in MUTATIONS]
+    killed = sum(bool(known[mutation.name].rule) for mutation in MUTATIONS if mutation.name in known)
     explained = [
-        known[one.name].cpu_s for one in MUTATIONS if one.survives and one.name in known and not known[one.name].rule
+        known[mutation.name].cpu_s
+        for mutation in MUTATIONS
+        if mutation.survives and mutation.name in known and not known[mutation.name].rule
     ]
-    left = len(rows) - found - len(explained)
+    left = len(rows) - killed - len(explained)
     summary = (
-        f"Of {len(rows)} mutants {found} are found out and {len(explained)} are explained: nothing breaks "
+        f"Of {len(rows)} mutants {killed} are killed and {len(explained)} are explained: nothing fails "
         f"without those guards in {min(explained, default=0):.0f} s of CPU or more each."
     )
     if left:
-        summary += f" On {left} there is no verdict (`{_NO_VERDICT}`)."
+        summary += f" {left} have no result (`{_NO_VERDICT}`)."
     return _HEAD.format(summary=summary) + "".join(rows)
 
 
@@ -75,16 +81,16 @@ def _how(mutation: Mutation, verdict: Verdict) -> str:
 
 
 def read(path: Path) -> dict[str, Verdict]:
-    """The verdicts of a page, by the names of its mutants; those of guards that are no more are left out."""
+    """Return the results in a report by mutant name, without those of mutants that no longer exist."""
     if not path.exists():
         return {}
-    names = {_row(one, None).split(" | ? | ")[0]: one.name for one in MUTATIONS}
-    known = {}
+    names = {_row(mutation, None).split(" | ? | ")[0]: mutation.name for mutation in MUTATIONS}
+    results = {}
     for text in path.read_text().splitlines():
         cells = text.strip("|").split(" | ")
         name = names.get("|" + " | ".join(cells[:3]))
         if name is None or len(cells) != 6 or not cells[4].strip():
             continue
         rule = "" if cells[3] in (_NOTHING, _NO_VERDICT) else cells[3]
-        known[name] = Verdict(rule, cells[5].strip() if rule else "", float(cells[4].rstrip(" s")))
-    return known
+        results[name] = Verdict(rule, cells[5].strip() if rule else "", float(cells[4].rstrip(" s")))
+    return results

@@ -1,6 +1,7 @@
-"""A cluster of the real core in virtual time: build it, break it, run it, look at it. Everything follows from the seed.
+"""A simulated cluster that runs the real core in virtual time. The seed determines everything.
 
-Invariants are checked at every step (invariants.py); a breach raises Broken with the seed and the story so far.
+A test builds a `World`, injects faults, runs it and inspects it. The invariants (invariants.py) are checked at every
+step, and a violation raises `Broken` with the seed and the recent trace.
 """
 
 from collections import deque
@@ -33,9 +34,9 @@ _STORY = 120
 
 
 class World(Looking):
-    """Say what is there (`nodes`, `disk`, `witness`, `ensemble`, `group`), then `settle()`: machines exist, time runs.
+    """A simulated cluster. Describe it with `nodes`, `disk`, `witness`, `ensemble` and `group`, then call `settle()`.
 
-    `drift` is how far a clock's rate may be off (0.02: 2 %), within what the guard covers.
+    `drift` is the largest error of a clock's rate (0.02 is 2 %), and must be within what the guard covers.
     """
 
     def __init__(self, seed: int = 0, timeout_s: float = 2.0, links: int = 2, drift: float = 0.02) -> None:
@@ -43,25 +44,25 @@ class World(Looking):
         self.answers: dict[str, effects.AnswerRequest] = {}
         self.steps = self.runs = self.resets = self.forgotten = 0
         self.failing: set[tuple[str, str, str]] = set()  # (machine key, group, "start" | "stop")
-        self.held: set[tuple[str, str]] = set()  # (machine key, group): somebody sits in it there
+        self.held: set[tuple[str, str]] = set()  # (machine key, group) with a blocking process
         self.ills, self.cures = Ills(self), Cures(self)
         self.repairs = Repairs(self)
         self.strays = Strays(self)
         self.mirrors = Mirrors(self)
-        self.slowness = 1.0  # of methods
-        self.takeovers: list[float] = []  # power gone to online elsewhere, seconds
-        self.store_s = 0.0  # how long a daemon waits for what it stores
-        self.behind: set[str] = set()  # machines that do not get another configuration
+        self.slowness = 1.0  # factor on the duration of methods
+        self.takeovers: list[float] = []  # seconds from a power loss to online elsewhere
+        self.store_s = 0.0  # how long a coordinator waits for a durable write
+        self.behind: set[str] = set()  # machines that cannot fetch a new configuration
         self.codes: dict[str, int] = {}  # journal entries by code
-        self._dark: dict[str, float] = {}  # group -> when its owner's power went
-        self.health: Optional[Health] = None  # there in trials: liveness while faults go on
+        self._dark: dict[str, float] = {}  # group -> when its owner lost power
+        self.health: Optional[Health] = None  # set in random runs, to check liveness during faults
         self.said = 0
         self.last_said = ""
-        self.lanes: Optional[list[Line]] = None  # the whole story, if wanted
+        self.lanes: Optional[list[Line]] = None  # the full trace, if requested
         self._story: deque[tuple[float, str, str]] = deque(maxlen=_STORY)
 
     def settle(self, within_s: float = 60.0) -> "World":
-        """Switch on what is off, and run until every group that is wanted is online."""
+        """Power on all hosts, and run until every group is online."""
         if not self.machines:
             self.build()
         for machine in self.machines.values():
@@ -72,13 +73,13 @@ class World(Looking):
     # ---- time
 
     def run(self, for_s: float = 0.0, until: Optional[Callable[[], bool]] = None, within_s: float = 60.0) -> "World":
-        """Let `for_s` seconds pass, or run until something holds; raises Broken if it does not hold in time."""
+        """Run for `for_s` seconds, or until `until` is true. Raise `Broken` if that takes longer than `within_s`."""
         end = self.timeline.now + (within_s if until else for_s)
         advance = self.timeline.advance
         while until is None or not until():
             if not advance(end):
                 if until is not None:
-                    self.fail(f"not so within {within_s:g} s", *self.invariants.online_once())
+                    self.fail(f"condition not met within {within_s:g} s", *self.invariants.online_once())
                 break
         return self
 
@@ -96,7 +97,7 @@ class World(Looking):
         return self
 
     def boot(self, key: str, active: tuple[str, ...] = ()) -> "World":
-        """Switch on; `active` groups were not stopped from coming up with the host."""
+        """Power a host on. The groups in `active` come up with the host, without a permit."""
         self.machines[key].power_on(active)
         return self
 
@@ -105,7 +106,7 @@ class World(Looking):
         return self
 
     def suspend(self, key: str) -> "World":
-        """Freeze a host with its clock; `thaw` lets both go on."""
+        """Freeze a host together with its clock, until `thaw`."""
         self.machines[key].suspend()
         return self
 
@@ -119,13 +120,13 @@ class World(Looking):
         return self
 
     def lead_elsewhere(self, node: str) -> "World":
-        """See to it that another than `node` leads: who leads cannot be asked to fence itself."""
+        """Make sure that `node` is not the leader, for example because a leader cannot be asked to fence itself."""
         if self.leader() == node:
             self.kill_daemon(node, back_in_s=0.9).run(until=lambda: self.leader() not in (None, node)).run(5)
         return self
 
     def kill_daemon(self, key: str, back_in_s: Optional[float] = 0.5) -> "World":
-        """The daemon dies alone; SMF starts it again after `back_in_s`, or never."""
+        """Kill the coordinator. SMF restarts it after `back_in_s`, or never if that is None."""
         machine = self.machines[key]
         machine.kill_daemon()
         if back_in_s is not None:
@@ -133,7 +134,7 @@ class World(Looking):
         return self
 
     def cut(self, one: str, *others: str, links: tuple[str, ...] = (), one_way: bool = False) -> "World":
-        """Cut `one` from the others, or from everybody."""
+        """Cut the links between host `one` and `others` (default: all other hosts)."""
         for other in others or tuple(key for key in self.machines if key != one):
             self.wire.cut(one, other, links, one_way)
         way = "does not reach" if one_way else "cut from"
@@ -141,15 +142,15 @@ class World(Looking):
         return self
 
     def disk_fails(self, name: str) -> "World":
-        """A partition of which every exchange fails, also before it is configured."""
+        """Make all I/O to a quorum disk fail. The disk need not be configured yet."""
         self._shelve_one(name)
         self.partitions[name].failing = 1.0
         return self
 
     def heal(self) -> "World":
-        """All links whole, targets reached, disks well, methods willing, frozen hosts thawed.
+        """End all faults of links, ping targets, disks, fence devices and methods, and thaw frozen hosts.
 
-        What is off stays off, and what a restart would cure is left to be restarted.
+        Hosts that are off stay off. Resource faults that a restart would end are left for the cluster to recover.
         """
         self.wire.heal()
         for partition in self.partitions.values():
@@ -165,7 +166,7 @@ class World(Looking):
         self.failing.clear()
         self.held.clear()
         self.strays.stop_all()
-        self.ills.end(*(one for one in self.ills.now if not one.until_restart))
+        self.ills.end(*(fault for fault in self.ills.now if not fault.until_restart))
         self.behind.clear()
         self.slowness = 1.0
         for machine in self.machines.values():
@@ -179,7 +180,7 @@ class World(Looking):
         return self
 
     def boot_barred(self) -> None:
-        """Its next boot is what a host needs that was kept from its disks, and an operator is told so."""
+        """Reboot the hosts that are fenced from their disks, as the operator is advised to do."""
         for machine in self.machines.values():
             if machine.barred:
                 machine.power_off("switched off and on by an operator")
@@ -190,7 +191,7 @@ class World(Looking):
         return self.submit(request_codec.parse_command(command, group, node), at)
 
     def submit(self, request: LeaderRequest, at: str = "") -> str:
-        """Make a request at some node; returns the name under which `answers` will have the answer."""
+        """Submit a request on a node. Return the key under which `answers` will have the reply."""
         subject = request_codec.subject_of(request)
         node = "" if isinstance(request, ApplyConfiguration) else subject.get("node", "")
         self.note(at or "operator", f"asks: {request_codec.name_of(request)} {subject.get('group', '')} {node}")
@@ -200,7 +201,7 @@ class World(Looking):
         return machine.request(request)
 
     def apply(self, cluster: Cluster, at: str) -> str:
-        """An operator applies another configuration at some node, which keeps it for the others to fetch."""
+        """Apply a configuration on node `at`, which stores it for the others to fetch."""
         cluster_before = self.known_cluster(self.machines[at])
         new = (
             cluster
@@ -226,14 +227,14 @@ class World(Looking):
         return self.submit(request, at)
 
     def confirm(self, node: str, at: str = "") -> str:
-        """An operator has seen that the host is off, and says so."""
+        """Confirm as an operator that a host is off."""
         assert not self.machines[node].power
         device = self.devices[node]
         device.over = max(device.over, device.machine.boot)
         return self.ask_fence("fence-confirm", node, at)
 
     def ask_fence(self, op: str, node: str, at: str = "") -> str:
-        """An operator's word on the boot of the node that the ledger of the host where it is typed knows."""
+        """Request or confirm the fencing of `node`, for the boot that the ledger on host `at` knows."""
         at = at or next(key for key in self.machines if self.is_up(key))
         asked = self.machines[at].node
         assert asked is not None
@@ -244,11 +245,11 @@ class World(Looking):
         return self.submit(FenceNode(node, boot_id, force=op == "fence-forced"), at)
 
     def answered(self, ask: str, within_s: float = 20.0) -> effects.AnswerRequest:
-        """Run until a request has its answer."""
+        """Run until the request has a reply, and return the reply."""
         self.run(until=lambda: ask in self.answers, within_s=within_s)
         return self.answers[ask]
 
-    # ---- what the machines need of the world
+    # ---- services for the machines
 
     def boot_s(self) -> float:
         return 3.0 + 20 * self.random.random()
@@ -260,7 +261,7 @@ class World(Looking):
         return (machine.key, group, method) in self.failing
 
     def guarded(self, machine: Machine, node: Node, now: float, event: Event) -> list[Effect]:
-        """One step of the core; that it raises anything is a breach of its contract."""
+        """Run one step of the core, and return its effects. Any exception violates the core's contract."""
         if type(event) is Heard and type(event.body) is frames.Grant and machine.counts(event.body.sent_at):
             self.invariants.granted(machine, event.sender, event.body)
         if type(event) is Heard and event.body is not None and self.invariants.latest.forced is not None:
@@ -273,7 +274,7 @@ class World(Looking):
         return wanted
 
     def replaced(self, machine: Machine, frame: Frame) -> bool:
-        """Has a later run of the sender's daemon, of the same boot, been heard of by now?"""
+        """Return whether a later run of the sender's coordinator has started in the same boot."""
         for sender in self.wire.machines[frame.sender]:
             if sender.boot_id == frame.boot_id:
                 return sender.incarnation > frame.incarnation and sender.node is not None
@@ -283,7 +284,10 @@ class World(Looking):
         return machine.cluster or self.first
 
     def fetch(self, machine: Machine, effect: effects.FetchConfig) -> None:
-        """As the daemon does it: from any node that has it, again and again; only the last order counts."""
+        """Fetch a configuration as the daemon does: from any node that has it, with retries.
+
+        Only the last order counts.
+        """
         machine.fetching = effect
         machine.daemon_later(0.01 + 0.2 * self.random.random(), self._fetched, machine, effect)
 
@@ -292,7 +296,7 @@ class World(Looking):
             return
         ledger = machine.node.ledger
         if ledger.config_version > effect.version and ledger.config_digest == self.known_cluster(machine).digest:
-            self.smf(machine.key).resume()  # it was rolled back meanwhile
+            self.smf(machine.key).resume()  # the change was rolled back meanwhile
             return
         if not self._takes(machine, self.configurations[effect.digest]) or not any(
             effect.digest in other.shelf or effect.digest == self.known_cluster(other).digest
@@ -324,7 +328,10 @@ class World(Looking):
         machine.happen(Configured(machine.cluster, effect.version))
 
     def _takes(self, machine: Machine, new: Cluster) -> bool:
-        """Not while it cannot get it, has another timeout, or runs what another resource takes the place of."""
+        """Return whether the machine can activate `new` now.
+
+        It cannot while it is unable to fetch it, has another timeout, or runs a resource that `new` replaces.
+        """
         change = diff(self.known_cluster(machine), new)
         spreads = machine.timeout_s is None and machine.stored.ledger.timeouts is not None
         live = change.changed if machine.node.ledger.format >= formats.THIRD else change.extended
@@ -340,9 +347,9 @@ class World(Looking):
         )
 
     def _held(self, machine: Machine) -> set[str]:
-        """What is active there, or taken to be."""
+        """Return the groups that are active on the machine, or that its core assumes to be."""
         assert machine.smf is not None and machine.node is not None
-        return {one.group for one in machine.node._agent.reports if one.state != "stopped"} | {
+        return {report.group for report in machine.node._agent.reports if report.state != "stopped"} | {
             group for group in machine.smf.groups if machine.smf.is_active(group)
         }
 
@@ -375,10 +382,14 @@ class World(Looking):
     def journal(self, machine: Machine, entry: effects.Journal) -> None:
         self.codes[entry.code] = self.codes.get(entry.code, 0) + 1
         if entry.code == "LEADER-ELECTED" and self.health is not None:
-            self.health.sound()  # who leads for a moment only, outside of the sound part, is noticed too
+            self.health.sound()  # also notices a brief leadership outside the stable partition
         self.note(machine.key, f"{entry.code} {entry.text}")
 
     def note(self, key: str, text: str) -> None:
+        """Add a line to the trace.
+
+        The last line of each fault is stored in its script, so its wording affects the fingerprint.
+        """
         self.said += 1
         self.last_said = f"{key}: {text}"
         self._story.append((self.timeline.now, key, text))

@@ -1,4 +1,4 @@
-"""Faults of operators who change the configuration in a storm, and of nodes that do not get it or have another one."""
+"""Configuration faults: changes during a storm, and nodes that miss a change or have another timeout."""
 
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -14,7 +14,7 @@ _MOST_GROUPS = 4
 
 
 class ConfigFaults(Part):
-    """`Storm` has the rest."""
+    """The configuration faults of `Storm`."""
 
     def config_kinds(self) -> list[Kind]:
         return [
@@ -26,7 +26,7 @@ class ConfigFaults(Part):
         ]
 
     def apply(self) -> bool:
-        """One more group, up to a handful, or another order of nodes for one that is there."""
+        """Add a group or, if there are enough, change the node list of one."""
         machine = self.machine()
         if machine is None:
             return False
@@ -41,7 +41,7 @@ class ConfigFaults(Part):
         return True
 
     def other_contents(self) -> bool:
-        """Two groups go offline, exchange their pools and addresses, or one of them its name, and come back."""
+        """Take two groups offline, swap their resources or rename one of them, and bring them online again."""
         names = sorted(self.world.cluster.groups)
         if len(names) < 2 or self.machine() is None:
             return False
@@ -53,7 +53,7 @@ class ConfigFaults(Part):
         return True
 
     def address_handed_on(self) -> bool:
-        """A running group gets a new address, and another group gets its old one, at once or a moment later."""
+        """Give a running group a new address, and give its old address to another group shortly afterwards."""
         names = sorted(self.world.cluster.groups)
         if len(names) < 2 or self.machine() is None:
             return False
@@ -66,7 +66,7 @@ class ConfigFaults(Part):
     def _give_address(self, group: str, address: Cidr) -> None:
         cluster = self.world.cluster
         machine = self.machine()
-        taken = any(address in one.words for other in cluster.groups.values() for one in other.resources)
+        taken = any(address in resource.words for other in cluster.groups.values() for resource in other.resources)
         if machine is not None and group in cluster.groups and not taken:
             self.world.apply(with_address(cluster, group, address), machine.key)
 
@@ -94,7 +94,7 @@ class ConfigFaults(Part):
             )
 
     def _rename(self, group: str) -> None:
-        """No name comes twice: the epochs of a group that is gone are forgotten."""
+        """Rename a group. No name is used twice, because the epochs of a removed group are forgotten."""
         cluster = self.world.cluster
         machine = self.machine()
         if machine is not None and group in cluster.groups:
@@ -111,7 +111,7 @@ class ConfigFaults(Part):
             )
 
     def not_fetched(self) -> bool:
-        """A node does not get the configuration that the ledger names, for a while."""
+        """Keep a node from fetching the active configuration for a while."""
 
         def behind(machine: "Machine") -> None:
             self.world.behind.add(machine.key)
@@ -120,7 +120,7 @@ class ConfigFaults(Part):
         return self._on_a_machine(behind)
 
     def other_timeout(self) -> bool:
-        """An operator changes `timing.timeout` on one node, restarts its coordinator, and finds out later."""
+        """Change `timing.timeout` on one node only and restart its coordinator, then undo that later."""
 
         def change(machine: "Machine") -> None:
             machine.timeout_s = self.world.cluster.timing.timeout_s * self.random.choice((0.5, 1.5, 3.0))

@@ -1,4 +1,4 @@
-"""Faults of clocks that stop or are set, and of fence devices."""
+"""Faults of clocks, which stop or are set, and of fence devices."""
 
 from typing import TYPE_CHECKING, Optional
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class DeviceFaults(Part):
-    """What a storm does to clocks and devices; `Storm` has the rest."""
+    """The clock and fence device faults of `Storm`."""
 
     def device_kinds(self) -> list[Kind]:
         return [
@@ -32,7 +32,9 @@ class DeviceFaults(Part):
         return self._on_a_machine(self._suspend)
 
     def _suspend(self, machine: "Machine") -> None:
-        """illumos looks at the time-of-day chip each second, and lets alone what is less than 2 s off."""
+        """Pause a host with its clock. illumos reads the time-of-day chip every second, and ignores a difference below
+        2 s.
+        """
         machine.suspend()
         pause_s = self.a_while()
         seen_in_s = self.random.choice((0.0, 0.0, 0.4, 0.9))
@@ -51,7 +53,7 @@ class DeviceFaults(Part):
     def set_all_wall_clocks(self) -> bool:
         by_s = self._step_s()
         for machine in self.world.machines.values():
-            # A pause during which it is set back by just as much looks like none (docs/reference/daemons.md).
+            # Setting the clock back by the length of a pause hides the pause (docs/reference/daemons.md).
             if by_s != -1.0 or not machine.clock.stands:
                 machine.set_wall_clock(by_s)
         return True
@@ -62,7 +64,7 @@ class DeviceFaults(Part):
         return self.world.devices[self.random.choice(sorted(self.world.devices))] if self.world.devices else None
 
     def sick_device(self) -> bool:
-        """One that is slow, late to say what it did, failing or hanging."""
+        """Make a fence device slow to act or to report, or make it fail or hang."""
         device = self._device()
         if device is None:
             return False
@@ -89,7 +91,7 @@ class DeviceFaults(Part):
         return True
 
     def operator_confirms(self) -> bool:
-        """Of a host that is off, which the operator sees to until it is freed."""
+        """Confirm the fencing of a host that is off."""
         off = sorted(name for name, device in self.world.devices.items() if not device.machine.power)
         machine = self.machine()
         if not off or machine is None:

@@ -1,4 +1,4 @@
-"""Everything that can go wrong, drawn by chance: each fault breaks something now and mends it after a while."""
+"""A storm of random faults. Each fault breaks something, and repairs it after a while."""
 
 from collections import deque
 from contextlib import suppress
@@ -36,10 +36,11 @@ class Storm(
     MirrorFaults,
     ForceFaults,
 ):
-    """Faults at random instants, on average one in `every_s` seconds, or those of a script, until `end()`.
+    """Injects faults until `end()`: those of a script, or random ones every `every_s` seconds on average.
 
-    `faults` has what struck, with what each drew; `factors` multiply the weights of kinds, `weights` replace them all.
-    Draw from `random` only.
+    `faults` records the injected faults with their random values. `factors` multiply the weights of the fault kinds,
+    and `weights` replace them all. A fault must draw only from `random`, so that it can be replayed. Each fault's
+    method returns whether it found anything to break.
     """
 
     def __init__(
@@ -109,14 +110,14 @@ class Storm(
 
     @property
     def counts(self) -> dict[str, int]:
-        """How many faults of each kind have struck."""
+        """The number of injected faults of each kind."""
         counts: dict[str, int] = {}
         for fault in self.faults:
             counts[fault.kind] = counts.get(fault.kind, 0) + 1
         return counts
 
     def end(self) -> None:
-        """No more faults; what is broken is mended, and every host has its power back."""
+        """Stop injecting faults, repair everything, and power all hosts on."""
         self.over = True
         world = self.world
         world.heal()
@@ -142,16 +143,16 @@ class Storm(
         self._next()
 
     def _strike(self, fault: Fault, script: Optional[deque[object]]) -> None:
-        """A fault that finds nothing to break is none."""
-        said = self.world.said
+        """Inject a fault, and record it unless it found nothing to break."""
+        notes_before = self.world.said
         try:
-            struck = self.random.within(fault, script, self._calls[fault.kind])
+            had_effect = self.random.within(fault, script, self._calls[fault.kind])
         except Void:
             return
         if self.world.health is not None:
             self.world.health.look_at_links()
-        if struck:
-            self.faults.append(replace(fault, said=self.world.last_said if self.world.said > said else ""))
+        if had_effect:
+            self.faults.append(replace(fault, said=self.world.last_said if self.world.said > notes_before else ""))
             self.world.note("fault", f"{fault.kind}: {' '.join(map(str, fault.drawn))}")
 
     def later(self, delay_s: float, call: Callable[[], object]) -> None:
@@ -160,28 +161,28 @@ class Storm(
     def _unless_over(self, call: Callable[[], object]) -> None:
         if not self.over:
             if self.world.health is not None:
-                self.world.health.look_at_links()  # they may be about to be mended
-            with suppress(Void):  # what a script names may not be there any more
+                self.world.health.look_at_links()  # the links may be about to be repaired
+            with suppress(Void):  # an object that the script names may no longer exist
                 call()
 
-    # ---- choosing
+    # ---- random choices
 
     def machine(self) -> Optional[Machine]:
         up = [machine for machine in self.world.machines.values() if self.world.is_up(machine.key)]
-        # The leader and owners are where it hurts: half of the time it is one of them.
-        sore = [m for m in up if m.leads or (m.smf is not None and m.smf.active)]
+        # Faults of the leader and of owners matter most, so half of the picks are among them.
+        critical = [m for m in up if m.leads or (m.smf is not None and m.smf.active)]
         chance = self.random.free
         if not up:
             return None
         return self.random.pick(
-            lambda: chance.choice(sore if sore and chance.random() < 0.5 else up), lambda key: _among(key, up)
+            lambda: chance.choice(critical if critical and chance.random() < 0.5 else up), lambda key: _among(key, up)
         )
 
     def _group(self) -> str:
         return self.random.choice(sorted(self.world.cluster.groups))
 
     def a_while(self) -> float:
-        """Mostly about as long as the timeout, sometimes much shorter or longer."""
+        """Return a duration that is usually close to the timeout, and sometimes much shorter or longer."""
         return (
             self.world.cluster.timing.timeout_s
             * self.random.choice((0.1, 0.4, 0.5, 0.9, 1.0, 1.1, 1.5, 3.0, 8.0))
@@ -210,8 +211,8 @@ class Storm(
                 self._cut_power(machine)
         return True
 
-    def _fuse(self, machine: Machine, blow: Callable[[Machine], None]) -> None:
-        machine.fuse = (self.random.randint(1, 12), self.random.bound(blow))
+    def _fuse(self, machine: Machine, fault: Callable[[Machine], None]) -> None:
+        machine.fuse = (self.random.randint(1, 12), self.random.bound(fault))
 
     def power_cut_in_a_step(self) -> bool:
         return self._on_a_machine(lambda machine: self._fuse(machine, self._cut_power))
@@ -226,7 +227,7 @@ class Storm(
     def freeze_in_a_step(self) -> bool:
         return self._on_a_machine(lambda machine: self._fuse(machine, self._freeze))
 
-    # ---- daemons
+    # ---- coordinators
 
     def stall(self) -> bool:
         return self._on_a_machine(self._stall)
@@ -265,10 +266,10 @@ class Storm(
     def slow_methods(self) -> bool:
         self.world.slowness = self.random.choice((5.0, 20.0))
 
-        def mend() -> None:
+        def repair() -> None:
             self.world.slowness = 1.0
 
-        self.later(self.a_while() * 2, mend)
+        self.later(self.a_while() * 2, repair)
         return True
 
     def resource_dies(self) -> bool:
@@ -301,11 +302,11 @@ class Storm(
             machine.unfit = {self._group(): "a device of the pool is not visible"}
             machine.happen(_preflight(machine.unfit))
 
-            def mend() -> None:
+            def repair() -> None:
                 machine.unfit = {}
                 machine.happen(_preflight())
 
-            self.later(self.a_while() * 4, mend)
+            self.later(self.a_while() * 4, repair)
 
         return self._on_a_machine(run)
 
@@ -319,7 +320,7 @@ class Storm(
         if op in ("move", "online") and self.random.random() < 0.6:
             node = self.random.choice(sorted(self.world.cluster.nodes))
         if op == "clear":
-            # An operator who clears a failed stop has ended by hand what was left of it.
+            # An operator who clears a failed stop has first stopped the remaining resources by hand.
             for host in self.world.machines.values():
                 if host.smf is not None and not host.frozen:
                     host.smf.mend(group)
@@ -334,12 +335,12 @@ class Storm(
     def failing_disk(self) -> bool:
         return self._on_a_partition("failing", self.random.choice((0.3, 1.0)), 0.0)
 
-    def _on_a_partition(self, what: str, bad: float, well: float) -> bool:
+    def _on_a_partition(self, what: str, bad: float, good: float) -> bool:
         if not self.world.partitions:
             return False
         partition = self.random.choice(list(self.world.partitions.values()))
         setattr(partition, what, bad)
-        self.later(self.a_while(), lambda: setattr(partition, what, well))
+        self.later(self.a_while(), lambda: setattr(partition, what, good))
         return True
 
     def hung_disk(self) -> bool:

@@ -1,4 +1,4 @@
-"""A site is lost, an operator forces quorum on the rest, and the lost hosts and vote holders come back later."""
+"""Loss of a site: an operator forces quorum on the survivors, and the lost hosts and quorum devices return later."""
 
 from typing import Sequence
 
@@ -10,7 +10,7 @@ _PATIENCE_S = 30.0
 
 
 class ForceFaults(Part):
-    """`Storm` has the rest."""
+    """The site faults of `Storm`."""
 
     _forcing = False
 
@@ -18,14 +18,14 @@ class ForceFaults(Part):
         return [("site lost", 1, self.site_lost)]
 
     def site_lost(self) -> bool:
-        """In half of the cases the survivors are cut off first, so that the lost side has a history of its own."""
+        """Lose a site. Half of the time the survivors are cut off first, so that the lost side has its own history."""
         members = sorted(self.world.members)
         if self._forcing or len(members) < 2:
             return False
         self._forcing = self.world.invariants.generations.watched = True
         survivors = self.random.sample(members, self.random.randint(1, (len(members) + 1) // 2))
         lost = [machine for key, machine in self.world.machines.items() if key not in survivors]
-        holders = [name for name in sorted(self.world.partitions) if self.random.random() < 0.7]
+        devices = [name for name in sorted(self.world.partitions) if self.random.random() < 0.7]
         cut_for_s = self.random.choice((0.0, 2 * self.a_while()))
         ways = (
             {
@@ -43,20 +43,20 @@ class ForceFaults(Part):
 
         def lose() -> None:
             self.world.wire.cuts -= ways
-            self._force(survivors, lost, holders, self.world.now + _PATIENCE_S)
+            self._force(survivors, lost, devices, self.world.now + _PATIENCE_S)
 
-        self._cut_from(holders, survivors)
+        self._cut_from(devices, survivors)
         self.later(cut_for_s, lose)
         return True
 
-    def _cut_from(self, holders: Sequence[str], survivors: Sequence[str]) -> None:
-        for name in holders:
+    def _cut_from(self, devices: Sequence[str], survivors: Sequence[str]) -> None:
+        for name in devices:
             self.world.partitions[name].unreachable.update(survivors)
         if self.world.pings is not None:
             self.world.pings.unreached.update(survivors)
 
-    def _force(self, survivors: Sequence[str], lost: Sequence[Machine], holders: Sequence[str], until: float) -> None:
-        """The operator confirms only when every host that the command names as lost is off, and else tries again."""
+    def _force(self, survivors: Sequence[str], lost: Sequence[Machine], devices: Sequence[str], until: float) -> None:
+        """Force quorum once every host that the command lists as lost is off, retrying until `until`."""
         world = self.world
         generations = self.world.invariants.generations
         for machine in lost:
@@ -65,16 +65,16 @@ class ForceFaults(Part):
         powered = [machine for machine in world.machines.values() if machine.power]
         done = at is not None and generations.reachable(at) == powered and generations.force(at) is None
         if not done and world.now < until:
-            self.later(_LOOK_S, lambda: self._force(survivors, lost, holders, until))
+            self.later(_LOOK_S, lambda: self._force(survivors, lost, devices, until))
             return
         self._forcing = False
         together_s = self.random.choice((0.0, 3.0, 10.0, 30.0)) + self.a_while()
         for machine in lost:
             self.later(together_s if self.random.random() < 0.7 else 3 * self.a_while(), machine.power_on)
-        self.later(self.random.choice((together_s, 3 * self.a_while())), lambda: self._reconnect(holders, survivors))
+        self.later(self.random.choice((together_s, 3 * self.a_while())), lambda: self._reconnect(devices, survivors))
 
-    def _reconnect(self, holders: Sequence[str], survivors: Sequence[str]) -> None:
-        for name in holders:
+    def _reconnect(self, devices: Sequence[str], survivors: Sequence[str]) -> None:
+        for name in devices:
             self.world.partitions[name].unreachable.difference_update(survivors)
         if self.world.pings is not None:
             self.world.pings.unreached.difference_update(survivors)

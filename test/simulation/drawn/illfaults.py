@@ -1,4 +1,4 @@
-"""Faults of resources that run and do not serve, of the checks that look at them, and of people who hold up a stop."""
+"""Faults of running resources and of their health checks, and processes that block a stop."""
 
 from typing import TYPE_CHECKING
 
@@ -10,12 +10,12 @@ from sundog.kinds import MOVE, RESET, RESTART
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
 
-_PARTS = ("data", "ip")  # of a group, as layout.with_group makes them
+_PARTS = ("data", "ip")  # of each group that `with_group` builds
 _LATE_S = (1.0, 5.0, 30.0)
 
 
 class IllFaults(Part):
-    """`Storm` has the rest."""
+    """The resource faults of `Storm`."""
 
     def ill_kinds(self) -> list[Kind]:
         return [
@@ -29,14 +29,14 @@ class IllFaults(Part):
             ("held up", 4, self.held_up),
         ]
 
-    def _for_a_while(self, illness: Illness) -> None:
-        self.world.ills.begin(illness)
-        self.later(self.a_while() * 4, lambda: self.world.ills.end(illness))
+    def _for_a_while(self, fault: Illness) -> None:
+        self.world.ills.begin(fault)
+        self.later(self.a_while() * 4, lambda: self.world.ills.end(fault))
 
-    # ---- what one host has
+    # ---- faults of one host
 
     def cable_pulled(self) -> bool:
-        """Every address on the host is there, and nobody reaches it; what comes there starts all the same."""
+        """Make every address on a host unreachable. Groups still start there."""
 
         def pull(machine: "Machine") -> None:
             self._for_a_while(Illness(MOVE, resource="ip", host=machine.key))
@@ -45,40 +45,44 @@ class IllFaults(Part):
         return self._on_a_machine(pull)
 
     def disks_lost(self) -> bool:
-        """Pools are suspended: neither a start nor a stop works on that host, nor does anything but a reset help."""
+        """Suspend the pools of a host. Starts and stops fail there, and only a reset helps."""
 
         def lose(machine: "Machine") -> None:
-            groups = tuple(name for name, one in self.world.cluster.groups.items() if one.resources[0].type == "zpool")
+            groups = tuple(
+                name
+                for name, configured in self.world.cluster.groups.items()
+                if configured.resources[0].type == "zpool"
+            )
             blocked = {(machine.key, group, method) for group in groups for method in ("start", "stop")}
-            illness = Illness(RESET, resource="data", host=machine.key)
+            fault = Illness(RESET, resource="data", host=machine.key)
             self.world.failing |= blocked
-            self.world.ills.begin(illness)
+            self.world.ills.begin(fault)
             self._seen_by_preflight(machine, groups, "a device of the pool is not visible")
 
-            def mend() -> None:
+            def repair() -> None:
                 self.world.failing -= blocked
-                self.world.ills.end(illness)
+                self.world.ills.end(fault)
 
-            self.later(self.a_while() * 4, mend)
+            self.later(self.a_while() * 4, repair)
 
         return self._on_a_machine(lose)
 
-    def _seen_by_preflight(self, machine: "Machine", groups: tuple[str, ...], why: str) -> None:
-        """On a host that could take groups, when it looks next; or it does not see that."""
+    def _seen_by_preflight(self, machine: "Machine", groups: tuple[str, ...], reason: str) -> None:
+        """Usually let the host's preflight report the fault after a while. Sometimes the preflight misses it."""
         if self.random.random() < 0.3:
             return
 
         def show(unfit: tuple[str, ...]) -> None:
-            machine.unfit = dict.fromkeys(unfit, why)
+            machine.unfit = dict.fromkeys(unfit, reason)
             machine.happen(Preflight(dict(machine.unfit)))
 
         self.later(self.a_while(), lambda: show(groups))
         self.later(self.a_while() * 5, lambda: show(()))
 
     def ill_here(self) -> bool:
-        """A process that hangs until it is started anew; or it does not work on this host, however often."""
+        """Make a resource unhealthy on one host, either until it is restarted or regardless of restarts."""
 
-        def falls_ill(machine: "Machine") -> None:
+        def inject(machine: "Machine") -> None:
             self._for_a_while(
                 Illness(
                     RESTART,
@@ -89,12 +93,12 @@ class IllFaults(Part):
                 )
             )
 
-        return self._on_a_machine(falls_ill)
+        return self._on_a_machine(inject)
 
-    # ---- what goes where the group goes
+    # ---- faults that follow the group
 
     def ill_everywhere(self) -> bool:
-        """A broken database."""
+        """Make a resource unhealthy on every host, like a corrupt database."""
         self._for_a_while(
             Illness(
                 self.random.choice((RESTART, RESTART, MOVE)),
@@ -106,14 +110,14 @@ class IllFaults(Part):
         return True
 
     def outage(self) -> bool:
-        """A service outside, which everybody needs."""
+        """Fail an external service that every group needs."""
         self._for_a_while(Illness(self.random.choice((RESTART, MOVE)), resource="ip"))
         return True
 
-    # ---- checks
+    # ---- health checks
 
     def lying_check(self) -> bool:
-        """What is well is called ill, by one host or by all."""
+        """Make the health check of a healthy resource fail, on one host or on all."""
         machine = self.machine()
         if machine is None:
             return False
@@ -129,7 +133,7 @@ class IllFaults(Part):
         return True
 
     def late_checks(self) -> bool:
-        """They hang; what they say at last is of before a restart, or of a group that is gone."""
+        """Delay a host's check results, so that they may predate a restart or concern a group that has left."""
 
         def slow(machine: "Machine") -> None:
             machine.monitor.slow_s = self.random.choice(_LATE_S)
@@ -137,10 +141,10 @@ class IllFaults(Part):
 
         return self._on_a_machine(slow)
 
-    # ---- people
+    # ---- blocking processes
 
     def held_up(self) -> bool:
-        """Somebody sits in a group that is to stop; its owner's daemon may die over that."""
+        """Stop a group that has a blocking process. The owner's coordinator may die meanwhile."""
         group = self._group()
         owner = self.world.online(group)
         asked_at = self.machine()

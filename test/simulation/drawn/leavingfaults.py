@@ -1,4 +1,4 @@
-"""An operator disables a coordinator in the middle of whatever else goes on, and enables it again later."""
+"""Planned work during a storm: coordinators that are disabled and enabled again, drains and suspensions."""
 
 from typing import TYPE_CHECKING, Callable
 
@@ -14,9 +14,9 @@ if TYPE_CHECKING:
     from simulation.script import Draws
     from simulation.world import World
 
-_PATIENCE_S = 5.0  # as of daemon/loop.py for a leader's answers, and of farewell.py for the ledger
+_PATIENCE_S = 5.0  # as daemon/loop.py waits for the leader's replies, and farewell.py for the ledger
 _LOOK_S = 0.05
-_ANSWERS_WITHIN = 2  # L, as of farewell.py
+_ANSWERS_WITHIN = 2  # in L, as in farewell.py
 
 
 class LeavingFaults:
@@ -27,21 +27,21 @@ class LeavingFaults:
     _on_a_machine: Callable[[Callable[["Machine"], object]], bool]
 
     def leaving_kinds(self) -> list[tuple[str, int, Callable[[], bool]]]:
-        """Drawn only where a profile gives it a weight."""
+        """Return the fault kinds, which occur only in profiles that give them a weight."""
         return [("leave", 0, self.leave), ("maintenance", 0, self.maintenance)]
 
     def maintenance(self) -> bool:
-        """An operator suspends the cluster or a group, or drains a node, for a while that may be over early."""
+        """Suspend the cluster or a group, or drain a node, for a while."""
 
         def ask(request: LeaderRequest) -> bool:
             return self._on_a_machine(lambda machine: self.world.submit(request, machine.key))
 
-        what = self.random.choice(("cluster", "group", "node", "node"))
+        scope = self.random.choice(("cluster", "group", "node", "node"))
         group = ""
         node = ""
-        if what == "group":
+        if scope == "group":
             group = self.random.choice(sorted(self.world.cluster.groups))
-        elif what == "node":
+        elif scope == "node":
             node = self.random.choice(sorted(self.world.cluster.nodes))
         record = Upkeep("patching", "ann", 0, 0, self.random.random() < 0.3)
         for_s = self.a_while() * 4
@@ -49,7 +49,9 @@ class LeavingFaults:
         return ask(BeginMaintenance(record, group, node))
 
     def leave(self) -> bool:
-        """As Daemon.leave_orderly: let all groups go, stop what is left, and end when the ledger has nothing here."""
+        """Shut down as the daemon does: release all groups, stop the rest, and exit when the ledger has none on this
+        node.
+        """
 
         def begin(machine: "Machine") -> None:
             self._fit(machine, parting.LEAVING)
@@ -60,13 +62,13 @@ class LeavingFaults:
 
         return self._on_a_machine(begin)
 
-    def _fit(self, machine: "Machine", why: str = "") -> None:
-        machine.unfit = dict.fromkeys((*self.world.cluster.groups, parting.MARK), why) if why else {}
+    def _fit(self, machine: "Machine", reason: str = "") -> None:
+        machine.unfit = dict.fromkeys((*self.world.cluster.groups, parting.MARK), reason) if reason else {}
         machine.happen(Preflight(dict(machine.unfit)))
 
     def _go_on(self, machine: "Machine", run: int, until: float) -> None:
         if not self._is_same(machine, run) or machine.node is None or machine.smf is None:
-            self._fit(machine)  # it has died over that, and begins again as any other
+            self._fit(machine)  # the coordinator died meanwhile, and restarts normally
             return
         late = self.world.now >= until
         active = any(map(machine.smf.is_active, self.world.cluster.groups))
@@ -83,7 +85,7 @@ class LeavingFaults:
         self.later(_LOOK_S, lambda: self._go_on(machine, run, until))
 
     def _retire(self, machine: "Machine", run: int) -> None:
-        """As farewell.vote_on: until nobody needs its vote, or nobody leads."""
+        """Keep voting until no other node needs this vote or there is no leader, as farewell.py does."""
         if not self._is_same(machine, run):
             self._fit(machine)
             return
@@ -117,7 +119,7 @@ class LeavingFaults:
     def _end(self, machine: "Machine") -> None:
         assert machine.smf is not None
         if any(map(machine.smf.is_active, self.world.cluster.groups)):
-            for group in machine.smf.active:  # given to it just then
+            for group in machine.smf.active:  # assigned to this node just now
                 self.world.ask("leave", group, at=machine.key)
             self._go_on(machine, machine.run, self.world.now + _PATIENCE_S)
             return

@@ -1,4 +1,4 @@
-"""Faults of operators who add nodes to the cluster, and take them out, in the middle of whatever else goes on."""
+"""Membership changes during a storm: operators add and remove nodes."""
 
 from dataclasses import replace
 
@@ -8,7 +8,6 @@ from sundog.core.lead import requests
 from sundog.core.ledger.requests import PrepareRemoval, VacateNodes
 from sundog.core.vote import voters
 
-# nodes
 _FEWEST = 2
 _MOST = 6
 _LOOK_S = 0.3
@@ -16,14 +15,17 @@ _PATIENCE_S = 40.0
 
 
 class MemberFaults(Part):
-    """`Storm` has the rest."""
+    """The membership faults of `Storm`."""
 
     def member_kinds(self) -> list[Kind]:
-        """Drawn only where a profile gives them a weight."""
+        """Return the fault kinds, which occur only in profiles that give them a weight."""
         return [("node joins", 0, self.node_joins), ("node leaves", 0, self.node_leaves)]
 
     def node_joins(self) -> bool:
-        """A new host, or one that was taken out and has its old files. Some are switched on before they are named."""
+        """Add a new host, or a removed one that still has its old files.
+
+        Some hosts boot before the change is active.
+        """
         at = self.machine()
         cluster = self.world.cluster
         if at is None or len(cluster.nodes) >= _MOST:
@@ -32,8 +34,8 @@ class MemberFaults(Part):
         name = self.random.choice((*known, f"n{len(self.world.machines) + 1}"))
         spec = NodeSpec(name, (f"10.0.0.{name[1:]}",), votes=self.random.choice((0, 1, 1, 1)))
         groups = {
-            group: replace(one, nodes=(*one.nodes, name)) if self.random.random() < 0.7 else one
-            for group, one in cluster.groups.items()
+            group: replace(configured, nodes=(*configured.nodes, name)) if self.random.random() < 0.7 else configured
+            for group, configured in cluster.groups.items()
         }
         self.world.apply(replace(cluster, nodes={**cluster.nodes, name: spec}, groups=groups), at.key)
         applied = [*self.world.configurations.values()][-1]
@@ -52,7 +54,7 @@ class MemberFaults(Part):
             self.later(_LOOK_S, lambda: self._await(name, applied, until))
 
     def _switch_on(self, name: str, cluster: Cluster) -> None:
-        """With the file that the operator has copied there."""
+        """Start the host with the configuration that the operator has copied to it."""
         machine = self.world.machines[name]
         machine.kill_daemon()
         machine.cluster = cluster
@@ -62,7 +64,10 @@ class MemberFaults(Part):
         machine.power_on()
 
     def node_leaves(self) -> bool:
-        """As `sundog node remove` of this or an earlier version; impatient operators try at once, and are refused."""
+        """Remove a node as `sundog node remove` does in this or an earlier version.
+
+        Some attempts are too early, and are refused.
+        """
         at = self.machine()
         cluster = self.world.cluster
         name = self.random.choice(sorted(cluster.nodes))
@@ -75,7 +80,7 @@ class MemberFaults(Part):
         return True
 
     def _take_out(self, name: str, until: float, in_steps: bool) -> None:
-        """Until it is out. Others may have applied what names it for a group again."""
+        """Retry until the node is removed. Another change may have put it back on a group's node list."""
         world = self.world
         at = self.machine()
         if name not in world.cluster.nodes or world.now > until or len(world.cluster.nodes) <= _FEWEST:
@@ -97,11 +102,17 @@ class MemberFaults(Part):
 
 
 def emptied(cluster: Cluster, name: str) -> Cluster:
-    """The node is there yet, without a vote, and no group runs on it: each has two others."""
+    """Return the cluster in which the node has no vote and no groups.
+
+    A group left with one node gets all the others.
+    """
     others = tuple(node for node in cluster.nodes if node != name)
     groups = {
-        group: replace(one, nodes=tuple(node for node in one.nodes if node != name))
-        for group, one in cluster.groups.items()
+        group: replace(configured, nodes=tuple(node for node in configured.nodes if node != name))
+        for group, configured in cluster.groups.items()
     }
-    groups = {group: one if len(one.nodes) > 1 else replace(one, nodes=others) for group, one in groups.items()}
+    groups = {
+        group: configured if len(configured.nodes) > 1 else replace(configured, nodes=others)
+        for group, configured in groups.items()
+    }
     return replace(cluster, nodes={**cluster.nodes, name: replace(cluster.nodes[name], votes=0)}, groups=groups)

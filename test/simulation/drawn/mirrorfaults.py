@@ -1,11 +1,11 @@
-"""Faults of the two arrays under mirrored pools, and operators who accept a loss."""
+"""Faults of the two arrays under mirrored pools, and operators who accept data loss."""
 
 from simulation.hardware.mirrors import Half, Mirror
 from simulation.hardware.part import Kind, Part
 
 
 class MirrorFaults(Part):
-    """`Storm` has the rest."""
+    """The mirror faults of `Storm`."""
 
     def mirror_kinds(self) -> list[Kind]:
         weight = 4 if self.world.mirrors.are_used else 0
@@ -21,7 +21,10 @@ class MirrorFaults(Part):
         return True
 
     def half_then_site(self) -> bool:
-        """The owner loses one half and writes on. Then it dies together with the other half, and the first is back."""
+        """Fail one half while the owner keeps writing.
+
+        Then fail the owner with the other half, and bring the first half back.
+        """
         group = self._group()
         mirror = self.world.mirrors.of_group(group)
         if mirror is None or len(mirror.serving) < 2:

@@ -1,4 +1,4 @@
-"""Worlds whose groups have placement rules, written as in cluster.yaml."""
+"""Builds clusters whose groups have placement rules, given with the keys of cluster.yaml."""
 
 from dataclasses import replace
 from random import Random
@@ -10,25 +10,28 @@ from sundog.config.sections.placement import resolved
 
 
 def with_rules(cluster: Cluster, groups: Mapping[str, Mapping[str, Any]], capacity: Mapping[str, float]) -> Cluster:
-    """The cluster with just these groups, and this capacity on every node."""
-    made = {}
-    for name, written in groups.items():
-        keys = {key: tuple(value) if isinstance(value, list) else value for key, value in written.items()}
+    """Return the cluster with exactly these groups, and with this capacity on every node."""
+    built = {}
+    for name, settings in groups.items():
+        keys = {key: tuple(value) if isinstance(value, list) else value for key, value in settings.items()}
         nodes = keys.pop("nodes", tuple(cluster.nodes))
         if nodes == "any":
             nodes = tuple(cluster.nodes)
             keys = {"place": "spread", **keys}
         group = with_group(cluster, name, nodes, True, keys.pop("failback", "manual")).groups[name]
-        made[name] = replace(group, rules=Rules(**keys))
+        built[name] = replace(group, rules=Rules(**keys))
     return replace(
         cluster,
-        groups=resolved(made),
+        groups=resolved(built),
         nodes={name: replace(node, capacity=capacity) for name, node in cluster.nodes.items()},
     )
 
 
 def drawn(cluster: Cluster, names: Sequence[str], draw: Random) -> Cluster:
-    """Every kind of rule. The groups fill all nodes but one, so a second fault leaves some without a home."""
+    """Return the cluster with groups that use every kind of rule.
+
+    The groups fill all nodes but one, so a second fault leaves some of them without a node.
+    """
     groups: dict[str, dict[str, Any]] = {}
     for number in range(3 * (len(names) - 1)):
         place = draw.choice(("order", "spread", "ready"))

@@ -1,4 +1,4 @@
-"""Kinds of runs: what worlds are drawn, how often something breaks, and which faults come more often than others."""
+"""Profiles of random runs: the clusters to generate, the rate of faults, and the weight of each fault kind."""
 
 from dataclasses import dataclass, field
 from random import Random
@@ -23,7 +23,7 @@ DISKS = ("slow disk", "failing disk", "lost path", "hung disk")
 CLOCKS = ("suspend", "suspend in a step", "wall clock set", "all wall clocks set")
 VOTES = ("other voters", "lost vote file", "older vote file", "new label")
 FENCES = ("sick device", "device out of reach", "operator fences", "operator confirms")
-#: What is drawn for two nodes with a ping arbiter: no other holders, and each keeps its vote file.
+#: Faults for two nodes with ping targets: there are no other voters, and no vote file is lost.
 TWO = {
     "power cut": 6,
     "power cut in a step": 3,
@@ -44,7 +44,7 @@ TWO = {
     "all power cut": 2,
     "targets lost": 24,
 }
-#: What goes on while coordinators are disabled and enabled again.
+#: Faults while coordinators are disabled and enabled again.
 UPKEEP = {
     "leave": 20,
     "maintenance": 12,
@@ -63,7 +63,7 @@ UPKEEP = {
     "suspend": 2,
     "started by hand": 6,
 }
-#: What goes on while nodes are added to the cluster and taken out of it.
+#: Faults while nodes are added and removed.
 MEMBERS = {
     "node joins": 16,
     "node leaves": 16,
@@ -88,7 +88,7 @@ MEMBERS = {
     "operator fences": 2,
     "all power cut": 1,
 }
-#: Resources that run and do not serve, checks that err, and what goes on meanwhile.
+#: Unhealthy resources, wrong check results, and the faults that accompany them.
 ILL = {
     "cable pulled": 4,
     "disks lost": 4,
@@ -101,7 +101,7 @@ ILL = {
     "resource dies": 3,
     "daemon crash": 2,
 }
-#: What goes on while time-outs change, and coordinators end under groups that run.
+#: Faults while timeouts change and nodes detach.
 STRETCH = {
     "stretch": 14,
     "apply timeout": 6,
@@ -121,7 +121,7 @@ STRETCH = {
     "slow disk": 2,
     "lost path": 1,
 }
-#: What makes groups move.
+#: Faults that make groups move.
 PLACEMENT = {
     "power cut": 10,
     "power cut in a step": 2,
@@ -138,7 +138,7 @@ PLACEMENT = {
     "unfit": 2,
     "ill here": 2,
 }
-#: What goes on while sites are lost, quorum is forced, and they come back.
+#: Faults while sites are lost, quorum is forced, and the sites return.
 FORCED = {
     "site lost": 30,
     "power cut": 4,
@@ -171,10 +171,13 @@ PEOPLE = (
 
 @dataclass(frozen=True)
 class Profile:
-    """`every_s`: mean seconds between faults, one of these for each seed. `drifts`: how far clocks may be off.
+    """One kind of random run. Each seed picks one value from each tuple.
 
-    `factors` multiply the weights of kinds of faults, `weights` replace them all. `honest`: there are two nodes whose
-    tie is broken by ping targets, which both may reach while they are cut unless it is True; None: no targets.
+    `every_s` is the mean time between faults, and `drifts` the largest error of a clock's rate. `factors` multiply the
+    weights of fault kinds, and `weights` replace them all.
+
+    `honest` is None without ping targets. Otherwise ping targets are the tie-breaker of two nodes, and if it is False,
+    both nodes may reach them during a partition.
     """
 
     name: str
@@ -182,7 +185,7 @@ class Profile:
     nodes: tuple[int, ...]
     every_s: tuple[float, ...] = (4.0,)
     factors: Mapping[str, float] = field(default_factory=dict)
-    disks: tuple[int, ...] = ()  # for any count of nodes; none: where nodes cannot break a tie
+    disks: tuple[int, ...] = ()  # number of quorum devices; if empty, one is added mainly as a tie-breaker
     links: tuple[int, ...] = (1, 1, 2)
     drifts: tuple[float, ...] = (0.02, 0.02, 0.05)
     weights: Optional[Mapping[str, float]] = None
@@ -198,33 +201,50 @@ PROFILES = {
     one.name: one
     for one in (
         Profile(
-            "mixed", "what CI runs: 2 to 5 nodes, everything that can go wrong", (2, 2, 3, 3, 3, 3, 4, 5), mirrored=0.25
+            "mixed", "the profile of CI: 2 to 5 nodes, a broad mix of faults", (2, 2, 3, 3, 3, 3, 4, 5), mirrored=0.25
         ),
-        Profile("calm", "a fault every 30 to 60 s: what must come right in between", (2, 3, 3, 5, 7), (30.0, 60.0)),
-        Profile("partitions", "links: cuts, halves, rings, one way only", (3, 4, 5, 5, 7), (3.0,), _more(*LINKS)),
+        Profile(
+            "calm",
+            "a fault every 30 to 60 s, so that the cluster must recover in between",
+            (2, 3, 3, 5, 7),
+            (30.0, 60.0),
+        ),
+        Profile(
+            "partitions",
+            "network partitions: cuts, halves, rings and one-way links",
+            (3, 4, 5, 5, 7),
+            (3.0,),
+            _more(*LINKS),
+        ),
         Profile(
             "disks",
-            "one to three disks that vote, and that fail",
+            "one to three quorum disks that fail",
             (2, 2, 3, 4),
             (4.0,),
             _more(*DISKS, by=10.0),
             (1, 2, 3),
         ),
-        Profile("hosts", "power, freezes, daemons", (2, 3, 3, 5), (3.0,), _more(*HOSTS)),
+        Profile("hosts", "power cuts, frozen hosts and coordinator crashes", (2, 3, 3, 5), (3.0,), _more(*HOSTS)),
         Profile("clocks", "clocks that stop with their hosts, or are set", (2, 3, 4), (4.0,), _more(*CLOCKS)),
-        Profile("votes", "other vote holders, and holders that forget", (2, 3, 4, 5), (3.0,), _more(*VOTES)),
-        Profile("fences", "fence devices that are slow, dead, or out of reach", (2, 3, 4), (4.0,), _more(*FENCES)),
-        Profile("operators", "operators, methods, configurations", (2, 3, 4), (3.0,), _more(*PEOPLE)),
+        Profile("votes", "voter changes, and voters that lose their storage", (2, 3, 4, 5), (3.0,), _more(*VOTES)),
+        Profile("fences", "fence devices that are slow, dead, or unreachable", (2, 3, 4), (4.0,), _more(*FENCES)),
+        Profile(
+            "operators",
+            "operator commands, failing methods and configuration changes",
+            (2, 3, 4),
+            (3.0,),
+            _more(*PEOPLE),
+        ),
         Profile(
             "upkeep",
-            "coordinators that are disabled in order, drained hosts, suspended groups",
+            "coordinator shutdowns, drained nodes and suspended groups",
             (2, 3, 3, 4, 5),
             (3.0,),
             weights=UPKEEP,
         ),
         Profile(
             "stretch",
-            "time-outs that are stretched or applied, groups without a coordinator",
+            "timeout multipliers, timeout changes and detached nodes",
             (2, 2, 3, 3, 4),
             (2.0, 5.0),
             weights={**STRETCH, "other timeout": 1, "wall clock set": 2},
@@ -237,20 +257,18 @@ PROFILES = {
             honest=True,
             weights={**STRETCH, "targets lost": 8},
         ),
-        Profile(
-            "members", "nodes that are added, and taken out, while groups run", (2, 3, 3, 4), (3.0,), weights=MEMBERS
-        ),
+        Profile("members", "nodes that are added and removed while groups run", (2, 3, 3, 4), (3.0,), weights=MEMBERS),
         Profile(
             "ill",
-            "resources that are ill, checks that err, stops that are held up",
+            "unhealthy resources, wrong check results and blocked stops",
             (2, 2, 3, 3, 4),
             (3.0, 8.0),
             weights=ILL,
         ),
-        Profile("pings", "two nodes and ping targets that break the tie", (2,), (3.0,), weights=TWO, honest=True),
+        Profile("pings", "two nodes and ping targets as the tie-breaker", (2,), (3.0,), weights=TWO, honest=True),
         Profile(
             "forks",
-            "the same, and both may reach the targets while they are cut",
+            "the same, with split brains: both nodes may reach the targets",
             (2,),
             (3.0,),
             weights=TWO,
@@ -258,7 +276,7 @@ PROFILES = {
         ),
         Profile(
             "forced",
-            "sites that are lost, forced quorums, and the return of the lost",
+            "lost sites, forced quorums, and the return of the lost sites",
             (2, 2, 3, 3, 4, 5),
             (4.0, 8.0),
             weights={
@@ -277,7 +295,7 @@ PROFILES = {
         ),
         Profile(
             "placement",
-            "capacity, priorities, groups that are together, apart or after others",
+            "capacity, priorities, affinity, anti-affinity and ordering",
             (3, 3, 4),
             (4.0, 8.0),
             links=(1,),
@@ -285,7 +303,7 @@ PROFILES = {
         ),
         Profile(
             "mirrors",
-            "pools on two arrays that lose a half, and then their owner with the other",
+            "mirrored pools that lose one half, and then their owner with the other half",
             (2, 3, 3, 4),
             (4.0, 8.0),
             _more("half lost", "half lost, then the site"),
@@ -322,7 +340,7 @@ _NIGHTLY = (
 
 
 def chosen(name: str, seed: int) -> Profile:
-    """The profile for one seed: nightly goes through the others. Raises KeyError for a name that is none."""
+    """Return the profile for a seed; "nightly" cycles through the others. Raise KeyError for an unknown name."""
     return PROFILES[_NIGHTLY[seed % len(_NIGHTLY)] if name == "nightly" else name]
 
 
@@ -331,7 +349,7 @@ def chance(seed: int) -> Random:
 
 
 def world_of(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> World:
-    """The world of a seed: nodes, what breaks their ties, links, groups, clocks, devices."""
+    """Generate the cluster for a seed: nodes, tie-breaker, links, groups, clocks and fence devices."""
     kind = chosen(profile, seed)
     draw = chance(seed)
     count = draw.choice(kind.nodes)
@@ -354,7 +372,7 @@ def world_of(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> World
         on_stop_failed=draw.choice(("fence", "fence", "block")),
         fencing=draw.choice(("required", "required", "tried")),
     )
-    # Two nodes that have each gone on alone would shoot each other.
+    # In a split brain, two nodes with fence devices would fence each other.
     with_device = draw.choice((0, 0, count, count - 1)) if kind.honest is not False else 0
     if not with_device:
         return world
@@ -363,9 +381,14 @@ def world_of(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> World
 
 
 def _voters(world: World, kind: Profile, names: list[str], draw: Random) -> None:
-    """Nodes with a vote and without, and passive holders."""
+    """Add the nodes, with and without votes, and the quorum devices."""
     count = len(names)
-    voting = draw.choice((5, 7)) if count > 7 else 3 if count > 3 and draw.random() < 0.2 else count
+    if count > 7:
+        voting = draw.choice((5, 7))
+    elif count > 3 and draw.random() < 0.2:
+        voting = 3
+    else:
+        voting = count
     world.nodes(*names[:voting]).nodes(*names[voting:], votes=0)
     for number in range(_disks(kind, voting, draw.random, draw.choice)):
         if draw.random() < 0.2:
@@ -377,7 +400,9 @@ def _voters(world: World, kind: Profile, names: list[str], draw: Random) -> None
 
 
 def _targets(world: World, honest: bool, draw: Random) -> None:
-    """Where both may reach the targets, half of the worlds hide each node's addresses from the other, too."""
+    """Add ping targets. If a split brain is possible, half of the worlds also hide each node's addresses from the
+    other.
+    """
     world.arbiter(honest, draw.choice(("stop-both", "yield")))
     assert world.pings is not None
     world.pings.hidden = not honest and draw.random() < 0.5

@@ -1,7 +1,6 @@
-"""Placement rules, judged from the ledger without the product's placement code.
+"""Checks the placement rules against the ledger, independently of the product's placement code.
 
-P1  no group starts beyond a node's capacity, beside one that it is apart from, away from its partners, or before the
-    groups that it is after
+P1: No group starts beyond a node's capacity, or against an anti-affinity, affinity or ordering rule.
 """
 
 from sundog.config.model import Cluster
@@ -9,7 +8,7 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, GroupEntry, Led
 
 
 def broken(cluster: Cluster, ledger: Ledger, name: str, node: str) -> str:
-    """The rule that the group would break on this node; "" if none."""
+    """Return the rule that the group would violate on this node, or ""."""
     rules = cluster.groups[name].rules
     if rules.independent:
         return ""
@@ -19,7 +18,9 @@ def broken(cluster: Cluster, ledger: Ledger, name: str, node: str) -> str:
         if unit in rules.uses and sum(cluster.groups[one].rules.uses.get(unit, 0) for one in here) > limit:
             return f"capacity of {unit}"
     partners = [hosts[other] for other in rules.together if other in hosts]
-    return "apart" if set(rules.apart) & set(here) else "together" if partners and node not in partners else ""
+    if set(rules.apart) & set(here):
+        return "apart"
+    return "together" if partners and node not in partners else ""
 
 
 def is_early(cluster: Cluster, ledger: Ledger, name: str) -> bool:
@@ -27,8 +28,8 @@ def is_early(cluster: Cluster, ledger: Ledger, name: str) -> bool:
 
 
 def wrong_starts(cluster: Cluster, before: Ledger, after: Ledger) -> list[str]:
-    """P1. A group that it is after may begin to stop in the same change."""
-    wrong = []
+    """Describe each start that violates P1. A group's predecessor may begin to stop in the same ledger change."""
+    violations = []
     for name, entry in after.groups.items():
         if (
             entry.state == STARTING
@@ -38,11 +39,11 @@ def wrong_starts(cluster: Cluster, before: Ledger, after: Ledger) -> list[str]:
         ):
             early = any(after.groups[other].state in (OFFLINE, STARTING) for other in cluster.groups[name].rules.after)
             rule = "after" if early else broken(cluster, after, name, entry.owner)
-            wrong += [f"{name} starts on {entry.owner} against the rule: {rule}"] if rule else []
-    return wrong
+            violations += [f"{name} starts on {entry.owner} against the rule: {rule}"] if rule else []
+    return violations
 
 
 def open_nodes(cluster: Cluster, ledger: Ledger, name: str) -> list[str]:
-    """The group's nodes on which the rules let it run now."""
+    """Return the nodes on which the rules allow the group to run now."""
     early = is_early(cluster, ledger, name)
     return [node for node in cluster.groups[name].nodes if not early and not broken(cluster, ledger, name, node)]

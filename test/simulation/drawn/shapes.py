@@ -1,4 +1,4 @@
-"""The usual shapes of a cluster and the faults that each has to survive: one table for the simulator and the lab."""
+"""Common cluster topologies and the faults that each must survive, shared by the simulator and the lab."""
 
 from typing import Any, Mapping, NamedTuple
 
@@ -6,9 +6,10 @@ FAULTS = ("owner dies", "standby dies", "resource fails", "host drained")
 
 
 class Shape(NamedTuple):
-    """`groups`: name -> its keys in cluster.yaml. `first`: groups on each host after the start.
+    """One topology.
 
-    `most`: no host carries more groups after any single fault.
+    `groups` maps each name to its keys in cluster.yaml. `first` is the number of groups on each host after the start.
+    `most` is the largest number of groups on one host after any single fault.
     """
 
     groups: Mapping[str, Mapping[str, Any]]

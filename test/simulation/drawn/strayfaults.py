@@ -1,4 +1,4 @@
-"""An operator starts resources of a group by hand, on a host that does not have the group."""
+"""Strays: an operator starts a group's resources by hand on a node that does not own the group."""
 
 from simulation.hardware.part import Kind, Part
 
@@ -8,7 +8,9 @@ class StrayFaults(Part):
         return [("started by hand", 3, self.started_by_hand)]
 
     def started_by_hand(self) -> bool:
-        """Half of the time the group then needs a node, because the operator takes it offline and online."""
+        """Start a stray. Half of the time the group is then taken offline and online, so that it must be
+        placed again.
+        """
         world = self.world
         machine = self.machine()
         group = self._group()

@@ -1,4 +1,4 @@
-"""Operators stretch time-outs, apply another `timing.timeout`, and stop coordinators under suspended groups."""
+"""Timing changes during a storm: timeout multipliers, a new `timing.timeout`, and detached nodes."""
 
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -31,11 +31,11 @@ def detach(machine: "Machine") -> str:
 
 class TimingFaults(Part):
     def timing_kinds(self) -> list[Kind]:
-        """Drawn only where a profile gives them a weight."""
+        """Return the fault kinds, which occur only in profiles that give them a weight."""
         return [("stretch", 0, self.stretch), ("apply timeout", 0, self.apply_timeout), ("detach", 0, self.detach)]
 
     def stretch(self) -> bool:
-        """Its end comes at any moment, as by a wall clock that is set."""
+        """Set or reset the timeout multiplier. It can end at any moment, as it does when a wall clock is set."""
         factor = self.random.choice((1, 1, 1, 1.5, 3, 5))
         return self._on_a_machine(lambda machine: stretch(machine, factor))
 
@@ -46,7 +46,7 @@ class TimingFaults(Part):
         )
 
     def detach(self) -> bool:
-        """The coordinator ends whatever came of its request, and the suspension may end before it is back."""
+        """Detach a node. The coordinator exits whatever the reply, and the suspension may end before it returns."""
 
         def begin(machine: "Machine") -> None:
             suspend(machine)

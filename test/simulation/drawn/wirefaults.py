@@ -1,4 +1,4 @@
-"""Faults of links: cuts of one way or both, halves, rings, islands, bad links in one direction; targets lost."""
+"""Network faults: one-way and two-way cuts, partitions, rings, lossy links and unreachable ping targets."""
 
 from typing import TYPE_CHECKING, Callable
 
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 class WireFaults(Part):
-    """What a storm does to links; `Storm` has the rest."""
+    """The network faults of `Storm`."""
 
     def wire_kinds(self) -> list[Kind]:
         return [
@@ -60,11 +60,11 @@ class WireFaults(Part):
         bad = self._bad()
         self.world.wire.qualities[link] = bad
 
-        def mend() -> None:
+        def repair() -> None:
             if self.world.wire.qualities[link] is bad:
                 self.world.wire.qualities[link] = Quality()
 
-        self.later(self.a_while(), mend)
+        self.later(self.a_while(), repair)
         return True
 
     def _mend_after(self, before: set[tuple[str, str, str]]) -> bool:
@@ -72,7 +72,7 @@ class WireFaults(Part):
         return True
 
     def halves(self) -> bool:
-        """Two sides that do not hear each other; sometimes one of them still hears the other."""
+        """Split the cluster in two. Sometimes one side still receives the other's frames."""
         keys = sorted(self.world.machines)
         if len(keys) < 3:
             return False
@@ -85,7 +85,7 @@ class WireFaults(Part):
         return self._mend_after(before)
 
     def ring(self) -> bool:
-        """Everybody hears two neighbours and nobody else."""
+        """Let each node reach only its two neighbours."""
         keys = sorted(self.world.machines)
         if len(keys) < 4:
             return False
@@ -97,23 +97,23 @@ class WireFaults(Part):
         return self._mend_after(before)
 
     def heard_by_some(self) -> bool:
-        """A node that only some of the others hear, while it hears all; or the reverse."""
+        """Cut one node from some of the others, in one direction only."""
 
         def some(machine: "Machine") -> None:
             others = sorted(key for key in self.world.machines if key != machine.key)
-            deaf = self.random.sample(others, self.random.randint(1, len(others)))
+            cut_off = self.random.sample(others, self.random.randint(1, len(others)))
             before = set(self.world.wire.cuts)
             if self.random.random() < 0.5:
-                self.world.cut(machine.key, *deaf, one_way=True)
+                self.world.cut(machine.key, *cut_off, one_way=True)
             else:
-                for key in deaf:
+                for key in cut_off:
                     self.world.cut(key, machine.key, one_way=True)
             self._mend_after(before)
 
         return len(self.world.machines) > 1 and self._on_a_machine(some)
 
     def targets_lost(self) -> bool:
-        """One of two nodes does not reach the ping targets, whether it hears the other or not."""
+        """Cut one of two nodes from the ping targets, regardless of its links to the other node."""
         pings = self.world.pings
         if pings is None:
             return False
@@ -124,7 +124,7 @@ class WireFaults(Part):
         return True
 
     def bad_way(self) -> bool:
-        """One link is bad in one direction between two nodes."""
+        """Degrade one link in one direction between two nodes."""
         if len(self.world.machines) < 2:
             return False
         one, other = self.random.sample(sorted(self.world.machines), 2)
@@ -137,11 +137,11 @@ class WireFaults(Part):
             f"to {other} on {link}: up to {bad.spread_s:.2g} s late, {bad.loss:.0%} lost, {bad.duplicate:.0%} twice",
         )
 
-        def mend() -> None:
+        def repair() -> None:
             if ways.get((link, one, other)) is bad:
                 del ways[link, one, other]
 
-        self.later(self.a_while(), mend)
+        self.later(self.a_while(), repair)
         return True
 
     def _bad(self) -> Quality:

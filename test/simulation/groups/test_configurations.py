@@ -1,4 +1,4 @@
-"""Nodes miss what a group's name means, who votes, or who is in the cluster: nothing has two owners."""
+"""No resource gets two owners when nodes miss a change of groups, voters or members."""
 
 from dataclasses import replace
 
@@ -19,7 +19,7 @@ class Site(World):
 
 
 def with_pool(cluster: Cluster, group: str, *pools: str) -> Cluster:
-    """The group with an address and these pools."""
+    """Return the cluster in which the group has its address and these pools."""
     one = cluster.groups[group]
     own = [resource for resource in one.resources if resource.type != "zpool"]
     data = tuple(Resource(pool, "zpool", (), (PoolName(pool),)) for pool in pools)
@@ -66,7 +66,7 @@ def test_a_leader_that_has_missed_a_renaming_starts_nothing_of_it() -> None:
 
 @pytest.mark.parametrize("back", [True, False])
 def test_what_a_leader_that_lags_has_started_becomes_what_the_configuration_says(back: bool) -> None:
-    """n2 misses that two groups have exchanged what they are made of, and leads when n1 is gone."""
+    """n2 misses that two groups have swapped their resources, and becomes the leader when n1 dies."""
     world = Site(1).nodes("n1", "n2", "n3").group("a", on="n1").group("b", on="n1").settle().run(5)
     offline(world, "a", "b")
     world.behind = {"n2"}
@@ -94,7 +94,7 @@ def test_what_a_leader_that_lags_has_started_becomes_what_the_configuration_says
 
 
 def test_a_leader_that_lags_starts_nothing_by_the_configuration_before() -> None:
-    """On itself: what runs there by that one would keep it from ever getting the one in force."""
+    """A group started there with the old configuration would keep the node from ever activating the new one."""
     world = Site(1).nodes("n1", "n2", "n3").group("a", on="n1").group("b", on="n1").settle().run(5)
     assert world.leader() == "n1"
     offline(world, "a", "b")
@@ -137,7 +137,7 @@ def test_a_pool_that_died_with_its_host_is_imported_by_force_whichever_group_has
 
 
 def dead_with(world: World, group: str) -> World:
-    """The host that alone may run the group loses its power."""
+    """Cut the power of the only host that may run the group."""
     world.settle().run(5).power_off("n1").run(until=lambda: world.entry(group).force, within_s=10)
     return world.run(1)
 
@@ -148,7 +148,7 @@ def applied(world: World, **groups: Group) -> None:
 
 
 def test_a_pool_that_no_group_has_had_meanwhile_is_not_imported_by_force() -> None:
-    """An operator may have it open somewhere."""
+    """An operator may have imported the pool somewhere meanwhile."""
     world = World(1).nodes("n1", "n2", "n3").group("web", nodes=("n1",)).group("db", on="n2")
     groups = dead_with(world, "web").cluster.groups
     applied(world, db=groups["db"])
@@ -174,7 +174,7 @@ def test_a_pool_that_died_with_its_host_is_imported_by_a_group_that_was_never_st
 
 
 def by_hand(world: World, new: Cluster, *keys: str) -> None:
-    """An operator puts another file on these nodes and restarts their coordinators."""
+    """Put another configuration file on these nodes, and restart their coordinators."""
     world.configurations[new.digest] = new
     for key in keys:
         world.kill_daemon(key).machines[key].cluster = new
@@ -184,7 +184,7 @@ def by_hand(world: World, new: Cluster, *keys: str) -> None:
 
 
 def test_what_was_changed_by_hand_starts_when_it_is_applied() -> None:
-    """The right to import by force is for the pool that died with its host, and for no other."""
+    """Only the pool of the dead host may be imported by force."""
     world = World(1).nodes("n1", "n2", "n3").group("a", nodes=("n1",)).group("b", on="n2")
     dead_with(world, "a")
     offline(world, "b")
@@ -204,7 +204,7 @@ def test_what_was_changed_by_hand_starts_when_it_is_applied() -> None:
 
 @pytest.mark.parametrize("exclusive", [True, False])
 def test_what_is_taken_to_be_here_does_not_keep_out_the_configuration_that_it_waits_for(exclusive: bool) -> None:
-    """n1 is given web before it has what web is now, and its daemon starts again just then."""
+    """n1 is assigned web before it has the new definition, and its coordinator restarts just then."""
     world = Site(1).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5).lead_elsewhere("n1")
     offline(world, "web")
     web = world.cluster.groups["web"]
@@ -291,7 +291,7 @@ def test_a_host_whose_file_alone_was_changed_by_hand_starts_nothing_that_others_
 
 
 def test_a_pool_that_goes_to_another_group_by_hand_waits_for_the_host_that_may_have_it_still() -> None:
-    """Which is frozen, and its device does not answer."""
+    """That host is frozen, and its fence device does not answer."""
     world = World(1).nodes("n1", "n2", "n3").fence("n1").group("a", on="n1").group("b", nodes=("n2", "n3")).settle()
     world.run(5).lead_elsewhere("n1").devices["n1"].failing = True
     offline(world, "b")
@@ -308,13 +308,13 @@ def test_a_pool_that_goes_to_another_group_by_hand_waits_for_the_host_that_may_h
     assert world.answered(world.ask("online", "b")).ok
     world.run(10)
     assert not world.smf("n2").active and not world.smf("n3").active
-    assert world.entry("b").epoch == 1  # it has not even been tried
+    assert world.entry("b").epoch == 1  # no start has been attempted
     world.devices["n1"].mend()
     world.run(until=lambda: world.online("a") and world.online("b"), within_s=60)
 
 
 def test_a_leader_that_has_missed_that_a_group_is_gone_does_not_start_it() -> None:
-    """It was never started, so the ledger alone would not tell it from a new one."""
+    """The group never started, so the ledger alone cannot tell it from a new group."""
     world = Site(1).nodes("n1", "n2", "n3").group("db", on="n2").group("c", nodes=("n1",)).build()
     world.machines["n1"].unfit = {"c": "no device"}
     for key in world.machines:
@@ -331,7 +331,7 @@ def test_a_leader_that_has_missed_that_a_group_is_gone_does_not_start_it() -> No
 
 
 def test_a_node_starts_a_group_by_the_configuration_that_is_on_its_way_to_it() -> None:
-    """What differs is nothing that a group has to itself, so the ledger does not show it."""
+    """The change affects no exclusive resource, so the ledger does not show it."""
     world = Site(1).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5).lead_elsewhere("n1")
     offline(world, "web")
     web = world.cluster.groups["web"]
@@ -345,7 +345,7 @@ def test_a_node_starts_a_group_by_the_configuration_that_is_on_its_way_to_it() -
 
 
 def test_a_new_group_goes_elsewhere_when_its_node_never_learns_what_it_is() -> None:
-    """Its daemon starts again meanwhile, and takes for here what the ledger has there."""
+    """The node's coordinator restarts meanwhile, and assumes that it runs the groups that the ledger assigns to it."""
     world = Site(1).nodes("n1", "n2", "n3").group("a", on="n3").settle().run(5).lead_elsewhere("n1")
     world.behind = {"n1"}
     world.agreed(with_group(world.cluster, "new", ("n1", "n2"), False, "auto"), "n2")
@@ -354,21 +354,21 @@ def test_a_new_group_goes_elsewhere_when_its_node_never_learns_what_it_is() -> N
 
 
 def test_a_configuration_that_is_applied_where_the_one_in_force_is_missing_is_refused() -> None:
-    """By what that node knows it would not change a group that runs."""
+    """From that node's outdated view, the change would not affect a running group."""
     world = Site(1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5).lead_elsewhere("n1")
     before = world.cluster
     world.behind = {"n1"}
     world.agreed(with_group(before, "db", ("n2", "n3"), True, "manual"), "n2")
-    said = world.answered(world.apply(replace(before, source="another"), "n1"))
-    assert not said.ok and "has become active" in said.text and world.online("db") == "n2"
+    reply = world.answered(world.apply(replace(before, source="another"), "n1"))
+    assert not reply.ok and "has become active" in reply.text and world.online("db") == "n2"
 
 
 def test_a_configuration_that_changes_a_group_which_has_come_online_meanwhile_is_refused() -> None:
-    """Where it was applied the group was offline still."""
+    """The group was still offline when the change was submitted."""
     world = World(1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5)
     ask = world.apply(replace(world.cluster, groups={}), "n3")
-    said = world.answered(ask)
-    assert not said.ok and "group web: its resources cannot change while it is not offline" in said.text
+    reply = world.answered(ask)
+    assert not reply.ok and "group web: its resources cannot change while it is not offline" in reply.text
 
 
 def test_a_group_that_has_left_the_configuration_can_be_taken_offline() -> None:
@@ -381,7 +381,7 @@ def test_a_group_that_has_left_the_configuration_can_be_taken_offline() -> None:
 
 @pytest.mark.parametrize("seed", range(1, 5))
 def test_a_disk_takes_the_arbiters_place_only_while_both_nodes_answer(seed: int) -> None:
-    """The one that misses it would count on the arbiter alone when it is back, the other on the disk alone."""
+    """Otherwise the node that missed the change would rely on the ping targets, and the other on the disk."""
     world = World(seed).nodes("n1", "n2").arbiter().group("web", on="n1").group("db", on="n2").settle().run(5)
     world.power_off("n2").run(until=lambda: world.online("db") == "n1", within_s=10).run(10)
     disk = DiskHolder("disk1", "/dev/rdsk/disk1")
@@ -407,7 +407,9 @@ def test_nor_does_the_arbiter_take_a_disks_place_before(seed: int) -> None:
 
 @pytest.mark.parametrize("seed", range(1, 5))
 def test_new_nodes_do_not_begin_a_cluster_of_their_own_beside_the_old_one(seed: int) -> None:
-    """They are a majority of the new file, and do not hear the node that has the ledger, which goes on alone."""
+    """The new nodes are a majority of the new file, and cannot reach the old node, which has the ledger and
+    runs alone.
+    """
     world = World(seed).nodes("n1", "n2", "n3").group("web", on="n1").build()
     before = replace(
         world.cluster,

@@ -1,4 +1,4 @@
-"""Restarts that SMF makes by itself share the budget of Sundog's own, and wait for the end of a suspension."""
+"""Restarts by SMF count towards the same restart limit as Sundog's own, and wait for the end of a suspension."""
 
 import pytest
 
@@ -46,5 +46,5 @@ def test_what_is_suspended_is_restarted_only_after_resume(what: str) -> None:
 
 def test_the_judge_misses_a_budget_that_leaves_out_smfs_restarts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Ills, "take_restart", lambda *_: True)
-    with pytest.raises(Broken, match="^R3: web.ip is restarted on n1 for the 3. time"):
+    with pytest.raises(Broken, match="^R3: web.ip is restarted on n1 3 times"):
         crash(three(), 3)

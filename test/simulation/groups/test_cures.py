@@ -1,4 +1,4 @@
-"""The judge of what is done about ill resources must miss each rule that is taken out."""
+"""The checks R1 to R7 detect each recovery rule that is removed from the core."""
 
 import pytest
 
@@ -34,7 +34,7 @@ def test_a_group_that_moves_on_and_on_is_missed(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(
         relief, "_elsewhere", lambda draft, group, entry, *_: ("n3" if entry.owner == "n2" else "n2", "")
     )
-    with pytest.raises(Broken, match="^R2: web moves for the 2. time"):
+    with pytest.raises(Broken, match="^R2: web fails over 2 times"):
         ills.ill(judged()).run(60)
 
 
@@ -46,13 +46,13 @@ def test_a_group_that_stays_without_a_link_beside_a_whole_host_is_missed(monkeyp
 
 def test_a_group_that_bounces_between_two_hosts_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(repairs, "wait_s", lambda _: 0.0)
-    with pytest.raises(Broken, match="^R7: web leaves n1 for the 9. time"):
+    with pytest.raises(Broken, match="^R7: web leaves n1 9 times"):
         repaired.check_errs_on_every_node()
 
 
 def test_a_restart_beyond_the_budget_is_missed() -> None:
     world = judged()
-    with pytest.raises(Broken, match="^R3: web.ip is restarted on n1 for the 3. time"):
+    with pytest.raises(Broken, match="^R3: web.ip is restarted on n1 3 times"):
         for _ in range(3):
             world.machines["n1"]._restart(Restart("web", 1, "ip", "it does not answer"))
             world.run(1)
@@ -63,7 +63,7 @@ def test_a_group_that_is_not_online_again_when_its_stop_was_held_up_is_missed(mo
     world.held.add(("n1", "web"))
     monkeypatch.setattr(agent.Agent, "deactivated", lambda *_: [])
     world.ask("move", "web", "n2")
-    with pytest.raises(Broken, match="^R4: the stop of web on n1 was held up"):
+    with pytest.raises(Broken, match="^R4: the stop of web on n1 was aborted"):
         world.run(30)
 
 
@@ -82,4 +82,4 @@ def test_what_nobody_restarts_is_missed_when_the_faults_are_over(monkeypatch: py
     world = ills.ill(ills.three(), until_restart=True).run(5)
     world.smf("n2").fail("db")
     wrong = world.run(5).invariants.online_once()
-    assert wrong[0] == "web.ip should run on n1, it is ill" and wrong[1].endswith("should run on n2, it is dead")
+    assert wrong[0] == "web.ip should run on n1, it is unhealthy" and wrong[1].endswith("should run on n2, it is dead")

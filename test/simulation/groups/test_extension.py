@@ -1,4 +1,4 @@
-"""A pool is added to a running group: nothing stops for it, and it never has two owners."""
+"""Adding a pool to a running group stops nothing, and the pool never has two owners."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""A node is off, and known to be, before its groups start elsewhere: what an operator may rely on, in sentences."""
+"""A node is confirmed to be off before its groups start elsewhere."""
 
 import pytest
 
@@ -12,7 +12,7 @@ def world() -> World:
 
 
 def settled(world: World) -> World:
-    """With a leader that is no owner of web, so that it can be its device's master."""
+    """Settle with a leader other than n1, the owner of web, so that the leader can fence n1."""
     return world.settle().run(5).lead_elsewhere("n1")
 
 
@@ -103,7 +103,7 @@ def test_a_late_answer_does_not_speak_for_a_later_boot(world: World) -> None:
 
 
 def test_a_node_that_was_cut_off_with_nothing_active_joins_again_in_the_same_boot(world: World) -> None:
-    """The group that was given to it meanwhile waits for a fence, whose device does not answer."""
+    """The group that was assigned to the node meanwhile waits for fencing, and the device does not answer."""
     leader = settled(world).lead_elsewhere("n3").leader()
     boot_id = world.machines["n3"].boot_id
     world.cut("n3").devices["n3"].failing = True
@@ -117,7 +117,7 @@ def test_a_node_that_was_cut_off_with_nothing_active_joins_again_in_the_same_boo
 
 @pytest.mark.parametrize("after_s", [0.05, 0.6, 1.2])
 def test_an_operators_word_that_was_taken_outlives_the_leader_that_took_it(world: World, after_s: float) -> None:
-    """One that comes too early after an election is refused, and said again."""
+    """A confirmation that comes too soon after an election is refused, and is repeated."""
     world.nodes("n4", "n5")
     settled(world).devices["n1"].failing = True
     world.power_off("n1").run(8)
@@ -164,7 +164,7 @@ def test_a_device_of_another_host_is_found_out_and_frees_nothing(world: World) -
     assert world.answered(world.ask_fence("fence", "n1")).ok
     world.run(until=lambda: "FENCE-WRONG" in world.codes).run(20)
     assert world.online("web") == "n1" and world.resets == 0
-    # What was said of the living node does not count when it is silent later.
+    # The false result for the running node does not count when the node falls silent later.
     world.devices["n1"].astray = False
     world.devices["n1"].failing = True
     world.freeze("n1").run(20)

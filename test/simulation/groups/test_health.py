@@ -1,4 +1,4 @@
-"""The health model on real cores: each situation gives its own problems, and H1 notices a model that misses one."""
+"""The health model reports the right problems for each fault, and H1 detects a model that misses one."""
 
 from typing import Callable
 

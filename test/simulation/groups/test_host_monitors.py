@@ -1,4 +1,4 @@
-"""Recovery for host monitors: the restart limit, the escalation to a reset, and what holds both back.
+"""Recovery for host monitors: the restart limit, the escalation to a reset, and the conditions that prevent both.
 
 The world checks at every step that no group is active twice.
 """

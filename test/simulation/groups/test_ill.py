@@ -1,4 +1,4 @@
-"""Resources that run and do not serve: what is restarted, what moves, and what stays, said in sentences."""
+"""Recovery of unhealthy resources: when a group is restarted, fails over, or stays."""
 
 import pytest
 
@@ -36,7 +36,7 @@ def ill(
 
 
 def moved(world: World, group: str = "web") -> bool:
-    """Has it ever left the node that it prefers?"""
+    """Return whether the group has ever stopped on its preferred node."""
     return world.stopped(world.cluster.groups[group].nodes[0], group) != NEVER
 
 
@@ -126,7 +126,7 @@ def test_without_another_host_it_is_restarted_where_it_is() -> None:
 
 def test_a_move_that_somebody_holds_up_leaves_the_group_where_it_is_and_names_them(world: World) -> None:
     world.held.add(("n1", "web"))
-    for _ in range(4):  # it is seen before the stop, or when that fails
+    for _ in range(4):  # the process is found either before the stop or when the stop fails
         world.answered(world.ask("move", "web", "n2"))
         world.run(until=lambda: world.online("web") == "n1", within_s=10)
         assert "process 312 (sh) of ann" in world.entry("web").why

@@ -1,4 +1,4 @@
-"""A node whose coordinator is disabled stops all with the cluster's knowledge: nobody fences it for that."""
+"""A node whose coordinator is disabled stops its groups in agreement with the cluster, and is not fenced."""
 
 import pytest
 
@@ -9,7 +9,9 @@ from sundog.core.ledger.requests import QueryShutdown
 
 
 def leave(world: World, key: str) -> None:
-    """As the daemon does it: it takes nothing any more, lets its groups go, and ends when the ledger has none there."""
+    """Shut down as the daemon does: accept no groups, release the running ones, and exit when the ledger
+    has none here.
+    """
     machine = world.machines[key]
     machine.happen(Preflight(dict.fromkeys((*world.cluster.groups, parting.MARK), parting.LEAVING)))
     world.run(0.05)
@@ -68,7 +70,7 @@ def test_a_leader_that_lets_all_its_groups_go_is_not_fenced() -> None:
 def test_when_one_after_the_other_leaves_the_last_serves_on_and_ends_in_order(
     nodes: tuple[str, ...], disks: tuple[str, ...], elsewhere: bool
 ) -> None:
-    """Also where the partition that would make a majority is dead. `elsewhere`: another leads than the last."""
+    """This also holds if the quorum disk is dead. With `elsewhere`, the last node is not the leader at first."""
     world = World(3).nodes(*nodes)
     for disk in disks:
         world.disk(disk)
@@ -91,7 +93,7 @@ def test_when_one_after_the_other_leaves_the_last_serves_on_and_ends_in_order(
 
 
 def test_who_is_told_to_end_with_the_others_passes_no_vote_on() -> None:
-    """So any majority can begin the next day."""
+    """Any majority can then start the cluster again."""
     world = World(5).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5)
     world.slowness = 15.0
     for key in ("n2", "n3", "n1"):

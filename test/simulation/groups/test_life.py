@@ -1,4 +1,4 @@
-"""The life of a group: a start that is taken back, failures one after the other, what an operator asks twice."""
+"""Races in a group's lifecycle: cancelled starts, repeated failures, repeated requests and one-way links."""
 
 import pytest
 
@@ -13,7 +13,7 @@ from sundog.core.ledger.frames import Body, Told
 
 
 def test_a_start_that_its_owner_never_heard_of_can_be_taken_back() -> None:
-    """n3 stops web; it is assigned to n3 again at once, and taken offline before n3 has heard of that."""
+    """n3 stops web. The group is assigned to n3 again at once, and taken offline before n3 learns of that."""
     world = three().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
     leader = world.leader() or ""
     world.slowness = 3.0
@@ -44,9 +44,9 @@ def test_a_group_adopted_without_a_vote_file_that_fails_at_once_can_be_taken_off
 def test_what_a_failed_start_has_left_is_swept_by_the_next_run_of_the_daemon(
     policy: str, cut: bool, file: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The run that ordered the stop dies while it sweeps: SMF shows all of it disabled, and the pool is imported.
+    """The run that ordered the stop dies during the sweep. SMF shows everything as disabled, but the pool is imported.
 
-    Where the next run is `cut` off it disarms nothing: the host ends by its predecessor's deadline.
+    If the next run is `cut` off, it does not disarm failfast, and the previous run's deadline resets the host.
     """
     monkeypatch.setattr("simulation.hardware.smf._LEFT", 1.0)
     world = three().group("web", on="n3").recovery(on_stop_failed=policy).settle().run(5).lead_elsewhere("n3")
@@ -94,7 +94,7 @@ def fails_on_n3(world: World) -> None:
 
 @pytest.mark.parametrize("cleared", [False, True])
 def test_a_second_failure_on_a_node_counts_from_when_it_happened(cleared: bool) -> None:
-    """The first is forgotten, by time or by an operator: it does not make the second one older."""
+    """The first failure has expired or was cleared, and must not make the second one look older."""
     world = three().recovery(window_s=30.0).group("web", on="n3").settle().run(5).lead_elsewhere("n3")
     fails_on_n3(world)
     world.run(24 if cleared else 40)
@@ -143,7 +143,10 @@ def test_nor_does_it_undo_what_was_asked_after_it() -> None:
 
 @pytest.mark.usefixtures("first_release")
 def test_a_daemon_started_again_gets_no_lease_by_a_ledger_that_is_about_to_take_its_group() -> None:
-    """It has said that web has failed and stopped, and has died: its next run does not know, and would start it."""
+    """The coordinator reported web as failed and stopped, and then died.
+
+    Its next run does not know, and would start web.
+    """
     world = three().group("web", on="n3", nodes=("n3", "n2")).settle().run(5)
     assert world.leader() == "n1"
     one, two, three_ = (world.machines[node] for node in ("n1", "n2", "n3"))
@@ -187,7 +190,9 @@ def test_a_fence_that_was_held_up_by_a_hanging_root_disk_resets_no_later_boot(mo
 
 @pytest.mark.usefixtures("first_release")
 def test_a_leader_whose_clock_is_slow_grants_nothing_once_another_can_lead() -> None:
-    """n3's clock is 5 % slow, others are 5 % fast. n2 has told n1 that web has stopped there; its next run hears n3."""
+    """n3's clock is 5 % slow, the others' 5 % fast. n2 has reported web as stopped to n1, and its next run
+    reaches n3.
+    """
     world = World(seed=1, timeout_s=60.0, drift=0.0).nodes("n1", "n2", "n3", "n4", "n5")
     world.group("web", on="n2", nodes=("n2", "n1")).settle(within_s=300).run(10)
     world.power_off("n1").power_off("n2").run(until=lambda: world.leader() == "n3", within_s=200).run(100)
@@ -219,7 +224,7 @@ def test_a_leader_whose_clock_is_slow_grants_nothing_once_another_can_lead() -> 
 
 @pytest.mark.usefixtures("first_release")
 def test_what_is_only_taken_to_be_here_shows_no_pulse_on_the_disks() -> None:
-    """web has failed and stopped on n3, which is cut off; its daemon's next run does not know that it has stopped."""
+    """web has failed and stopped on n3, which is cut off. The next run of its coordinator does not know of the stop."""
     world = three().disk("d1").disk("d2").group("web", on="n3").settle().run(5).lead_elsewhere("n3")
     world.cut("n3").smf("n3").fail("web")
     node = world.machines["n3"].node
@@ -228,7 +233,7 @@ def test_what_is_only_taken_to_be_here_shows_no_pulse_on_the_disks() -> None:
 
 
 def test_a_request_of_a_host_put_back_is_not_taken_for_one_that_it_made_before() -> None:
-    """Its starts are counted again from where they were, and so are its requests."""
+    """After the restore, the host's incarnations and request numbers repeat."""
     world = three().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
     put_back = backup(world, "n3")
     for _ in range(2):
@@ -242,7 +247,7 @@ def test_a_request_of_a_host_put_back_is_not_taken_for_one_that_it_made_before()
 
 
 def test_a_group_leaves_a_node_that_is_heard_and_does_not_hear() -> None:
-    """A link that works one way only: the node beats on, and knows nothing of what it is to start."""
+    """The node keeps sending heartbeats, but never learns that it should start the group."""
     world = three().group("web", on="n2", nodes=("n2", "n3", "n1")).settle().run(5).lead_elsewhere("n3")
     leader = world.leader() or ""
     world.cut(leader, "n3", one_way=True).ask("move", "web", "n3", at=leader)
@@ -253,7 +258,7 @@ def test_a_group_leaves_a_node_that_is_heard_and_does_not_hear() -> None:
 
 
 def test_one_that_hears_again_in_the_last_moment_has_no_lease_while_it_is_being_deposed() -> None:
-    """The leader's word comes through just before it gives web to another, and n3's answer does not."""
+    """The leader's frame arrives just before the leader reassigns web, and n3's reply is lost."""
     world = three().group("web", on="n2", nodes=("n2", "n3", "n1")).settle().run(5).lead_elsewhere("n3")
     leader = world.leader() or ""
     world.cut(leader, "n3", one_way=True).ask("move", "web", "n3", at=leader)
@@ -274,7 +279,7 @@ def test_one_that_hears_again_in_the_last_moment_has_no_lease_while_it_is_being_
 
 
 def test_a_lease_for_a_heartbeat_that_was_not_taken_in_is_waited_for_too() -> None:
-    """n3's daemon has been away, and what it says first answers to nobody: it is granted, and tells nothing."""
+    """After a restart, n3's first heartbeat acknowledges no leader. It gets a grant, but its contents are not used."""
     world = three().group("web", on="n3", nodes=("n3", "n2")).settle().run(5)
     assert world.leader() == "n1"
     world.answered(world.ask("offline", "web", at="n1"))
@@ -293,7 +298,7 @@ def test_a_lease_for_a_heartbeat_that_was_not_taken_in_is_waited_for_too() -> No
 
 
 def cut_off_one_way(world: World) -> str:
-    """n3 hears nobody, and does not know that it is to start web; all hear it. Returns who leads."""
+    """Assign web to n3 while n3 can send but not receive. Return the leader."""
     world.settle().run(5).lead_elsewhere("n3")
     leader = world.leader() or ""
     world.answered(world.ask("offline", "web", at=leader))
@@ -307,14 +312,14 @@ def cut_off_one_way(world: World) -> str:
 
 
 def test_nor_does_it_keep_the_group_when_another_leads() -> None:
-    """Of that one it has never heard."""
+    """n3 has never received a frame from the new leader."""
     world = World(seed=1, drift=0.0).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n3", nodes=("n3", "n2", "n4"))
     world.power_off(cut_off_one_way(world)).run(until=lambda: world.online("web") not in (None, "n3"), within_s=40)
 
 
 def test_a_device_that_says_off_of_a_node_that_only_does_not_hear_is_not_believed() -> None:
     world = three().group("web", on="n3", nodes=("n3", "n2", "n1")).recovery(fencing="required").fence("n3").build()
-    world.devices["n3"].astray = True  # it is another host's
+    world.devices["n3"].astray = True  # the device controls another host
     cut_off_one_way(world)
     world.run(20)
     assert world.entry("web").owner == "n3" and not world.joined("n3") and world.devices["n3"].orders

@@ -6,7 +6,7 @@ from sundog.core.ledger.events import Preflight
 
 
 def degraded(seed=0):
-    """n1 has written for a while without the west half."""
+    """Return a world and its mirror, in which n1 runs the pool without the west half."""
     world = World(seed).nodes("n1", "n2", "n3").group("db", on="n1")
     world.mirrors.are_used = True
     world.settle().run(5)
@@ -16,7 +16,7 @@ def degraded(seed=0):
 
 
 def swap(mirror):
-    """The array that answers fails, and the other one is back."""
+    """Fail the working array, and bring the other one back."""
     up, down = sorted(mirror.halves, key=lambda half: not half.is_up)
     mirror.fail(up)
     mirror.repair(down)

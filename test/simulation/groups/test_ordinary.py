@@ -1,4 +1,4 @@
-"""What happens to clusters in ordinary years: nobody is reset, and groups are where an operator looks for them."""
+"""Routine events reset no host, and leave groups where an operator expects them."""
 
 from dataclasses import replace
 
@@ -17,12 +17,13 @@ def three(failback: str = "manual") -> World:
 def test_a_daemon_of_two_nodes_and_a_ping_arbiter_is_started_again_and_nobody_is_reset(
     who: str, back_in_s: float
 ) -> None:
-    """`svcadm restart coordinator` for a new version of the software."""
+    """An operator runs `svcadm restart coordinator` after an upgrade."""
     for seed in range(8):
         world = World(seed).nodes("n1", "n2").arbiter().group("web", on="n1").group("db", on="n2").settle().run(10)
         leader = world.leader() or ""
-        one = leader if who == "leader" else "n2" if leader == "n1" else "n1"
-        assert not world.kill_daemon(one, back_in_s=back_in_s).run(6).resets
+        follower = "n2" if leader == "n1" else "n1"
+        node = leader if who == "leader" else follower
+        assert not world.kill_daemon(node, back_in_s=back_in_s).run(6).resets
 
 
 @pytest.mark.parametrize("site", ["three", "disk"])
@@ -37,7 +38,7 @@ def test_nor_are_they_when_all_daemons_are_started_again_at_once(site: str) -> N
 
 
 def test_nor_are_they_when_the_last_leader_needs_a_disk_to_lead_again() -> None:
-    """It has the votes of two nodes at once, and has not read a disk yet."""
+    """The leader has the votes of two nodes at once, but has not read a disk yet."""
     for seed in range(8):
         world = World(seed).nodes("n1", "n2", "n3").disk("disk1").disk("disk2").group("web", on="n1").settle().run(10)
         leader = world.leader() or ""
@@ -46,7 +47,7 @@ def test_nor_are_they_when_the_last_leader_needs_a_disk_to_lead_again() -> None:
 
 
 def test_nor_are_they_when_all_networks_are_gone_for_little_more_than_half_of_the_timeout() -> None:
-    """A switch starts again: everybody has stood for leader meanwhile, and one of them has to get through at once."""
+    """A switch reboots. Every node has become a candidate meanwhile, and one must win at once."""
     for seed in range(60, 100):
         world = World(seed).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n2").settle().run(5)
         for node in world.machines:
@@ -66,7 +67,7 @@ def test_an_owner_outlives_the_leader_where_slow_disks_decide_and_anybody_may_st
 
 
 def test_an_owner_outlives_the_leader_when_two_stand_in_the_same_instant() -> None:
-    """One has most votes; then the other, whose ballot is higher, takes two of them back and gives way to the first."""
+    """One candidate has most votes. The other, with a higher ballot, takes two of them and then yields to the first."""
     for seed in range(14, 32):
         world = World(seed, drift=0.0).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n4").settle().run(5)
         world.lead_elsewhere("n4").power_off(world.leader() or "")
@@ -79,7 +80,7 @@ def test_an_owner_outlives_the_leader_when_two_stand_in_the_same_instant() -> No
 
 
 def test_a_leader_whose_daemon_starts_again_does_not_wait_for_one_before_it_that_disks_still_show() -> None:
-    """Disks that take 0.1 s, and a node that is off: it needs a disk's vote."""
+    """One node is off, so the leader needs the vote of a disk."""
     for seed in range(8):
         world = World(seed).nodes("n1", "n2", "n3").disk("disk1").disk("disk2").group("web", on="n3").settle().run(5)
         first = world.lead_elsewhere("n3").leader() or ""

@@ -1,4 +1,4 @@
-"""Hosts that are paused together with their clocks, and may not see it: what a lease is still worth after that."""
+"""Leases of hosts that are paused together with their clocks, and may not detect the pause."""
 
 import pytest
 
@@ -9,7 +9,7 @@ from simulation.world import World
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("paused_s", [0.9, 1.2, 1.9])
 def test_a_leader_that_cannot_see_its_pause_gives_no_lease_that_outlasts_it(paused_s: float, seed: int) -> None:
-    """n4 does not hear n2, the next leader, and goes on beating to n1, which owns nothing."""
+    """n4 cannot reach n2, the next leader, and keeps sending heartbeats to n1, which owns nothing."""
     world = World(seed, drift=0.0).nodes("n1", "n2", "n3").nodes("n4", votes=0)
     world.group("web", on="n4", nodes=("n4", "n3")).settle().run(5)
     assert world.leader() == "n1"
@@ -20,7 +20,7 @@ def test_a_leader_that_cannot_see_its_pause_gives_no_lease_that_outlasts_it(paus
 
 
 def test_a_host_that_has_a_new_lease_since_a_long_pause_may_be_paused_shortly() -> None:
-    """It owned nothing in between, so nothing told failfast of the new lease."""
+    """The host owned nothing in between, so failfast never learned of the new lease."""
     world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n2", nodes=("n2", "n3")).settle().run(5)
     machine = world.lead_elsewhere("n2").machines["n2"]
     boot = machine.boot
@@ -40,7 +40,7 @@ def test_a_pause_as_long_as_the_guard_is_seen_or_not_and_both_is_right(seed: int
 
 @pytest.mark.parametrize("seed", range(3))
 def test_what_starts_while_only_the_guard_covers_a_short_pause_is_right(seed: int) -> None:
-    """n2 dies, and n3 hears of it with the next change, when its lease is nearly over by its clock, which has stood."""
+    """n2 dies. n3 learns of that with the next change, when its lease has nearly expired by its paused clock."""
     world = World(seed, drift=0.0).nodes("n1").nodes("n2", "n3", votes=0).group("web", on="n2", nodes=("n2", "n3"))
     machine = world.group("mail", on="n1").settle().run(5).power_off("n2").run(1.2).cut("n1", "n3").machines["n3"]
     world.suspend("n3").run(0.19).thaw("n3").run(until=lambda: world.entry("web").owner == "n3")
@@ -54,7 +54,7 @@ def test_what_starts_while_only_the_guard_covers_a_short_pause_is_right(seed: in
 
 
 def test_short_pauses_under_many_leases_do_not_add_up() -> None:
-    """n3 runs nothing, so nothing tells failfast of its leases."""
+    """n3 runs nothing, so failfast never learns of its leases."""
     world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n2", nodes=("n2", "n3")).settle().run(5)
     for _ in range(5):
         world.suspend("n3").run(0.15).thaw("n3").run(5)
@@ -62,7 +62,7 @@ def test_short_pauses_under_many_leases_do_not_add_up() -> None:
 
 
 def test_a_lease_from_before_the_daemon_had_another_timeout_is_of_then() -> None:
-    """n2 is paused twice under one lease of 2 s, and its daemon reckons with 1 s by now."""
+    """n2 is paused twice under one lease of 2 s, while its coordinator now uses a timeout of 1 s."""
     world = World(seed=1, drift=0.0).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5).lead_elsewhere("n2")
     machine = world.machines["n2"]
     world.kill_daemon("n2")
@@ -77,13 +77,13 @@ def test_a_lease_from_before_the_daemon_had_another_timeout_is_of_then() -> None
 def test_a_host_whose_first_lease_came_in_during_a_pause_that_it_cannot_see_is_judged_as_one_with_a_lease(
     seed: int,
 ) -> None:
-    """It goes on with what was sent to it meanwhile: a lease for its last beat, and a group that others have by now."""
+    """The host resumes with the queued frames: a lease for its last heartbeat, and a group that has moved on since."""
     world = World(seed, drift=0.0).nodes("n1", "n2", "n3").group("web", on="n1", nodes=("n1", "n2", "n3")).settle()
     world.run(5).power_off("n3").run(5).machines["n3"].power_on()
     node = world.run(until=lambda: world.joined("n3")).machines["n3"].node
     assert node is not None and node.lease_until is None
-    said = node._heartbeats._seq
-    world.run(until=lambda: node._heartbeats._seq > said).suspend("n3").ask("move", "web", "n3")
+    sequence = node._heartbeats._seq
+    world.run(until=lambda: node._heartbeats._seq > sequence).suspend("n3").ask("move", "web", "n3")
     world.run(until=lambda: world.entry("web").owner == "n3").run(until=lambda: world.entry("web").owner != "n3")
     world.run(until=lambda: world.online("web") is not None).machines["n3"].thaw(unseen_s=0.9)
     world.run(10)
@@ -92,13 +92,15 @@ def test_a_host_whose_first_lease_came_in_during_a_pause_that_it_cannot_see_is_j
 
 @pytest.mark.parametrize("seed", range(12))
 def test_a_leader_that_finds_the_ledger_of_another_one_after_a_pause_waits_for_the_leases_of_that(seed: int) -> None:
-    """Once disk1 has forgotten, n3 and disk2 are the majority: the other leader can do nothing, but owners have leases.
+    """After disk1 is erased, n3 and disk2 are the majority. The other leader is powerless, but owners still have
+    leases.
 
-    n3 reads of it first on a disk that it had written to when it was paused, and then hears of an older ballot.
+    n3 first learns of that leader from the disk that it was writing to when it was paused, and then sees an older
+    ballot.
     """
     world = World(seed, drift=0.0).nodes("n3").nodes("n1", "n2", votes=0).disk("disk1").disk("disk2")
     world.group("web", on="n1").settle().power_off("n1").power_off("n2")
-    # It has led since the others were gone, and knows nothing of them.
+    # n3 has led since the others went down, and knows nothing about them.
     world.run(until=lambda: world.online("web") == "n3").kill_daemon("n3").run(5)
     world.run(until=lambda: any(key == "n3" for key, _ in world.partitions["disk2"]._busy)).suspend("n3")
     world.boot("n1").boot("n2").run(until=lambda: world.online("web") in ("n1", "n2")).run(5)

@@ -28,8 +28,8 @@ def hosts(world):
     return [world.online(name) for name in world.cluster.groups]
 
 
-def asked(world, *words):
-    return submitted(world, parse_command(*words))
+def asked(world, *args):
+    return submitted(world, parse_command(*args))
 
 
 def submitted(world, request):
@@ -157,9 +157,9 @@ def test_a_forecast_comes_true(node):
         web={"uses": ONE, "together": ["db"], "after": ["db"]},
         **{f"g{number}": {"nodes": "any", "uses": ONE, "priority": number} for number in range(4)},
     )
-    told = whatif.simulated(world.cluster, Nodes(), world.invariants.latest, outage.Present(), [node])
-    assert hosts(world.power_off(node).run(15)) == [one["to"] for one in told["groups"].values()]
-    assert told["homeless"] == ["g0", "g1"]
+    forecast = whatif.simulated(world.cluster, Nodes(), world.invariants.latest, outage.Present(), [node])
+    assert hosts(world.power_off(node).run(15)) == [one["to"] for one in forecast["groups"].values()]
+    assert forecast["homeless"] == ["g0", "g1"]
 
 
 def test_a_start_beyond_capacity_is_found_out(monkeypatch):

@@ -1,4 +1,4 @@
-"""Random faults, seed after seed: no invariant breaks, and when the faults stop everything comes right again."""
+"""Random faults violate no invariant, and the cluster recovers fully when they stop."""
 
 import os
 
@@ -6,8 +6,8 @@ import pytest
 
 from simulation.trial import trial
 
-#: SUNDOG_SIM_SEEDS=N runs more of them; each is about three minutes of virtual time.
-#: test/run has 30 hours of the same profile besides.
+#: Set SUNDOG_SIM_SEEDS to run more seeds. Each takes about three minutes of virtual time. test/run also simulates 30
+#: hours of the same profile.
 SEEDS = int(os.environ.get("SUNDOG_SIM_SEEDS", "10"))
 _BATCH = 10
 

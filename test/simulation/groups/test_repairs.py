@@ -1,4 +1,4 @@
-"""A failure ends when its cause is gone, and a group is not blamed for what the cluster can explain."""
+"""A failure is cleared when its cause is gone, and does not count against a group if the cluster can explain it."""
 
 from dataclasses import replace
 
@@ -22,9 +22,9 @@ def three(**group) -> World:
 
 
 def fault(world: World, host: str, cure: str = MOVE, resource: str = "ip", group: str = "web", **more) -> Illness:
-    illness = Illness(cure, group, resource, host, **more)
-    world.ills.begin(illness)
-    return illness
+    injected = Illness(cure, group, resource, host, **more)
+    world.ills.begin(injected)
+    return injected
 
 
 def goes_to(world: World, node: str, within_s: float = 15.0, group: str = "web") -> World:
@@ -36,9 +36,9 @@ def failures(world: World, group: str = "web") -> dict:
 
 
 def crashed_on_n1(world: World) -> World:
-    """Restarts do not help there, and nothing else is wrong with the host."""
-    illness = fault(world, "n1", RESTART)
-    goes_to(world, "n2").run(5).ills.end(illness)
+    """Fail the group over from n1 with a fault that restarts do not fix, on an otherwise healthy host."""
+    injected = fault(world, "n1", RESTART)
+    goes_to(world, "n2").run(5).ills.end(injected)
     return world
 
 
@@ -52,7 +52,7 @@ def link_drops_on_one_node_and_later_on_the_other(down_s: float = 18.0) -> None:
 
 
 def check_errs_on_every_node() -> None:
-    """It calls the link lost, and every preflight passes."""
+    """The health check reports a lost link on every node, while every preflight passes."""
     world = two()
     fault(world, "", lies=True)
     assert world.run(120).entry("web").epoch <= 6
@@ -100,7 +100,7 @@ def test_a_boot_ends_a_failure_and_a_restart_of_the_daemon_does_not() -> None:
 def test_a_failed_start_ends_when_the_preflight_that_failed_after_it_passes() -> None:
     world = two()
     world.failing.add(("n2", "web", "start"))
-    world.machines["n2"].unfit = {"web": "the pool is on no device that this host sees"}  # the leader is not told
+    world.machines["n2"].unfit = {"web": "the pool is on no device that this host sees"}  # not reported to the leader
     world.ask("move", "web", "n2")
     assert failures(world.run(20)) == {"n2": causes.PREFLIGHT}
     world.machines["n2"].unfit = {}
@@ -171,7 +171,7 @@ def test_the_reset_that_is_a_final_action_is_no_evidence() -> None:
     assert world.run(200).resets == 1 and world.online("web") == "n1"
 
 
-# ---- no blame
+# ---- failures that do not count against the group
 
 
 def test_a_group_that_has_lost_the_links_of_two_nodes_goes_to_a_third() -> None:

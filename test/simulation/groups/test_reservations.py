@@ -1,4 +1,4 @@
-"""A node that only its disks keep from writing: what is proved by it, and what becomes of the node."""
+"""Fencing by disk reservations: when groups may fail over, and what happens to the fenced node."""
 
 import pytest
 
@@ -21,7 +21,7 @@ def test_a_frozen_owners_group_starts_elsewhere_once_its_disks_are_closed_to_it(
 
 
 def test_a_suspended_owner_wakes_to_closed_disks(world: World) -> None:
-    """With its clock stopped it believes in its lease when it goes on: its disks do not."""
+    """The host's clock was stopped, so it still trusts its lease, but its disks refuse its writes."""
     world.suspend("n1").run(until=lambda: world.online("web") == "n2")
     world.thaw("n1")
     assert not world.machines["n1"].can_write
@@ -59,7 +59,7 @@ def test_a_group_that_does_not_stop_costs_its_node_its_disks_and_its_lease(world
 
 
 def test_an_operator_boots_a_host_that_is_kept_from_its_disks_in_the_calm_only(world: World) -> None:
-    """Its fencing was ordered before, and every node is needed after it."""
+    """The fencing was ordered before the storm ended, and the final checks need every node."""
     idle = "n5" if world.leader() == "n4" else "n4"
     assert world.answered(world.ask_fence("fence", idle)).ok
     calm(world)

@@ -1,4 +1,4 @@
-"""One fault, one consequence: what an operator may rely on, said in sentences."""
+"""The consequence of each single fault, as an operator may rely on it."""
 
 import pytest
 
@@ -173,7 +173,7 @@ def test_a_voter_whose_daemon_restarts_lets_nobody_in_before_its_promise_is_over
     assert challenger is not None
     world.power_off(challenger).run(5).boot(challenger).run(30)
     leader = world.leader()
-    assert leader not in (None, challenger), "the challenger has led before, so the voter has a block of its"
+    assert leader not in (None, challenger), "the challenger has led before, so the voter has its block"
     voter = next(node for node in world.machines if node not in (leader, challenger))
     world.cut(leader or "", challenger).run(3)
     for part in range(20):
@@ -301,8 +301,8 @@ def test_a_host_that_brought_a_group_up_by_itself_stops_it_before_it_joins(world
 
 def test_a_group_added_to_the_configuration_is_known_everywhere_and_comes_online(world: World) -> None:
     world.settle().run(5)
-    told = world.answered(world.apply(with_group(world.cluster, "mail", ("n3", "n1"), True, "manual"), at="n2"))
-    assert told.ok
+    reply = world.answered(world.apply(with_group(world.cluster, "mail", ("n3", "n1"), True, "manual"), at="n2"))
+    assert reply.ok
     world.run(until=lambda: world.online("mail") == "n3").power_off("n3")
     world.run(until=lambda: world.online("mail") == "n1")
 

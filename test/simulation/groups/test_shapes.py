@@ -1,4 +1,4 @@
-"""Each usual shape of a cluster survives each of four faults, and only the groups that are hit move."""
+"""Each common topology survives each of four faults, and only the affected groups move."""
 
 from collections import Counter
 

@@ -5,14 +5,14 @@ from simulation.world import World
 
 
 def site(*nodes: str) -> World:
-    """web runs on n1, and all nodes are sound, so that S1 is judged."""
+    """Return a world in which web runs on n1 and all nodes are stable, so that S1 is checked."""
     world = World(3).nodes("n1", "n2", "n3", *nodes).group("web", on="n1").settle()
     Health(world)
     return world.run(25)
 
 
 def blocked(adoptable: bool = False) -> World:
-    """n3 has a copy, and the owner has died."""
+    """Return a world in which n3 has a stray of web, and the owner has died."""
     world = site("n4", "n5")
     world.strays.start("n3", "web", adoptable)
     return world.run(5).power_off("n1").run(15)

@@ -1,4 +1,4 @@
-"""A device that switches one host off and on: slow, failing, hanging, late to say so, out of reach of some nodes."""
+"""Simulated fence devices, which can be slow, fail, hang, report late, or be unreachable from some nodes."""
 
 from typing import TYPE_CHECKING
 
@@ -10,19 +10,22 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-#: What the daemon gives one order to a device, in all (FenceLevel.timeout_s).
+#: The daemon's total timeout for one fencing attempt (`FenceLevel.timeout_s`).
 PATIENCE_S = 20.0
 
 
 class Device:
-    """`acts_s`: until the power is off; `reads_s`: from then until the device says so. Works as the daemon uses it."""
+    """A fence device that powers one host off and on, together with the daemon's code that drives it.
+
+    `acts_s` is the time until the power is off, and `reads_s` the further time until the device reports that.
+    """
 
     def __init__(self, world: "World", node: str) -> None:
         self.world = world
         self.node = node
         self.orders = 0
         self.over = -1  # the last boot of the host that is known to have ended
-        self.unreachable: set[str] = set()  # machines without a way to it
+        self.unreachable: set[str] = set()  # machines that cannot reach the device
         self.mend()
 
     def mend(self) -> None:
@@ -30,7 +33,7 @@ class Device:
         self.reads_s = 0.05
         self.failing = False
         self.hanging = False
-        self.astray = False  # wired to a host that is none of the cluster's, and off
+        self.astray = False  # connected to a host outside the cluster, which is off
         self.unreachable.clear()
 
     @property
@@ -39,45 +42,48 @@ class Device:
 
     @property
     def level(self) -> FenceLevel:
-        """As configured; a node that was taken out meanwhile had it first."""
+        """The configured fence level, or the original one if the node has been removed."""
         world = self.world
         return world.cluster.fence.get(self.node, world.first.fence[self.node])[0]
 
     def confirmed(self, boot_id: str) -> bool:
-        """Is it known, and has been said, that this boot is over? Of another host of that name it never is."""
+        """Return whether this boot is confirmed to have ended. That is never so for another host with the same name."""
         key, _, number = boot_id.rpartition(".")
         return key == self.node and int(number) <= self.over
 
-    def order(self, asker: "Machine", order: effects.Fence) -> None:
-        """Switch the host off, read back that it is, answer; after a delay only if that is needed still."""
+    def order(self, requester: "Machine", order: effects.Fence) -> None:
+        """Power the host off, verify that, and report.
+
+        After a configured delay, act only if fencing is still needed.
+        """
         delay_s = self.level.delay_s
         if delay_s:
-            asker.daemon_later(delay_s, self._after_delay, asker, order)
+            requester.daemon_later(delay_s, self._after_delay, requester, order)
         else:
-            self._act(asker, order)
+            self._act(requester, order)
 
-    def _after_delay(self, asker: "Machine", order: effects.Fence) -> None:
-        if asker.node is not None and asker.node.fence_wanted(order.node, order.boot_id):
-            self._act(asker, order)
+    def _after_delay(self, requester: "Machine", order: effects.Fence) -> None:
+        if requester.node is not None and requester.node.fence_wanted(order.node, order.boot_id):
+            self._act(requester, order)
         else:
-            self._answer(asker, order, False, "it is not needed any more")
+            self._answer(requester, order, False, "it is not needed any more")
 
-    def _act(self, asker: "Machine", order: effects.Fence) -> None:
+    def _act(self, requester: "Machine", order: effects.Fence) -> None:
         self.orders += 1
-        if self.failing or asker.key in self.unreachable:
-            asker.daemon_later(0.2, self._answer, asker, order, False, "no answer")
+        if self.failing or requester.key in self.unreachable:
+            requester.daemon_later(0.2, self._answer, requester, order, False, "no answer")
         elif self.astray:
-            asker.daemon_later(0.1, self._answer, asker, order, True, "it reads off")
+            requester.daemon_later(0.1, self._answer, requester, order, True, "it reads off")
         elif self.hanging:
-            asker.daemon_later(PATIENCE_S, self._answer, asker, order, False, "no answer in time")
+            requester.daemon_later(PATIENCE_S, self._answer, requester, order, False, "no answer in time")
         else:
-            # The device goes on by itself, whatever becomes of who asked.
+            # The device continues even if the requester dies.
             self.world.timeline.at(self.world.now + self.acts_s, self._off, order.boot_id)
             took_s = self.acts_s + self.reads_s
             if took_s < PATIENCE_S:
-                asker.daemon_later(took_s, self._read, asker, order)
+                requester.daemon_later(took_s, self._read, requester, order)
             else:
-                asker.daemon_later(PATIENCE_S, self._answer, asker, order, False, "it does not go off in time")
+                requester.daemon_later(PATIENCE_S, self._answer, requester, order, False, "it does not go off in time")
 
     def _off(self, boot_id: str) -> None:
         machine = self.machine
@@ -86,36 +92,36 @@ class Device:
         self.world.timeline.at(self.world.now + self.reads_s + self.world.boot_s(), self._on, machine.boot)
 
     def _on(self, boot: int) -> None:
-        # Only what it has switched off itself: not what has lost its power since.
+        # Power on only a host that this device powered off, and not one that has lost power since.
         if self.machine.boot == boot and self.level.after == "start":
             self.machine.power_on()
 
-    def _read(self, asker: "Machine", order: effects.Fence) -> None:
+    def _read(self, requester: "Machine", order: effects.Fence) -> None:
         off = not self.machine.power
         if off:
             self.over = max(self.over, self.machine.boot)
-        self._answer(asker, order, off, "it reads off" if off else "it reads on")
+        self._answer(requester, order, off, "it reads off" if off else "it reads on")
 
-    def _answer(self, asker: "Machine", order: effects.Fence, ok: bool, said: str) -> None:
-        asker.happen(FenceDone(order.node, order.boot_id, ok, said))
+    def _answer(self, requester: "Machine", order: effects.Fence, ok: bool, text: str) -> None:
+        requester.happen(FenceDone(order.node, order.boot_id, ok, text))
 
 
 class Disks(Device):
-    """Shared disks with reservations: the host goes on, but every write of its pools is refused, until it boots."""
+    """Fencing by SCSI reservations: the host keeps running, but its pools cannot write until it reboots."""
 
     def _off(self, boot_id: str) -> None:
         machine = self.machine
         if machine.power and machine.boot_id == boot_id:
             machine.bar()
         elif machine.smf is not None and machine.smf.active:
-            # Its next boot had its key there by now: it finds that gone.
+            # The host's next boot has registered its key by now, and notices that the key is gone.
             machine.reset("its key was taken away")
 
-    def _read(self, asker: "Machine", order: effects.Fence) -> None:
+    def _read(self, requester: "Machine", order: effects.Fence) -> None:
         barred = not self.machine.power or self.machine.barred
         if barred:
             self.over = max(self.over, self.machine.boot)
-        self._answer(asker, order, barred, "it has no key" if barred else "it has a key")
+        self._answer(requester, order, barred, "it has no key" if barred else "it has a key")
 
-    def _answer(self, asker: "Machine", order: effects.Fence, ok: bool, said: str) -> None:
-        asker.happen(FenceDone(order.node, order.boot_id, ok, said, ok))
+    def _answer(self, requester: "Machine", order: effects.Fence, ok: bool, text: str) -> None:
+        requester.happen(FenceDone(order.node, order.boot_id, ok, text, ok))

@@ -1,19 +1,21 @@
-"""Liveness while faults go on, judged from hosts, links and disks alone, never from what a node believes.
+"""Checks liveness during faults, from hosts, links and disks alone and never from a node's beliefs.
 
-The sound part of a cluster is those hosts that ran without a break for 10 L, heard each other both ways on a good link
-all that time, and have a majority of vote holders among them and the disks that all of them reached. While a host
-outside of it leads there is none, nor for L after: whoever that leader cannot reach both ways is cut off, though others
-hear it, and a leader that is cut off goes on writing to the disks until it has noticed. One whose ballot a holder has
-accepted counts as a leader, though it may die before it has a majority: that holder waits for it all the same. A
-leader that has lost its path to a disk that it needs is outside, too. Nor is there a sound part while hosts on the
-other side of a cut, in trouble too lately to be sound, have a majority with those disks.
+The stable partition consists of the hosts that, for the last 10 L, have run without interruption and reached each other
+in both directions over a good link. Together with the disks that all of them reached, they must have a majority of the
+votes.
 
-L1  while there is a sound part, no group that it could run stays offline for 10 L
-R1  nor does one that a host of it could start, though it has failed there or is ill (cures.py)
-L2  no host of the sound part is reset, but for a stop that failed, or where one that it did not hear has died within L:
-    until then it had to reckon with that, or one has started that knew of old voters only, or booted, or a leader that
-    had been elected within L. Nor is it judged until L after one of them got the configuration, and so came to know
-    who votes
+There is no stable partition while a host outside it leads, or for L afterwards. A node that this leader cannot reach in
+both directions is cut off even if others reach it, and an isolated leader keeps writing to the disks until it notices.
+A node counts as a leader once a voter has accepted its ballot, because that voter waits for it even if it dies before
+it has a majority. A leader that has lost its path to a disk that it needs is outside too. There is also no stable
+partition while hosts across a cut, too recently disturbed to be stable, have a majority with the same disks.
+
+* L1: While there is a stable partition, no group that it could run stays offline for 10 L.
+* R1: The same holds for a group that a stable host could start, although the group has failed or is unhealthy there
+  (cures.py).
+* L2: No stable host is reset, except for a failed stop, or if within L another host was disturbed that it could not
+  reach, that knew only old voters, that has booted, or that had just been elected. L2 is not checked until L after
+  every stable host has the configuration, and so knows the voters.
 """
 
 from collections import Counter
@@ -31,14 +33,16 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_LONG = 10  # of L
-_LATEST = 0.05  # of L: a link with longer delays is not good
+_LONG = 10  # in L
+_LATEST = 0.05  # in L: a link with longer delays is not good
 NEVER = float("-inf")
 
 
 class Health:
-    """Looks every quarter of L. Troubles of hosts and disks are known to the moment (troubled_at, troubled). A storm
-    says when it has struck links, which may be whole again before the next look.
+    """Checks L1, L2 and R1, polling four times in each L.
+
+    Hosts and disks record the exact time of their faults. A storm reports its link faults, which may end before the
+    next poll.
     """
 
     def __init__(self, world: "World") -> None:
@@ -47,14 +51,14 @@ class Health:
         self.long_s = _LONG * timeout_s
         self._every_s = timeout_s / 4
         self._latest_s = _LATEST * timeout_s
-        self._apart: dict[frozenset[str], float] = {}  # two hosts -> when a frame last was lost or late
-        self._no_path: dict[tuple[str, str], float] = {}  # disk, host -> when it last did not reach it
-        self._outsider_at = NEVER  # when a host outside of the sound part last led
-        self._elected: dict[str, float] = {}  # node -> when a holder last came to obey it
-        self._lagged: dict[str, float] = {}  # host -> when it last had not got the configuration
-        self._labels: dict[str, int] = {}  # disk -> how often it was labelled, at the last look
-        self._well: dict[str, float] = {}  # group -> when it last was online, or excused
-        self._served: dict[str, float] = {}  # the same, where of failures only those to start excuse
+        self._apart: dict[frozenset[str], float] = {}  # two hosts -> when a frame between them was last lost or late
+        self._no_path: dict[tuple[str, str], float] = {}  # disk, host -> when the host last failed to reach the disk
+        self._outsider_at = NEVER  # when a host outside the stable partition last led
+        self._elected: dict[str, float] = {}  # node -> when a voter last accepted its ballot
+        self._lagged: dict[str, float] = {}  # host -> when it last lacked the active configuration
+        self._labels: dict[str, int] = {}  # disk -> its label count at the last poll
+        self._well: dict[str, float] = {}  # group -> when it was last online or excused
+        self._served: dict[str, float] = {}  # the same, but the only failures that excuse are failed starts
         world.health = self
         world.timeline.at(world.now, self._look)
 
@@ -69,18 +73,18 @@ class Health:
                 if world.known_cluster(machine) is not world.cluster
             }
         )
-        sound = self.sound()
-        # A group that was taken out of the configuration and is added again has its time.
+        stable = self.sound()
+        # A group that is removed and added again gets a new time limit.
         for well in (self._well, self._served):
             for group in well.keys() - world.cluster.groups.keys():
                 del well[group]
         for group in world.cluster.groups:
-            if not sound or world.online(group) or self._excused(group, sound) or world.strays.excuses(group, sound):
+            if not stable or world.online(group) or self._excused(group, stable) or world.strays.excuses(group, stable):
                 self._well[group] = self._served[group] = world.now
                 continue
-            if not self._able(group, sound):
+            if not self._able(group, stable):
                 self._well[group] = world.now
-            if not self._startable(group, sound):
+            if not self._startable(group, stable):
                 self._served[group] = world.now
             for rule, well in (("L1", self._well), ("R1", self._served)):
                 if world.now > well.setdefault(group, world.now) + self.long_s:
@@ -88,26 +92,29 @@ class Health:
                     world.invariants.fail(
                         rule,
                         f"{group} is {entry.state} at {entry.owner} ({entry.why}), though "
-                        f"{', '.join(sorted(sound))} are sound",
+                        f"{', '.join(sorted(stable))} are stable",
                     )
-        world.cures.look(sound)
-        world.repairs.look(sound)
+        world.cures.look(stable)
+        world.repairs.look(stable)
         world.timeline.at(world.now + self._every_s, self._look)
 
-    # ---- what is sound
+    # ---- the stable partition
 
     def look_at_links(self) -> None:
-        """What a bad link has taken in may come when it is good again, and an old word of a leader still counts."""
+        """Record the pairs of hosts without a good link.
+
+        The fault lasts until delayed frames have arrived, because a leader's old frame still counts.
+        """
         wire = self.world.wire
         bad = {link for link, quality in wire.qualities.items() if quality.loss or quality.longest_s > self._latest_s}
         machines = self.world.machines
-        deaf = {key for key, machine in machines.items() if machine.timing != self.world.cluster.timing}
-        if not (wire.cuts or wire.ways or bad or deaf):
+        mistimed = {key for key, machine in machines.items() if machine.timing != self.world.cluster.timing}
+        if not (wire.cuts or wire.ways or bad or mistimed):
             return
         good = [link for link in wire.qualities if link not in bad]
         last_s = max(one.longest_s for one in (*wire.qualities.values(), *wire.ways.values()))
         for one, other in combinations(machines, 2):
-            if one in deaf or other in deaf or not any(self._carries(link, one, other) for link in good):
+            if one in mistimed or other in mistimed or not any(self._carries(link, one, other) for link in good):
                 pair = frozenset((one, other))
                 self._apart[pair] = max(self.world.now + last_s, self._apart.get(pair, NEVER))
 
@@ -117,17 +124,20 @@ class Health:
 
     def _disks(self) -> None:
         for name, disk in self.world.partitions.items():
-            anew = self._labels.setdefault(name, disk.labels) != disk.labels
+            relabelled = self._labels.setdefault(name, disk.labels) != disk.labels
             self._labels[name] = disk.labels
-            disk.late_s = 2 * self._latest_s  # written, then read
-            bad = anew or disk.hung or disk.failing or disk.slowest_s > self._latest_s
+            disk.late_s = 2 * self._latest_s  # a write and a read
+            bad = relabelled or disk.hung or disk.failing or disk.slowest_s > self._latest_s
             for key in self.world.machines if bad else disk.unreachable:
                 self._no_path[name, key] = self.world.now
             for key, until in disk.troubled.items():
                 self._no_path[name, key] = max(until, self._no_path.get((name, key), NEVER))
 
     def sound(self, elected: str = "") -> set[str]:
-        """The hosts of the sound part; none when no majority is sound. `elected`: the node that a holder now obeys."""
+        """Return the hosts of the stable partition, if there is one.
+
+        `elected` is a node whose ballot a voter has just accepted.
+        """
         world = self.world
         since = self.world.now - self.long_s
         if elected:
@@ -143,7 +153,8 @@ class Health:
         }
         apart = [pair for pair, at in self._apart.items() if at >= since and pair <= hosts]
         while apart:
-            # Those that miss most go first, all of them: of two that do not hear each other neither is the sound one.
+            # Remove all the hosts with the most broken connections. Of two hosts that cannot reach each other, neither
+            # is stable.
             missing = Counter(key for pair in apart for key in pair)
             hosts -= {key for key, count in missing.items() if count == max(missing.values())}
             apart = [pair for pair in apart if pair <= hosts]
@@ -157,10 +168,10 @@ class Health:
             for name, disk in world.partitions.items()
             if all(self._no_path.get((name, key), NEVER) < since for key in hosts)
         }
-        # Of a change of voters that nobody can take back any more both sets are needed, chosen or not.
+        # A voter change that can no longer be undone needs both sets, whether it has been chosen or not.
         before = voters.configured(world.first)
         sets = [one for ledger in world.invariants.ballots.open() for one in voters.in_force(ledger, before)]
-        # Disks alone may be a majority, and yet one of the hosts has to lead.
+        # Disks alone may be a majority, but a host has to lead.
         able = nodes and since >= 0 and voters.agree(sets, {**nodes, **disks})
         outside = [
             one
@@ -173,7 +184,9 @@ class Health:
         return hosts if able and not ruled and not self._rivalled(hosts, sets) else set()
 
     def _rivalled(self, hosts: set[str], sets: Sequence[voters.Lives]) -> bool:
-        """Could others that are cut off from all of these, though in trouble lately, elect one with the same disks?"""
+        """Return whether recently disturbed hosts that are cut off from `hosts` could elect a leader with the same
+        disks.
+        """
         world = self.world
         lately = self.world.now - self.world.cluster.timing.timeout_s
         others = [
@@ -183,14 +196,14 @@ class Health:
             and world.is_up(key)
             and all(self._apart.get(frozenset((key, one)), NEVER) > lately for one in hosts)
         ]
-        lives = {one.name: one.stored.life for one in others if not one.distrusted}
-        return bool(lives) and voters.agree(
-            sets, {**lives, **{name: disk.life for name, disk in world.partitions.items()}}
+        store_ids = {one.name: one.stored.life for one in others if not one.distrusted}
+        return bool(store_ids) and voters.agree(
+            sets, {**store_ids, **{name: disk.life for name, disk in world.partitions.items()}}
         )
 
-    # ---- what is asked of it
+    # ---- requirements on the stable partition
 
-    def _excused(self, group: str, sound: set[str]) -> bool:
+    def _excused(self, group: str, stable: set[str]) -> bool:
         world = self.world
         entry = self.world.entry(group)
         if held(world.invariants.latest.upkeep, group) is not None:
@@ -204,67 +217,78 @@ class Health:
             return True
         if entry.cause.code == codes.WAITS_FOR_FENCE or world.mirrors.is_degraded(group):
             return True
-        return self._lags(sound)
+        return self._lags(stable)
 
-    def _lags(self, sound: set[str]) -> bool:
-        """Was one of them without the configuration in force, within L?"""
-        return any(self._lagged.get(key, NEVER) > self.world.now - self.world.cluster.timing.timeout_s for key in sound)
+    def _lags(self, stable: set[str]) -> bool:
+        """Return whether a stable host lacked the active configuration within the last L."""
+        return any(
+            self._lagged.get(key, NEVER) > self.world.now - self.world.cluster.timing.timeout_s for key in stable
+        )
 
-    def _able(self, group: str, sound: set[str]) -> list[str]:
-        """The sound hosts that could run the group: one that is kept from its disks may not, until it boots."""
+    def _able(self, group: str, stable: set[str]) -> list[str]:
+        """Return the stable hosts that could run the group.
+
+        A host that is fenced from its disks cannot until it reboots.
+        """
         failed = {failure.node for failure in self.world.entry(group).failures}
         nodes = open_nodes(self.world.cluster, self.world.invariants.latest, group)
-        machines = [self.world.machines[key] for key in sound]
+        machines = [self.world.machines[key] for key in stable]
         return [
-            one.key
-            for one in machines
-            if one.name in nodes
-            and one.name not in failed
-            and group not in one.unfit
-            and not one.barred
-            and drained(self.world.invariants.latest.upkeep, one.name) is None
+            machine.key
+            for machine in machines
+            if machine.name in nodes
+            and machine.name not in failed
+            and group not in machine.unfit
+            and not machine.barred
+            and drained(self.world.invariants.latest.upkeep, machine.name) is None
         ]
 
-    def _startable(self, group: str, sound: set[str]) -> list[str]:
-        """The sound hosts on which its last start has not failed, as long as that counts: illness is no reason."""
+    def _startable(self, group: str, stable: set[str]) -> list[str]:
+        """Return the stable hosts without a failed start of the group on record.
+
+        Being unhealthy there is no obstacle.
+        """
         world = self.world
         nodes = open_nodes(self.world.cluster, self.world.invariants.latest, group)
         failed = {failure.node for failure in world.entry(group).failures}
         return [
-            one.key
-            for one in map(world.machines.__getitem__, sound)
-            if one.name in nodes
-            and not one.barred
-            and group not in one.unfit
-            and drained(world.invariants.latest.upkeep, one.name) is None
-            and not (one.name in failed and one.start_failed_at.get(group, NEVER) > world.started(one.key, group))
+            machine.key
+            for machine in map(world.machines.__getitem__, stable)
+            if machine.name in nodes
+            and not machine.barred
+            and group not in machine.unfit
+            and drained(world.invariants.latest.upkeep, machine.name) is None
+            and not (
+                machine.name in failed and machine.start_failed_at.get(group, NEVER) > world.started(machine.key, group)
+            )
         ]
 
-    def resets(self, machine: "Machine", why: str) -> None:
-        """L2, at the moment in which a host is to be reset."""
+    def resets(self, machine: "Machine", reason: str) -> None:
+        """Check L2 for a host that is about to be reset."""
         world = self.world
         stuck = any(
             (entry.state == STOP_FAILED or entry.resets) and entry.owner == machine.name
             for entry in world.invariants.latest.groups.values()
         )
-        # Where an ensemble votes alone its late look, A and two exchanges leave an owner no time for a rival candidate.
+        # If an ensemble is the only voter, its polling delay, the authority period A and two exchanges leave an owner
+        # no time for a rival candidate.
         slow = world.invariants.latest.voters.keys() == {ENSEMBLE}
-        sound = self.sound()
+        stable = self.sound()
         if (
-            machine.key in sound
+            machine.key in stable
             and not stuck
             and not slow
-            and not self._lags(sound)
+            and not self._lags(stable)
             and not self._had_to_wait(machine.key)
         ):
-            world.invariants.fail("L2", f"{machine.key} is reset ({why}), though it is sound")
+            world.invariants.fail("L2", f"{machine.key} is reset ({reason}), though it is stable")
 
     def _had_to_wait(self, key: str) -> bool:
-        """Has a host been in trouble within L that it did not hear, that knew of other voters, or was just elected?
+        """Return whether, within L, another host had a fault that may have delayed the election.
 
-        The first may have led or stood before it, the second asked for its vote and then had too few. The third was
-        the second leader to die within L, and each is waited for. So is one that has booted within L: it may stand at
-        once, for it may be the last leader.
+        A host that this one could not reach may have been the leader or a candidate. A host that knew other voters
+        asked for a vote and then had too few. A newly elected host was the second leader to die within L, and each is
+        waited for. A host that has just booted may stand at once, because it may be the last leader.
         """
         since = self.world.now - self.world.cluster.timing.timeout_s
         in_force = self.world.invariants.latest.voters

@@ -1,4 +1,4 @@
-"""One host: power, clocks, failfast, and what its disk keeps. The daemon that runs on it is in machine.py."""
+"""A simulated host: power, clocks, failfast and local storage. Its coordinator is in machine.py."""
 
 from typing import TYPE_CHECKING, Any, Callable, Optional
 
@@ -15,13 +15,13 @@ if TYPE_CHECKING:
 
 Call = tuple[Callable[..., None], tuple[Any, ...]]
 _DRIFT = 0.05
-_AFTER_S = 0.001  # what comes of an instant is seen so much later
+_AFTER_S = 0.001  # delay after which the consequences of an instant are visible
 
 
 class Host:
-    """`key` names the host in the world, `name` is what it calls itself in the cluster: two hosts may use one name."""
+    """One host. `key` identifies it in the world, and `name` is its node name, which two hosts may share."""
 
-    node: Optional[Node]  # the daemon's, while it runs
+    node: Optional[Node]  # the core, while the coordinator runs
 
     def __init__(self, world: "World", key: str, name: str, hostid: str, clock: Clock) -> None:
         self.world = world
@@ -30,39 +30,39 @@ class Host:
         self.hostid = hostid
         self.clock = clock
         self.power = self.frozen = False
-        self.barred = False  # its disks refuse what it writes; its addresses are its own
+        self.barred = False  # its disks refuse its writes, but its addresses stay up
         self.boot = 0  # grows at every power-on and power-off
         self.boot_id = f"{key}.0"
         self.booted_at = float("-inf")  # true time
         self.incarnation = 0  # on disk
-        self.ran_in = 0  # the boot in which the daemon was started last
+        self.ran_in = 0  # the boot in which the coordinator last started
         self.files = 1  # how many vote files this host has had
         self.stored = Stored(life=f"{key}.1")  # on disk
-        self.distrusted = ""  # why the vote file is not to be trusted
-        self.cluster: Optional[Cluster] = None  # on disk, once another than the first was applied
+        self.distrusted = ""  # why the vote file cannot be trusted
+        self.cluster: Optional[Cluster] = None  # on disk, once the first configuration has been replaced
         self.timeout_s: Optional[float] = None  # on disk, where it differs from the other nodes'
-        self.timing = world.cluster.timing  # of its daemon's configuration
-        self.pace = self.timing  # what its daemon goes by
-        self.leased_by = self.timing  # of its daemon's newest lease
-        self.shelf: set[str] = set()  # on disk: digests of the configurations kept there
-        self.holders: dict[str, DiskHolder] = {}  # on disk: holders of this and earlier configurations
-        self.left = ""  # why the daemon has left for good
+        self.timing = world.cluster.timing  # from its coordinator's configuration
+        self.pace = self.timing  # the timing that its coordinator currently uses
+        self.leased_by = self.timing  # the timing of its newest lease
+        self.shelf: set[str] = set()  # on disk: digests of the stored configurations
+        self.holders: dict[str, DiskHolder] = {}  # on disk: quorum devices of this and earlier configurations
+        self.left = ""  # why the coordinator has exited permanently
         self.deadline: Optional[float] = None
-        self.deadline_by = world.cluster.timing  # of the lease that it is for
+        self.deadline_by = world.cluster.timing  # the timing of the lease behind the deadline
         self.smf: Optional[Smf] = None
-        self.monitor: Monitor  # once it has had power
+        self.monitor: Monitor  # set at the first power-on
         self._unfit: dict[str, str] = {}
-        self.bad_monitors: tuple[str, ...] = ()  # of the host itself
-        self.unfit_at = float("-inf")  # when that changed last
-        self.start_failed_at: dict[str, float] = {}  # group -> when a start of it has failed here last
-        self.troubled_at = float("-inf")  # when its run was last broken: power, freeze, stall, daemon
-        self.wall_s = 0.0  # by how much the wall clock is wrong
-        self.lease_gone_at = float("inf")  # true time: a pause has outlasted the lease that it began under
-        self.woke_at = float("-inf")  # by its clock: what was granted for older beats counts no more
-        self.unaware_until = float("-inf")  # true time: a pause cannot be seen there yet
-        self._suspended = 0  # how often
-        self._slept_s = 0.0  # how long, the last time
-        self._dozed_s = 0.0  # how long in all, since it had its last new lease
+        self.bad_monitors: tuple[str, ...] = ()  # failed host monitors
+        self.unfit_at = float("-inf")  # when the preflight result last changed
+        self.start_failed_at: dict[str, float] = {}  # group -> when its start last failed here
+        self.troubled_at = float("-inf")  # time of the last power loss, freeze, stall or coordinator restart
+        self.wall_s = 0.0  # error of the wall clock
+        self.lease_gone_at = float("inf")  # true time at which a pause outlasts the lease that it began under
+        self.woke_at = float("-inf")  # by its own clock: grants for older heartbeats no longer count
+        self.unaware_until = float("-inf")  # true time until which the host cannot detect a pause
+        self._suspended = 0  # number of pauses
+        self._slept_s = 0.0  # length of the last pause
+        self._dozed_s = 0.0  # total length of the pauses since its last new lease
         self._failfast_due = float("inf")
         self._held: list[Call] = []
 
@@ -73,7 +73,7 @@ class Host:
         raise NotImplementedError
 
     def _resume(self) -> None:
-        """The host goes on after a freeze, and the daemon with it."""
+        """Resume the coordinator after a freeze."""
         raise NotImplementedError
 
     # ---- power
@@ -84,7 +84,7 @@ class Host:
 
     @property
     def unfit(self) -> dict[str, str]:
-        """Groups that it could not run, and why, as its preflight has it."""
+        """The groups that fail their preflight on this host, with the reasons."""
         return self._unfit
 
     @unfit.setter
@@ -93,34 +93,35 @@ class Host:
 
     @property
     def can_write(self) -> bool:
-        """Could anything here write to a shared disk, now or after a thaw? Past the deadline failfast comes first.
+        """Whether this host could write to a shared disk, now or after a thaw. Past the deadline, failfast acts first.
 
-        What was paused with its clock past its lease does write when it goes on, and no lease can help that: it is
-        judged by what it starts from then on, and by how long it lasts (I9).
+        A host that was paused with its clock past its lease does write when it resumes, and no lease can prevent that.
+        I9 limits what it starts afterwards, and how long it survives.
         """
         return self.power and not self.estranged and (self.deadline is None or self.clock.read() < self.deadline)
 
     @property
     def estranged(self) -> bool:
+        """Whether the lease has expired in true time during a pause of the host's clock."""
         return self.power and self.world.now >= self.lease_gone_at
 
     @property
     def covered(self) -> bool:
-        """Has it been paused under its lease for no longer than the guard allows? Then that is good by its clock."""
+        """Whether the guard covers all pauses under the current lease, which is then valid by the host's clock."""
         return self._dozed_s <= self._shortest_seen_s
 
     @property
     def unaware(self) -> bool:
-        """Does it go by what was so before a pause that it cannot see yet? L later all of that is over."""
+        """Whether the host acts on state from before a pause that it cannot detect yet. That state expires after L."""
         return self.world.now < self.unaware_until and self.clock.read() < self.woke_at + self.leased_by.timeout_s
 
     @property
     def misled(self) -> bool:
-        """Has it been paused past its lease, and cannot see that yet?"""
+        """Whether the host was paused past its lease, and cannot detect that yet."""
         return self.estranged and self.unaware
 
     def power_on(self, active: tuple[str, ...] = ()) -> None:
-        """Boot; `active` groups are started by the host itself, against all rules, before the daemon is there."""
+        """Boot. The groups in `active` come up without a permit, before the coordinator starts."""
         if self.power:
             return
         self.power = True
@@ -152,12 +153,12 @@ class Host:
         self.world.down(self, groups)
 
     def bar(self) -> None:
-        """Its keys are taken off the shared disks."""
+        """Remove the host's keys from the shared disks."""
         self.barred, self.troubled_at = True, self.world.now
         self.world.note(self.key, "its disks refuse what it writes")
 
     def reset(self, why: str) -> None:
-        """The host restarts by itself: everything active is gone at once."""
+        """Reset the host, which ends all its resources at once, and boot it again later."""
         self.world.cures.resets(self)
         if self.world.health is not None:
             self.world.health.resets(self, why)
@@ -172,7 +173,7 @@ class Host:
     # ---- time on this host
 
     def later(self, delay_s: float, call: Callable[..., None], *args: Any) -> None:
-        """In `delay_s` true seconds, unless the power goes; while the host is frozen it waits for the thaw."""
+        """Schedule a call in `delay_s` true seconds. A power loss cancels it, and a freeze defers it."""
         self.world.timeline.at(self.world.timeline.now + delay_s, self._due, self.boot, call, args)
 
     def _due(self, boot: int, call: Callable[..., None], args: tuple[Any, ...]) -> None:
@@ -183,20 +184,20 @@ class Host:
                 call(*args)
 
     def freeze(self) -> None:
-        """Nothing on this host runs, its clock does (rule 12)."""
+        """Stop everything on this host except its clock (rule 12)."""
         if self.power and not self.frozen:
             self.frozen, self.troubled_at = True, self.world.now
             self.world.note(self.key, "frozen")
 
     def suspend(self) -> None:
-        """Nothing on this host runs, nor does its clock (rule 12)."""
+        """Stop everything on this host, including its clock (rule 12)."""
         if not self.power or self.frozen:
             return
         self.freeze()
         self.clock.stop()
         lease_until = self.deadline or (self.node.lease_until if self.node is not None else None)
         if lease_until is not None:
-            if self.is_of_now(lease_until):  # nothing told failfast of it if nothing runs here
+            if self.is_of_now(lease_until):  # failfast does not learn of a new lease while no group runs here
                 self.lease_gone_at = float("inf")
                 self._dozed_s = 0.0
             self.lease_gone_at = min(self.lease_gone_at, self.clock.true(lease_until))
@@ -205,17 +206,20 @@ class Host:
         self.world.note(self.key, "its clock stands still")
 
     def is_of_now(self, lease_until: float) -> bool:
-        """Was a lease that ends then granted for a heartbeat that left after the last pause?"""
-        by = self.leased_by if self.deadline is None else self.deadline_by
-        return lease_until > self.woke_at + by.timeout_s - by.guard_s
+        """Return whether a lease with this end was granted for a heartbeat sent after the last pause."""
+        timing = self.leased_by if self.deadline is None else self.deadline_by
+        return lease_until > self.woke_at + timing.timeout_s - timing.guard_s
 
     def counts(self, sent_at: float) -> bool:
-        """Is a grant for a heartbeat of then a lease? From before a pause it may be, if that is not seen."""
+        """Return whether a grant for a heartbeat sent at `sent_at` is a lease. An undetected pause does not void it."""
         return sent_at >= self.woke_at or self._slept_s <= self._shortest_seen_s or self.unaware
 
     @property
     def _shortest_seen_s(self) -> float:
-        """What hardly outlasts the guard is seen or not, as the two clocks drift against each other within L."""
+        """The shortest pause that is always detected.
+
+        For one just above the guard, that depends on clock drift within L.
+        """
         return self.pace.guard_s + _DRIFT * self.pace.timeout_s
 
     def set_wall_clock(self, by_s: float) -> None:
@@ -224,7 +228,9 @@ class Host:
         self.world.note(self.key, f"the wall clock is set {by_s:+.3f} s")
 
     def thaw(self, unseen_s: float = 0.0) -> None:
-        """Go on. For `unseen_s` more the wall clock shows nothing of a pause in which the other one stood still."""
+        """Resume the host. If its monotonic clock was stopped, the wall clock hides the pause for `unseen_s` more
+        seconds.
+        """
         if not self.frozen:
             return
         self.frozen, self.troubled_at = False, self.world.now
@@ -249,14 +255,18 @@ class Host:
         self._resume()
 
     def _judge_later(self) -> None:
-        """Is what it goes on with past its lease over in time?"""
+        """Schedule the check of I9, if the host is running past its lease."""
         if self.estranged:
-            # The deadline may be by a longer timeout, from before the daemon's last start, and the clock may be slow.
+            # The deadline may stem from a longer timeout, before the coordinator's last start, and the clock may be
+            # slow.
             left_s = 0.0 if self.deadline is None else self.clock.true(self.deadline) - self.world.now + _AFTER_S
             self.later(max(self.timing.timeout_s, left_s), self.world.invariants.went_on, self, self.woke_at)
 
     def leased(self, until: float) -> None:
-        """It has a lease until then, by its clock. One for a heartbeat from before a pause ended as much earlier."""
+        """Record a lease until `until` by the host's clock.
+
+        A lease from before a pause ends earlier by the pause's length.
+        """
         if self.is_of_now(until):
             self.lease_gone_at = float("inf")
             self._dozed_s = 0.0
@@ -288,7 +298,7 @@ class Host:
     # ---- the vote file
 
     def lose_vote_file(self) -> None:
-        """It is gone, and made anew: the incarnation, a file beside it, says that there was one."""
+        """Replace the vote file by an empty one. The incarnation file beside it shows that there was an earlier one."""
         assert self.node is None
         self.files += 1
         self.stored = Stored(life=f"{self.key}.{self.files}{AFTER_LOSS}")
@@ -297,7 +307,7 @@ class Host:
         self.world.invariants.forgot(self)
 
     def put_back(self, older: Stored) -> None:
-        """An older copy of the vote file is put back: the incarnation says that it is older."""
+        """Restore an older copy of the vote file. The incarnation shows that it is outdated."""
         assert self.node is None
         self.stored = older
         self.distrusted = "it is older than the last run of the daemon"

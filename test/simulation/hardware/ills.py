@@ -1,6 +1,7 @@
-"""Resources that run and do not serve, and each host's monitor: it finds that out, errs, hangs, or says so late.
+"""Faults of running resources, and each host's health checks, which may be wrong, late or hung.
 
-A monitor looks when something may have changed, within `LOOK_S`; what looks in between would find is known.
+To save time, checks run only after something may have changed, within `LOOK_S`. The checks in between would give the
+same result.
 """
 
 from dataclasses import dataclass
@@ -14,21 +15,21 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-LOOK_S = 2.0  # from one look to the next
-_TAKES_S = 0.1  # with the second one that confirms it
+LOOK_S = 2.0
+_TAKES_S = 0.1  # including the second check that confirms a failure
 _NOT_SAID = "?"
 
 
 @dataclass(eq=False)
 class Illness:
-    """What is left empty means all: every group, all that it has, wherever it runs."""
+    """A fault that makes resources unhealthy. An empty `group`, `resource` or `host` matches all."""
 
-    cure: str = RESTART  # what the monitor takes for one
+    cure: str = RESTART  # the recovery action that the health check asks for
     group: str = ""
     resource: str = ""
     host: str = ""  # the key of a machine
-    until_restart: bool = False  # the next start of such a resource ends it
-    lies: bool = False  # nothing is wrong: the check errs
+    until_restart: bool = False  # the next start of an affected resource ends the fault
+    lies: bool = False  # the resource is healthy, and only its check fails
 
     def strikes(self, host: str, group: str, resource: str) -> bool:
         return self.host in ("", host) and self.group in ("", group) and self.resource in ("", resource)
@@ -39,29 +40,29 @@ class Illness:
 
 
 class Ills:
-    """All that is ill in a world."""
+    """All resource faults that are active in a world."""
 
     def __init__(self, world: "World") -> None:
         self.world = world
         self.now: list[Illness] = []
 
     def of(self, host: str, group: str, resource: str) -> Optional[Illness]:
-        return next((one for one in self.now if one.strikes(host, group, resource)), None)
+        return next((fault for fault in self.now if fault.strikes(host, group, resource)), None)
 
-    def begin(self, illness: Illness) -> None:
-        self.now.append(illness)
-        self.world.note(illness.host or "world", str(illness))
+    def begin(self, fault: Illness) -> None:
+        self.now.append(fault)
+        self.world.note(fault.host or "world", str(fault))
         self._look()
 
     def end(self, *ills: Illness) -> None:
-        """Of those that have not ended before."""
-        for illness in [one for one in self.now if one in ills]:
-            self.now.remove(illness)
-            self.world.note(illness.host or "world", f"no more: {illness}")
+        """End these faults, unless they have ended already."""
+        for fault in [one for one in self.now if one in ills]:
+            self.now.remove(fault)
+            self.world.note(fault.host or "world", f"no more: {fault}")
             self._look()
 
     def started(self, host: str, group: str, resource: str) -> None:
-        self.end(*(one for one in self.now if one.until_restart and one.strikes(host, group, resource)))
+        self.end(*(fault for fault in self.now if fault.until_restart and fault.strikes(host, group, resource)))
 
     def _look(self) -> None:
         for machine in self.world.machines.values():
@@ -74,13 +75,13 @@ class Monitor:
 
     def __init__(self, machine: "Machine") -> None:
         self.machine = machine
-        self.slow_s = 0.0  # how long it says nothing of what it looks at
-        self._said: dict[tuple[str, str], str] = {}  # group, resource -> the cure that it needs, "": none
-        self._free_at = 0.0  # what is said later arrives later
-        self._run = 0  # what an earlier run had to say is lost
+        self.slow_s = 0.0  # delay before a check result is reported
+        self._said: dict[tuple[str, str], str] = {}  # group, resource -> the recovery action that it needs, or ""
+        self._free_at = 0.0  # keeps the results in order
+        self._run = 0  # results of an earlier run are dropped
 
     def came_online(self, group: str) -> None:
-        """What it did before that counts no more."""
+        """Discard the group's earlier results, and check it again."""
         known = [key for key in self._said if key[0] == group]
         self._said.update(dict.fromkeys(known, _NOT_SAID))
         if known or self.machine.world.ills.now or (self.machine.smf and not self.machine.smf.groups[group].serves):
@@ -90,13 +91,13 @@ class Monitor:
         return self._said.get((group, resource), "") not in ("", _NOT_SAID)
 
     def restart(self) -> None:
-        """Whatever hung."""
+        """Restart the daemon, which ends any hang."""
         self._run += 1
         self.slow_s = self._free_at = 0.0
         self.connected()
 
     def connected(self) -> None:
-        """To a coordinator, and one of them has just started."""
+        """Report all results again, because this daemon or the coordinator has just started."""
         self._said = dict.fromkeys(self._said, _NOT_SAID)
         self.look_at_all()
 
@@ -111,34 +112,39 @@ class Monitor:
     def _look(self, group: str) -> None:
         machine = self.machine
         smf = self.machine.smf
-        at = None if smf is None else smf.groups.get(group)
-        if at is None or not at.rests:
-            return  # it is looked at when it is online again
-        for one in at.resources:
-            illness = machine.world.ills.of(machine.key, group, one.name)
-            cure = RESTART if at.states[one.name] != "on" else "" if illness is None else illness.cure
-            if self._said.get((group, one.name), "") != cure:
-                self._said[group, one.name] = cure
+        instance = None if smf is None else smf.groups.get(group)
+        if instance is None or not instance.rests:
+            return  # the group is checked when it is online again
+        for resource in instance.resources:
+            fault = machine.world.ills.of(machine.key, group, resource.name)
+            cure = "" if fault is None else fault.cure
+            if instance.states[resource.name] != "on":
+                cure = RESTART
+            if self._said.get((group, resource.name), "") != cure:
+                self._said[group, resource.name] = cure
                 self._tell(
-                    at.epoch,
-                    ResourceIll(group, one.name, failed_check("it does not answer", cure))
+                    instance.epoch,
+                    ResourceIll(group, resource.name, failed_check("it does not answer", cure))
                     if cure
-                    else ResourceWell(group, one.name),
+                    else ResourceWell(group, resource.name),
                 )
 
-    def _tell(self, epoch: int, found: Union[ResourceIll, ResourceWell]) -> None:
+    def _tell(self, epoch: int, event: Union[ResourceIll, ResourceWell]) -> None:
         now = self.machine.world.now
         self._free_at = max(self._free_at, now + _TAKES_S + self.slow_s)
-        self.machine.later(self._free_at - now, self._told, self._run, epoch, found)
+        self.machine.later(self._free_at - now, self._told, self._run, epoch, event)
 
-    def _told(self, run: int, epoch: int, found: Union[ResourceIll, ResourceWell]) -> None:
+    def _told(self, run: int, epoch: int, event: Union[ResourceIll, ResourceWell]) -> None:
         if run == self._run:
-            self.machine.daemon_later(0.001, self._taken, epoch, found)
+            self.machine.daemon_later(0.001, self._taken, epoch, event)
 
-    def _taken(self, epoch: int, found: Union[ResourceIll, ResourceWell]) -> None:
-        """The coordinator knows of which epoch it is, and not whether the resource was restarted since."""
-        at = None if self.machine.smf is None else self.machine.smf.groups.get(found.group)
-        if at is not None and at.epoch == epoch and at.rests:
-            if isinstance(found, ResourceIll) and found.result.cure != RESTART:
-                self.machine.world.cures.excuse(found.group)
-            self.machine.happen(found)
+    def _taken(self, epoch: int, event: Union[ResourceIll, ResourceWell]) -> None:
+        """Pass a result to the core.
+
+        The coordinator knows its epoch, but not whether the resource has restarted since.
+        """
+        instance = None if self.machine.smf is None else self.machine.smf.groups.get(event.group)
+        if instance is not None and instance.epoch == epoch and instance.rests:
+            if isinstance(event, ResourceIll) and event.result.cure != RESTART:
+                self.machine.world.cures.excuse(event.group)
+            self.machine.happen(event)

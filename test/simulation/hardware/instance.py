@@ -1,4 +1,4 @@
-"""A group as one machine's SMF holds it."""
+"""The state of one group in a simulated host's SMF."""
 
 from dataclasses import dataclass, field
 from typing import Iterable, Optional
@@ -19,7 +19,10 @@ DOWN = "down"
 
 @dataclass
 class Instance:
-    """One group here. `order` is what svcadm was told last; `reporting` the run of the daemon that hears the end."""
+    """One group on one host.
+
+    `order` is the last order to svcadm, and `reporting` the coordinator run that awaits its result.
+    """
 
     name: str
     resources: list[Resource]
@@ -27,31 +30,33 @@ class Instance:
     order: str = DOWN
     epoch: int = 0
     reporting: Optional[int] = None
-    busy: bool = False  # a method runs
+    busy: bool = False  # a method is running
     enabled: bool = False  # the group's own instance
     active: set[str] = field(default_factory=set)
-    left: set[str] = field(default_factory=set)  # what of it a failed start has left
+    left: set[str] = field(default_factory=set)  # resources that a failed start has left partly active
     sweeping: str = ""
-    again: set[str] = field(default_factory=set)  # these go down, to come up again
-    paused: set[str] = field(default_factory=set)  # these go down, and stay so until the configuration changes
-    restarts: str = ""  # the resource that a restart is about
-    revives: bool = False  # SMF restarts by itself what has crashed
-    gentle: bool = False  # where it does not stop, all of it is started again
-    given_up: str = ""  # why the stop before this start has not been carried out
-    orders: int = 0  # how many there were
+    again: set[str] = field(default_factory=set)  # resources that are stopped in order to start again
+    paused: set[str] = field(default_factory=set)  # resources that are stopped until the configuration changes
+    restarts: str = ""  # the resource that is being restarted
+    revives: bool = False  # SMF is restarting a crashed resource by itself
+    gentle: bool = False  # if the stop fails, the whole group is started again
+    given_up: str = ""  # why the stop before this start was aborted
+    orders: int = 0  # number of orders so far
 
     @property
     def serves(self) -> bool:
-        """Is all of it up, and to stay so?"""
-        return self.order == UP and self.enabled and not self.busy and all(one == ON for one in self.states.values())
+        """Whether all resources are online and no stop has been ordered."""
+        return (
+            self.order == UP and self.enabled and not self.busy and all(state == ON for state in self.states.values())
+        )
 
     @property
     def rests(self) -> bool:
-        """Is it online, as the daemon sees it? It may be in maintenance."""
+        """Whether the coordinator sees the group as online. Resources may be in SMF's maintenance state."""
         return self.order == UP and self.enabled and self.reporting is None
 
     def ordered(self, order: str, epoch: int, run: int) -> None:
-        """The daemon has said something else than before."""
+        """Begin a new order of the coordinator, which replaces the previous one."""
         self.order = order
         self.epoch = epoch
         self.reporting = run
@@ -63,9 +68,9 @@ class Instance:
 
 
 def needing(resources: Iterable[Resource], name: str) -> set[str]:
-    """A resource and all that needs it, also by way of others; each comes after what it needs."""
-    found = {name}
-    for one in resources:
-        if found.intersection(one.needs):
-            found.add(one.name)
-    return found
+    """Return `name` and all resources that depend on it, directly or not. `resources` must be in dependency order."""
+    names = {name}
+    for resource in resources:
+        if names.intersection(resource.needs):
+            names.add(resource.name)
+    return names

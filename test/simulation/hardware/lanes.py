@@ -1,7 +1,7 @@
-"""The story of a run in lanes: time since it began, what every host was at that moment, and what happened.
+"""Formats the trace of a run: the time, one lane for each host with its state, and the event.
 
-A lane says `-` no power, `z` frozen, `s` daemon stalled, `x` no daemon, `.` running, `L` leading, then the groups that
-are active there: `*` when it could write, else `!`.
+A lane shows `-` for no power, `z` frozen, `s` coordinator stalled, `x` no coordinator, `.` running or `L` leader. The
+host's active groups follow, marked `*` if the host can write and `!` if not.
 """
 
 import re
@@ -12,9 +12,9 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_SAME = 6  # a line like one of these before it, with the same lanes, is left out
+_SAME = 6  # a line that repeats one of this many previous lines is omitted
 
-Line = tuple[float, dict[str, str], str, str]  # when, lanes, who, what
+Line = tuple[float, dict[str, str], str, str]  # time, lanes, source, text
 
 
 def line_of(world: "World", key: str, text: str) -> Line:
@@ -40,7 +40,10 @@ def _state(machine: "Machine") -> str:
 
 
 def drawn(lines: list[Line], from_s: float = 0.0, widest: int = 5) -> Iterator[str]:
-    """The lines to print from a moment on. In a large world only hosts that are mentioned, or not `.`, have a lane."""
+    """Yield the lines to print from `from_s` on.
+
+    In a large world, hosts that only run and are never mentioned get no lane.
+    """
     lines = [line for line in lines if line[0] >= from_s]
     if not lines:
         return
@@ -50,19 +53,19 @@ def drawn(lines: list[Line], from_s: float = 0.0, widest: int = 5) -> Iterator[s
         if len(lines[-1][1]) <= widest or any(line[2] == key or line[1].get(key, ".") != "." for line in lines)
     ]
     width = {key: max(len(key), *(len(line[1].get(key, "")) for line in lines)) for key in shown}
-    yield f"{'seconds':>9}  " + "  ".join(key.ljust(width[key]) for key in shown) + "  who: what"
+    yield f"{'seconds':>9}  " + "  ".join(key.ljust(width[key]) for key in shown) + "  event"
     last: deque[tuple[str, str, str]] = deque(maxlen=_SAME)
     left_out = 0
-    for at, lanes, who, what in lines:
+    for at, lanes, source, text in lines:
         cells = "  ".join(lanes.get(key, "").ljust(width[key]) for key in shown)
-        same = cells, who, re.sub(r"[0-9.]+", "#", what)
+        same = cells, source, re.sub(r"[0-9.]+", "#", text)
         if same in last:
             left_out += 1
             continue
         if left_out:
-            yield f"{'':9}  ({left_out} more of the same)"
+            yield f"{'':9}  ({left_out} similar lines omitted)"
         left_out = 0
         last.append(same)
-        yield f"{at - lines[0][0]:9.3f}  {cells}  {who}: {what}"
+        yield f"{at - lines[0][0]:9.3f}  {cells}  {source}: {text}"
     if left_out:
-        yield f"{'':9}  ({left_out} more of the same)"
+        yield f"{'':9}  ({left_out} similar lines omitted)"

@@ -1,4 +1,4 @@
-"""What a world shows: who is up, what is active where, what the ledger says. Nothing is changed by looking."""
+"""Read-only queries on a world: which hosts are up, where groups are active, and what the ledger says."""
 
 from typing import TYPE_CHECKING, Mapping, Optional
 
@@ -13,17 +13,17 @@ if TYPE_CHECKING:
 
 
 class Looking(Layout):
-    """`invariants` is there when machines are: it knows what has been chosen."""
+    """The queries of `World`. `invariants`, which knows the chosen ledger, exists once the machines are built."""
 
     invariants: "Invariants"
 
     def __init__(self, seed: int, timeout_s: float, links: int, drift: float) -> None:
         super().__init__(seed, timeout_s, links, drift)
-        self._times: dict[tuple[str, str, str], float] = {}  # (what, node, group) -> when it happened last
+        self._times: dict[tuple[str, str, str], float] = {}  # (event, node, group) -> when it last happened
 
     @property
     def members(self) -> list[str]:
-        """The hosts that the configuration in force has."""
+        """The hosts in the active configuration."""
         return [key for key, machine in self.machines.items() if machine.name in self.cluster.nodes]
 
     def is_up(self, key: str) -> bool:
@@ -46,7 +46,7 @@ class Looking(Layout):
         ]
 
     def entry(self, group: str) -> GroupEntry:
-        """The group in the newest ledger that a majority of holders has."""
+        """Return the group's entry in the newest chosen ledger."""
         return self.invariants.latest.groups.get(group, GroupEntry())
 
     def owner(self, group: str) -> Optional[str]:
@@ -54,46 +54,46 @@ class Looking(Layout):
         return None if entry.state == OFFLINE else entry.owner
 
     def online(self, group: str) -> Optional[str]:
-        """The node on which the group is online, by the ledger and in fact."""
+        """Return the node on which the group is online, both in the ledger and in fact."""
         entry = self.entry(group)
         active = [machine for machine in self.active_on(group) if machine.can_write]
         return entry.owner if entry.state == "online" and [m.name for m in active] == [entry.owner] else None
 
     def joined(self, key: str) -> bool:
-        """Is this very boot of the host in the cluster?"""
+        """Return whether the host's current boot has joined the cluster."""
         member = self.invariants.latest.members.get(self.machines[key].name)
         return member is not None and member.joined and member.boot_id == self.machines[key].boot_id
 
     def voters(self) -> Mapping[str, str]:
-        """The vote holders in force, with their lives."""
+        """Return the active voters with their store IDs."""
         return self.invariants.latest.voters
 
     def voters_are_whole(self) -> bool:
-        """Does the ledger name every holder of the configuration, with the life that it has?"""
+        """Return whether the ledger names every configured voter with its current store ID."""
         latest = self.invariants.latest
         return not latest.next_voters and latest.voters == {
-            name: self.partitions[name].life
-            if name in self.partitions
-            else voters.PING
-            if name == voters.ARBITER
-            else self.machines[name].stored.life
-            for name in voters.wanted(self.cluster)
+            name: self._store_id(name) for name in voters.wanted(self.cluster)
         }
+
+    def _store_id(self, voter: str) -> str:
+        if voter in self.partitions:
+            return self.partitions[voter].life
+        return voters.PING if voter == voters.ARBITER else self.machines[voter].stored.life
 
     def leader(self) -> Optional[str]:
         return next(
             (
-                m.key
-                for m in self.machines.values()
-                if self.is_up(m.key) and m.node is not None and m.node.leader == m.name
+                machine.key
+                for machine in self.machines.values()
+                if self.is_up(machine.key) and machine.node is not None and machine.node.leader == machine.name
             ),
             None,
         )
 
     def started(self, key: str, group: str) -> float:
-        """When the group was last seen online there; -inf: never."""
+        """Return when the group last came online on the host, or -inf."""
         return self._times.get(("started", key, group), float("-inf"))
 
     def stopped(self, key: str, group: str) -> float:
-        """When the last of it stopped there, by order or with the power; -inf: never."""
+        """Return when the group last became inactive on the host, by a stop or a power loss, or -inf."""
         return self._times.get(("stopped", key, group), float("-inf"))

@@ -1,7 +1,7 @@
-"""A host with its daemon: the real core in it, what it takes in, and what it asks for.
+"""A simulated host with its coordinator, which feeds events to the real core and carries out its effects.
 
-Effects are carried out in order; a fuse may burn through between two of them, and then the host loses its power, its
-daemon dies, or everything stops in the middle of a step.
+Effects are carried out in order. A fault can be set to strike between two of them (`fuse`), so that the host loses
+power, the coordinator dies, or everything freezes in the middle of a step.
 """
 
 from collections import deque
@@ -31,19 +31,19 @@ PermitAnswer = Callable[[Optional[effects.AnswerPermit]], None]
 
 
 class Machine(Host):
-    """The daemon lives and dies; what it had not carried out dies with it."""
+    """A host and its coordinator. Pending effects are lost when the coordinator dies."""
 
     def __init__(self, world: "World", key: str, name: str, hostid: str, clock: Clock) -> None:
         super().__init__(world, key, name, hostid, clock)
-        self.run = 0  # unique for every life of a daemon
+        self.run = 0  # unique for each run of a coordinator
         self.node: Optional[Node] = None
         self.rechecker = Rechecker(self)
         self.stalled = False
         self.fetching: Optional[effects.FetchConfig] = None  # the last order
         self.fuse: Optional[tuple[int, Callable[["Machine"], None]]] = None
-        self._stale_step = False  # what is left of a step was decided before a pause
+        self._stale_step = False  # the pending effects were decided before a pause
         self._effects: deque[Effect] = deque()
-        self._stores = 0  # how many of them are a Store
+        self._stores = 0  # number of pending `Store` effects
         self._carrying = self._taking = False
         self._held_daemon: deque[Call] = deque()
         self._permits: dict[int, tuple[str, str, PermitAnswer]] = {}
@@ -74,16 +74,16 @@ class Machine(Host):
 
     @property
     def is_idle(self) -> bool:
-        """Has the daemon carried out all that its last step asked for?"""
+        """Whether all effects of the last step have been carried out."""
         return not self._effects
 
     def understands(self, other: "Machine") -> bool:
-        """As link/cluster_ids.py."""
+        """Return whether the two hosts accept each other's frames, as link/cluster_ids.py decides."""
         return self.timing.timeout_s == other.timing.timeout_s or any(
-            one.node is not None and one.node.ledger.timeouts is not None for one in (self, other)
+            machine.node is not None and machine.node.ledger.timeouts is not None for machine in (self, other)
         )
 
-    # ---- what happens to the host
+    # ---- host faults
 
     def power_off(self, why: str = "power cut") -> None:
         if self.power:
@@ -96,10 +96,10 @@ class Machine(Host):
             super().suspend()
             self._stale_step = bool(self._effects)
 
-    # ---- the daemon
+    # ---- the coordinator
 
     def start_daemon(self) -> None:
-        """svc.startd starts sundogd: it reads its disk and adopts what runs."""
+        """Start sundogd as svc.startd does. It reads its stored state, and adopts the running groups."""
         if not self.power or self.node is not None or self.left or self.smf is None:
             return
         self.incarnation = incarnation.following(self.incarnation, booted=self.ran_in != self.boot)
@@ -145,7 +145,7 @@ class Machine(Host):
             self.later(0.01, answer, None)
 
     def stall(self) -> None:
-        """The daemon alone does nothing; failfast and SMF go on."""
+        """Stall only the coordinator. Failfast and SMF keep running."""
         if self.node is not None and not self.stalled:
             self.stalled, self.troubled_at = True, self.world.now
             self.world.note(self.key, "daemon stalled")
@@ -157,14 +157,14 @@ class Machine(Host):
             self._resume()
 
     def _resume(self) -> None:
-        """The daemon goes on where it stood: first the rest of its step, then what waited."""
+        """Resume the coordinator: first the rest of its step, then the deferred calls."""
         self._carry_out()
         self._take_held()
         if self.node is not None:
             self.happen(_TICK)
 
     def _take_held(self) -> None:
-        """What waited, one after the other; what comes of it waits its turn."""
+        """Run the deferred calls in order. Calls that result from them join the end of the queue."""
         if self._taking or not self._held_daemon:
             return
         self._taking = True
@@ -175,10 +175,10 @@ class Machine(Host):
             call(*args)
         self._taking = False
 
-    # ---- its steps
+    # ---- steps of the core
 
     def daemon_later(self, delay_s: float, call: Callable[..., None], *args: Any) -> None:
-        """As `later`, unless the daemon ends; it also waits while the daemon alone is stalled."""
+        """Schedule a call like `later`. The coordinator's exit also cancels it, and a stall defers it."""
         self.world.timeline.at(self.world.timeline.now + delay_s, self._due_daemon, self.run, call, args)
 
     def _due_daemon(self, run: int, call: Callable[..., None], args: tuple[Any, ...]) -> None:
@@ -189,7 +189,7 @@ class Machine(Host):
                 call(*args)
 
     def happen(self, event: Event) -> None:
-        """One event for the core, and what it asks for."""
+        """Pass one event to the core, and carry out the effects."""
         if self.node is None:
             return
         if self.frozen or self.stalled or self._effects:
@@ -221,7 +221,9 @@ class Machine(Host):
         self.leased_by = node._following.leased_by
 
     def _attach(self, node: Node) -> None:
-        """As daemon/leaving/detached.py: once this run has armed failfast, until the ledger knows."""
+        """Ask to attach as daemon/leaving/detached.py does: once this run has armed failfast, until the ledger records
+        it.
+        """
         if (
             node.ledger.is_detached(self.name, self.boot_id)
             and self._armed_in == self.run
@@ -231,7 +233,7 @@ class Machine(Host):
 
     def _end_step(self, now: float) -> None:
         if self.node is None:
-            return  # what the step asked for has ended the daemon
+            return  # an effect of this step has ended the coordinator
         self.world.invariants.stepped(self, now)
         if not self._effects:
             self._take_held()
@@ -251,12 +253,12 @@ class Machine(Host):
         self._stale_step = self._stale_step and bool(self._effects)
 
     def _burn(self) -> None:
-        left, blow = self.fuse or (0, Machine.freeze)
-        self.fuse = (left - 1, blow)
+        left, fault = self.fuse or (0, Machine.freeze)
+        self.fuse = (left - 1, fault)
         if left <= 1:
             self.fuse = None
             self.world.note(self.key, "in the middle of a step:")
-            blow(self)
+            fault(self)
 
     def _arm_tick(self) -> None:
         if self.node is None:
@@ -284,7 +286,7 @@ class Machine(Host):
                 self._attach(self.node)
 
     def receive(self, run: int, link: str, frame: Frame) -> None:
-        """A frame comes in; what was sent to an earlier run of our daemon is not let through."""
+        """Receive a frame, unless it was sent to an earlier run of this coordinator."""
         if self.node is None or run != self.run:
             return
         if self.frozen or self.stalled:
@@ -298,7 +300,7 @@ class Machine(Host):
         body = frame.body if len(over) == 1 else None
         self.happen(events.Heard(link, frame.sender, frame.boot_id, frame.incarnation, body))
 
-    # ---- asking the daemon
+    # ---- requests to the coordinator
 
     def ask_permit(self, group: str, resource: str, answer: PermitAnswer) -> bool:
         if self.node is None:
@@ -309,7 +311,7 @@ class Machine(Host):
         return True
 
     def request(self, request: LeaderRequest) -> str:
-        """An operator's command on this host; the answer is found in world.answers under the name returned."""
+        """Submit an operator's request on this host. Return the key under which `world.answers` will have the reply."""
         self._asks += 1
         ask = f"{self.name}:{self.incarnation}.{self.boot_id}.{self._asks}"
         self.happen(events.Requested(ask, request))
@@ -327,7 +329,7 @@ class Machine(Host):
 
     def _send(self, effect: effects.Send) -> None:
         if self._stores:
-            self.world.invariants.fail("I3", f"{self.key} sends {effect.body} before what it says is durable")
+            self.world.invariants.fail("I3", f"{self.key} sends {effect.body} before its state is durable")
         self.world.wire.send(self, effect.to, effect.body)
 
     def _greet(self, effect: effects.Greet) -> None:
@@ -352,10 +354,10 @@ class Machine(Host):
 
     def _activate(self, effect: effects.Activate) -> None:
         if self.deadline is not None and self.clock.read() >= self.deadline:
-            return  # as the daemon does it: failfast is about to reset this host
+            return  # like the daemon: failfast is about to reset this host
         if not self.world.invariants.generations.may_act(self, f"starts {effect.group}"):
             return
-        # One from before a pause starts nothing: its methods ask for their permits from now on.
+        # An order from before a pause starts nothing, because its methods still have to ask for permits.
         if not self._stale_step and not self.misled:
             self.world.invariants.activated(self, effect)
         assert self.smf is not None
@@ -390,14 +392,14 @@ class Machine(Host):
         self.world.devices[effect.node].order(self, effect)
 
     def _answer_permit(self, effect: effects.AnswerPermit) -> None:
-        # What is left of a step was decided before the pause, and so is the answer.
+        # If the rest of the step was decided before a pause, so was this reply.
         decided_in = self._suspended - self._stale_step
         self.later(0.001, self._pass_on, *self._permits.pop(effect.ask), effect, decided_in)
 
     def _pass_on(
         self, group: str, resource: str, answer: PermitAnswer, effect: effects.AnswerPermit, suspended: int
     ) -> None:
-        """As the daemon does it: what was answered before a pause is asked again."""
+        """Deliver a permit. Like the daemon, ask again if it was granted before a pause."""
         if suspended == self._suspended or effect.permit is None:
             answer(effect)
         elif not self.ask_permit(group, resource, answer):
@@ -417,7 +419,7 @@ class Machine(Host):
         self.kill_daemon()
 
     def _forget(self, effect: effects.Forget) -> None:
-        """The daemon sets its vote file aside and ends; SMF starts it again."""
+        """Discard the vote file and exit. SMF restarts the coordinator."""
         self.world.note(self.key, f"forgets: {effect.why}")
         self.world.forgotten += 1
         self.world.invariants.gives_up(self)

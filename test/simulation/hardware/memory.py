@@ -1,6 +1,6 @@
-"""Faults of who votes and of what voters remember: other holders applied in a storm, vote files lost or put back.
+"""Voter faults: changes of the voter set during a storm, and vote files that are lost or restored.
 
-A holder loses its memory only while majorities of every set that may be in force keep theirs: no cluster outlives more.
+A voter loses its storage only while a majority of every set that may be active keeps theirs. No cluster survives more.
 """
 
 from dataclasses import replace
@@ -14,11 +14,11 @@ if TYPE_CHECKING:
     from simulation.drawn.faults import Storm
 
 _DISKS = ("disk1", "disk2")
-_APART_S = 3.0  # between an application of other holders and the loss of one
+_APART_S = 3.0  # between a voter change and the loss of a voter's storage
 
 
 class Memory:
-    """Each method is a kind of fault of a storm: it says whether there was anything to break."""
+    """The voter faults of `Storm`. Each fault's method returns whether it found anything to break."""
 
     def __init__(self, storm: "Storm") -> None:
         self.storm = storm
@@ -35,7 +35,7 @@ class Memory:
         ]
 
     def other_voters(self) -> bool:
-        """An operator applies another set: some nodes, and up to two disks."""
+        """Apply another voter set: some of the nodes, and up to two disks."""
         machine = self.storm.machine()
         if machine is None or self.world.now < self._forgot_at + _APART_S:
             return False
@@ -57,18 +57,18 @@ class Memory:
         return self._forget(Machine.lose_vote_file)
 
     def older_vote_file(self) -> bool:
-        """An operator puts back a copy, and removes it again when the journal has told what is wrong with it."""
+        """Restore an old copy of a vote file, and remove it later, as an operator would after reading the journal."""
         machine = self.storm.machine()
         if machine is None:
             return False
         copy = machine.stored
 
-        def put_back() -> None:
+        def restore() -> None:
             if machine.stored.life == copy.life and machine.stored.blocks is not copy.blocks and not machine.distrusted:
-                self._change(machine, lambda one: one.put_back(copy))
+                self._change(machine, lambda host: host.put_back(copy))
                 self.storm.later(self.storm.a_while() * 3, lambda: self.mend(machine))
 
-        self.storm.later(self.storm.a_while() * 2, put_back)
+        self.storm.later(self.storm.a_while() * 2, restore)
         return True
 
     def new_label(self) -> bool:
@@ -82,14 +82,17 @@ class Memory:
         return True
 
     def mend(self, machine: Machine) -> None:
-        """As the journal says: remove the file, start the daemon."""
+        """Follow the journal's advice for an outdated vote file: remove it, and start the coordinator."""
         if machine.distrusted:
             machine.kill_daemon()
             machine.lose_vote_file()
             machine.start_daemon()
 
     def _may_forget(self, holder: str) -> bool:
-        """Not in the middle of a change either: a set to come may count on the very life that is lost."""
+        """Return whether the voter may lose its storage now, and if so record the time.
+
+        It may not during a voter change, because the next set may depend on that store ID.
+        """
         world = self.world
         if (
             not (world.voters_are_whole() and world.invariants.ballots.spared(holder))
@@ -104,7 +107,7 @@ class Memory:
         return machine is not None and self._change(machine, change)
 
     def _change(self, machine: Machine, change: Callable[[Machine], None]) -> bool:
-        """Between the end of one run of the daemon and the next."""
+        """Apply `change` to the host's files between two runs of its coordinator."""
         if machine.key != machine.name or not self._may_forget(machine.name):
             return False
         if self.random.random() < 0.5:

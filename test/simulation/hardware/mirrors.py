@@ -1,11 +1,11 @@
 """Pools that are mirrored over two arrays, the coordinator's check of their devices, and invariant D1.
 
 The owner writes all the time, so a half lacks acknowledged writes as soon as the pool is imported without it. Both the
-check and the start method decide by the shipped core/group/staleness.py.
+check and the start method decide with the product's core/group/staleness.py.
 
-D1: no pool is imported from a half that lacks acknowledged writes, unless an operator has accepted that half or the
-window of docs/safety.md is open. The window is judged from the outside. It opens when a half drops out, and closes
-once the owner's daemon has run with a lease for one check and `_WINDOW` timeouts since.
+D1: No pool is imported from a half that lacks acknowledged writes, unless an operator has accepted that half or the
+window described in docs/safety.md is open. The window is measured independently of the product. It opens when a half
+drops out, and closes once the owner's coordinator has run with a lease for one check and `_WINDOW` timeouts.
 """
 
 from typing import TYPE_CHECKING, Optional
@@ -42,7 +42,7 @@ class Half:
 
 
 class Mirror:
-    """One pool."""
+    """One mirrored pool."""
 
     def __init__(self, world: "World", pool: str) -> None:
         self.world = world
@@ -51,7 +51,7 @@ class Mirror:
         self.halves = (Half(f"{pool}.east"), Half(f"{pool}.west"))
         self._tree = Vdev(crc32(pool.encode()), tuple(Vdev(half.guid) for half in self.halves))
         self._imports = 0
-        self._found: tuple[int, Tags] = (0, ())  # by which run of a daemon
+        self._found: tuple[int, Tags] = (0, ())  # the coordinator run that checked last, and its result
 
     @property
     def serving(self) -> list[Half]:
@@ -89,7 +89,10 @@ class Mirror:
             half.reported_s = 0.0
 
     def accept_loss(self, group: str, node: str, at: str = "") -> Optional[str]:
-        """As daemon/operations/stale.py. Return the request's name, or None if there is no loss to accept."""
+        """Accept data loss as daemon/operations/stale.py does.
+
+        Return the request's key, or None if there is no loss.
+        """
         entry = self.world.entry(group)
         current = entry.devices.get(self.thing, PoolDevices(())).current
         verdict = self.judge(current)
@@ -103,7 +106,7 @@ class Mirror:
     # ---- methods
 
     def refusal(self, permit: Permit) -> Optional[str]:
-        """As resource/parts/poolcheck.py."""
+        """Return why the import is refused, as resource/parts/poolcheck.py decides, or None."""
         record = devices.from_known(permit.known, self.thing)
         if not any(half.is_up for half in self.halves):
             return "no such pool available"
@@ -123,7 +126,7 @@ class Mirror:
         machine.later(CHECK_S, self._tick, machine, group, self._imports)
 
     def _start_on_stale(self, machine: "Machine") -> None:
-        """What this half has is the pool from now on."""
+        """Import from a stale half, whose contents are the pool from now on."""
         half = next(half for half in self.halves if half.is_up)
         if half.is_known_stale and not half.is_accepted:
             self.world.invariants.fail(
@@ -135,7 +138,7 @@ class Mirror:
         half.is_accepted = False
 
     def check(self, machine: "Machine", group: str) -> None:
-        """As daemon/groups/pools.py."""
+        """Check the pool's devices as daemon/groups/pools.py does."""
         node = machine.node
         if node is None or self.owner is not machine or node.ledger.format < formats.THIRD:
             return
@@ -196,8 +199,12 @@ class Mirrors:
         return self._by_pool.get(pool)
 
     def of_group(self, group: str) -> Optional[Mirror]:
-        found = self.world.cluster.groups.get(group) if self.are_used else None
-        pools = [one.params[0] for one in found.resources if one.type == "zpool"] if found is not None else []
+        configured = self.world.cluster.groups.get(group) if self.are_used else None
+        pools = (
+            [resource.params[0] for resource in configured.resources if resource.type == "zpool"]
+            if configured is not None
+            else []
+        )
         return self.of_pool(pools[0]) if pools else None
 
     def is_degraded(self, group: str) -> bool:
@@ -210,7 +217,7 @@ class Mirrors:
                 half.is_up = True
 
     def forced(self, newest: Ledger, first: Ledger) -> None:
-        """Quorum is forced. What only the lost side knew of a pool's devices is lost, as the command warns."""
+        """Reopen the window after a forced quorum if only the lost side knew a pool's devices, as the command warns."""
         for mirror in self._by_pool.values():
             known, kept = (
                 [entry.devices[mirror.thing] for entry in ledger.groups.values() if mirror.thing in entry.devices]
@@ -221,7 +228,7 @@ class Mirrors:
                 half.reported_s = 0.0
 
     def chosen(self, ledger: Ledger) -> None:
-        """A pool that is in no group is the operator's, and the cluster vouches for nothing of it."""
+        """Reopen the window for pools that are in no group. The cluster guarantees nothing for them."""
         for mirror in self._by_pool.values():
             is_held = any(mirror.thing in entry.holds for entry in ledger.groups.values())
             for half in () if is_held else mirror.halves:

@@ -1,4 +1,4 @@
-"""What the parts of a storm may count on: `Storm` puts them together and has these."""
+"""The interface that `Storm` provides to the mixin classes that define its faults."""
 
 from typing import TYPE_CHECKING, Callable, Optional
 
@@ -7,7 +7,7 @@ if TYPE_CHECKING:
     from simulation.script import Draws
     from simulation.world import World
 
-Kind = tuple[str, int, Callable[[], bool]]  # name, weight, the fault: it says whether there was anything to break
+Kind = tuple[str, int, Callable[[], bool]]  # name, weight, and a function that returns whether the fault had an effect
 
 
 class Part:
@@ -29,5 +29,5 @@ class Part:
     def _on_a_machine(self, do: "Callable[[Machine], object]") -> bool:
         raise NotImplementedError
 
-    def _fuse(self, machine: "Machine", blow: "Callable[[Machine], None]") -> None:
+    def _fuse(self, machine: "Machine", fault: "Callable[[Machine], None]") -> None:
         raise NotImplementedError

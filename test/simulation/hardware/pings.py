@@ -1,7 +1,7 @@
-"""What two nodes with `arbiter: ping` reach: their targets, and each other's floating addresses.
+"""Simulates the pings of two nodes with `arbiter: ping`, to their targets and to each other's floating addresses.
 
-While one node does not hear the other for the silence that entitles it, no more than one of them reaches the targets
-in a beat, unless `honest` is False: then both may, which is what the weaker mode does not protect from.
+Once a node has missed its peer for long enough to continue alone, at most one of the two reaches the targets in each
+heartbeat interval. If `honest` is False both may, which is the case that this weaker mode does not protect against.
 """
 
 from random import Random
@@ -13,7 +13,8 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-#: Between two rounds that reach, when the other side had the targets meanwhile: one was missed, whatever the clocks do.
+#: The least gap between two successful rounds if the peer had the targets in between: one round was missed, at any
+#: drift.
 _GAP_BEATS = 1.6
 
 
@@ -24,12 +25,12 @@ class Pings:
         self.random: Random = world.random
         self.unreached: set[str] = set()  # machines cut off from the targets
         self.hidden = False  # addresses do not answer the other node
-        self._side: Optional["Machine"] = None  # who reaches them while the two do not hear each other
-        self._reached: dict[str, float] = {}  # machine -> when it last did
-        self._alone: tuple[str, float] = ("", float("-inf"))  # who last did as the only one that could, and when
+        self._side: Optional["Machine"] = None  # the node that reaches the targets during a partition
+        self._reached: dict[str, float] = {}  # machine -> when it last reached them
+        self._alone: tuple[str, float] = ("", float("-inf"))  # the last node that alone could reach them, and when
 
     def start(self, machine: "Machine") -> None:
-        """A daemon has begun: it pings each beat."""
+        """Start the pings of a new coordinator, one round in each heartbeat interval."""
         machine.daemon_later(machine.pace.beat_s * self.random.random(), self._round, machine)
 
     def _round(self, machine: "Machine") -> None:
@@ -45,7 +46,7 @@ class Pings:
         machine.happen(Arbitrated(began_at, self._answering(machine)))
 
     def _answering(self, machine: "Machine") -> dict[str, str]:
-        """Addresses of groups that are active on a host which is on the LAN."""
+        """Return the addresses of the groups that are active on another host on the LAN."""
         return (
             {}
             if self.hidden
@@ -73,12 +74,12 @@ class Pings:
         return side in (None, machine) and not self._is_too_soon(machine)
 
     def _is_too_soon(self, machine: "Machine") -> bool:
-        """Targets that change sides miss a round of pings at least, as machines see it."""
+        """Return whether the targets would change sides without this machine missing a round of pings."""
         (key, at) = self._alone
         last = self._reached.get(machine.key, float("-inf"))
         return key != machine.key and at > last and self.world.now < last + _GAP_BEATS * machine.pace.beat_s
 
 
 def _deaf(machine: "Machine") -> bool:
-    """Has the machine heard nothing for so long that the targets may speak for the other? A daemon that is gone may."""
+    """Return whether the peer has been silent long enough for the targets to vote. Also true without a coordinator."""
     return machine.node is None or machine.clock.read() >= machine.node.voting.arbiter.silent_from()

@@ -1,4 +1,4 @@
-"""A daemon checks its host again for the groups that have failed there, as daemon/groups/rechecks.py does."""
+"""Simulates daemon/groups/rechecks.py, which checks a host again for the groups that have failed on it."""
 
 from typing import TYPE_CHECKING, Optional
 
@@ -16,9 +16,9 @@ _TAKES_S = 0.3
 
 
 class Rechecker:
-    """Of one run of a daemon. It sees what the host's preflight sees, and the host's own lost links and disks.
+    """The rechecks of one coordinator run. They see the host's preflight, and its own lost links and disks.
 
-    A check that errs is nothing that it could see. An outage that strikes all hosts leaves it without an answer.
+    They cannot see a false alarm of a health check, and give no result during an outage that affects all hosts.
     """
 
     def __init__(self, machine: "Machine") -> None:
@@ -26,7 +26,7 @@ class Rechecker:
         self._running = False
 
     def follow(self) -> None:
-        """The node may have another ledger."""
+        """Start a recheck if the node's ledger calls for one."""
         if not self._running and self._due():
             self._running = True
             self.machine.daemon_later(_TAKES_S, self._check, self._due())
@@ -54,10 +54,13 @@ class Rechecker:
 
     def _passes(self, group: str) -> Optional[bool]:
         faults = [
-            one
-            for one in self.machine.world.ills.now
-            if one.cure != RESTART and not one.lies and one.host in ("", self.machine.key) and one.group in ("", group)
+            fault
+            for fault in self.machine.world.ills.now
+            if fault.cure != RESTART
+            and not fault.lies
+            and fault.host in ("", self.machine.key)
+            and fault.group in ("", group)
         ]
-        if group in self.machine.unfit or any(one.host for one in faults):
+        if group in self.machine.unfit or any(fault.host for fault in faults):
             return False
         return None if faults else True

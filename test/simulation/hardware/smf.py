@@ -1,15 +1,15 @@
-"""One machine's SMF: groups whose methods take time, ask for the permit, and may fail.
+"""A simulated host's SMF, with methods that take time, ask for a permit, and may fail.
 
-Resources start one after another in the order of the group and stop in the reverse order. From its permit until the end
-of its stop a resource counts as active: that is when it may write. Outlives the daemon, dies with the power.
+Resources start one by one in the group's order, and stop in reverse order. A resource counts as active from its permit
+until the end of its stop, because it may write during that time. SMF outlives the coordinator, but not a power loss.
 
-A start that fails may leave its resource half there. SMF shows that as disabled and stops nothing: the run of the
-daemon that orders the group to stop sweeps it, and a sweep dies with that run.
+A failed start may leave its resource partly active. SMF shows it as disabled and stops nothing. The coordinator run
+that stops the group sweeps up such leftovers, and the sweep dies with that run.
 
-A restart takes a resource down with all that needs it, and brings them up again; the group counts as active all that
-time. A gentle stop that somebody holds up is not begun, or all of the group comes up again. The daemon orders
-every stop layer by layer: where it dies, the method under way ends, and nothing more goes down or comes up before
-another daemon says so.
+A restart stops a resource with its dependents and starts them again, and the group counts as active throughout. A
+graceful stop with a blocking process is either not begun, or the whole group is started again. The coordinator orders
+each stop layer by layer. If it dies, the running method finishes, and nothing else stops or starts until the next
+coordinator orders it.
 """
 
 from typing import TYPE_CHECKING, Collection, Optional
@@ -24,10 +24,10 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
 
 _MAINTENANCE = (BROKEN, DEAD, STUCK)
-_LEFT = 0.5  # of the starts that fail when they have begun to act
-_SEEN = 0.6  # of those who hold up a stop: they are found before it begins
+_LEFT = 0.5  # share of failed starts that leave the resource partly active
+_SEEN = 0.6  # share of blocking processes that are found before the stop begins
 _HOLDER = "process 312 (sh) of ann sits in it"
-_CHANGE = "/"  # in place of the resource that is restarted: those that a change has stopped
+_CHANGE = "/"  # in place of a resource name: the resources that a configuration change has stopped
 _ITSELF = ""  # the group's own instance, which a restart leaves online
 
 
@@ -40,361 +40,402 @@ class Smf:
             self.add(group)
 
     def add(self, group: Group) -> None:
-        self.groups[group.name] = Instance(group.name, list(group.resources), {r.name: OFF for r in group.resources})
+        self.groups[group.name] = Instance(
+            group.name, list(group.resources), {resource.name: OFF for resource in group.resources}
+        )
 
     def extend(self, group: Group) -> None:
-        at = self.groups[group.name]
-        at.resources, at.states = list(group.resources), {r.name: at.states.get(r.name, OFF) for r in group.resources}
-        if at.order == UP and not at.paused:
-            self._advance(at)
+        instance = self.groups[group.name]
+        instance.resources, instance.states = (
+            list(group.resources),
+            {resource.name: instance.states.get(resource.name, OFF) for resource in group.resources},
+        )
+        if instance.order == UP and not instance.paused:
+            self._advance(instance)
 
     def pause(self, group: str, names: Collection[str]) -> bool:
-        """Stop the resources that a configuration changes. True: they are down, and the rest of the group runs."""
-        at = self.groups[group]
-        if at.paused and self._is_watched(at) and at.paused.issuperset(names):
-            return not at.busy and not at.active.intersection(names)
-        if at.rests and not at.busy or at.paused and self._is_watched(at):
-            at.ordered(UP, at.epoch, self.machine.run)
-            at.paused = set(names)
-            self._advance(at)
+        """Stop the resources that a configuration changes.
+
+        Return True once they are down and the rest of the group runs.
+        """
+        instance = self.groups[group]
+        if instance.paused and self._is_watched(instance) and instance.paused.issuperset(names):
+            return not instance.busy and not instance.active.intersection(names)
+        if instance.rests and not instance.busy or instance.paused and self._is_watched(instance):
+            instance.ordered(UP, instance.epoch, self.machine.run)
+            instance.paused = set(names)
+            self._advance(instance)
         return False
 
     def resume(self) -> None:
-        for at in self.groups.values():
-            if at.paused and self._is_watched(at):
-                at.paused.clear()
-                at.restarts = _CHANGE
-                self._mend(at)
-                self._advance(at)
+        for instance in self.groups.values():
+            if instance.paused and self._is_watched(instance):
+                instance.paused.clear()
+                instance.restarts = _CHANGE
+                self._mend(instance)
+                self._advance(instance)
 
     def has(self, group: Group) -> bool:
-        """As it is now; one that is active stays as it was."""
-        at = self.groups.get(group.name)
-        return at is not None and (at.resources == list(group.resources) or bool(at.active) or at.order == UP)
+        """Return whether the group needs no new definition: it has this one already, or is active and keeps its old
+        one.
+        """
+        instance = self.groups.get(group.name)
+        return instance is not None and (
+            instance.resources == list(group.resources) or bool(instance.active) or instance.order == UP
+        )
 
-    # ---- what the daemon orders
+    # ---- orders of the coordinator
 
     def activate(self, order: Activate) -> None:
         if order.group not in self.groups:
             self._tell(events.Activated(order.group, order.permit.epoch, False, "not in this node's configuration"))
             return
-        at = self.groups[order.group]
-        at.ordered(UP, order.permit.epoch, self.machine.run)
-        at.enabled = True
-        self._mend(at)
-        self._advance(at)
+        instance = self.groups[order.group]
+        instance.ordered(UP, order.permit.epoch, self.machine.run)
+        instance.enabled = True
+        self._mend(instance)
+        self._advance(instance)
 
     def restart(self, order: Restart) -> None:
-        at = self.groups.get(order.group)
-        if at is None or at.order != UP or order.resource not in at.states:
+        instance = self.groups.get(order.group)
+        if instance is None or instance.order != UP or order.resource not in instance.states:
             self._tell(events.Restarted(order.group, order.epoch, order.resource, False, "it is not online here"))
             return
-        if (at.paused or at.restarts == _CHANGE) and self._is_watched(at):
+        if (instance.paused or instance.restarts == _CHANGE) and self._is_watched(instance):
             self.machine.daemon_later(0.2, self.restart, order)
             return
-        if at.restarts and self._is_watched(at):
+        if instance.restarts and self._is_watched(instance):
             self.machine.world.invariants.fail(
-                "R3", f"{at.name}.{order.resource} is to be restarted on {self.machine.key} while {at.restarts} is"
+                "R3",
+                f"{instance.name}.{order.resource} is to be restarted on {self.machine.key} while "
+                f"{instance.restarts} is",
             )
-        at.ordered(UP, order.epoch, self.machine.run)
-        at.restarts = order.resource
-        at.again = needing(at.resources, order.resource) | {
-            name for name, state in at.states.items() if state in _MAINTENANCE
+        instance.ordered(UP, order.epoch, self.machine.run)
+        instance.restarts = order.resource
+        instance.again = needing(instance.resources, order.resource) | {
+            name for name, state in instance.states.items() if state in _MAINTENANCE
         }
-        at.active.add(_ITSELF)
-        self._advance(at)
+        instance.active.add(_ITSELF)
+        self._advance(instance)
 
     def deactivate(self, order: Deactivate) -> None:
         if order.group not in self.groups:
             self._tell(events.Deactivated(order.group, order.epoch, True))
             return
-        at = self.groups[order.group]
-        gentle = order.gentle and at.order == UP
+        instance = self.groups[order.group]
+        gentle = order.gentle and instance.order == UP
         if not gentle:
-            self.machine.world.cures.stops(at.name)
-        if gentle and self._is_held(at) and self.random.random() < _SEEN:
-            at.orders += 1
-            self.machine.daemon_later(0.05 + 0.5 * self.random.random(), self._is_kept, at, order.epoch, at.orders)
+            self.machine.world.cures.stops(instance.name)
+        if gentle and self._is_held(instance) and self.random.random() < _SEEN:
+            instance.orders += 1
+            self.machine.daemon_later(
+                0.05 + 0.5 * self.random.random(), self._is_kept, instance, order.epoch, instance.orders
+            )
             return
-        at.ordered(DOWN, order.epoch, self.machine.run)
-        at.gentle = gentle
-        at.enabled = False
-        self._restarts_no_more(at)
-        self._clear(at)
-        self._advance(at)
+        instance.ordered(DOWN, order.epoch, self.machine.run)
+        instance.gentle = gentle
+        instance.enabled = False
+        self._restarts_no_more(instance)
+        self._clear(instance)
+        self._advance(instance)
 
-    def _is_kept(self, at: Instance, epoch: int, orders: int) -> None:
-        """Those who would hold its stop up were found before it began."""
-        if at.orders == orders:
-            self.machine.world.cures.kept(at.name, epoch)
-            self._tell(events.Deactivated(at.name, epoch, False, _HOLDER, kept=True))
-            self.machine.monitor.came_online(at.name)
+    def _is_kept(self, instance: Instance, epoch: int, orders: int) -> None:
+        """Abort a graceful stop whose blocking processes were found before it began."""
+        if instance.orders == orders:
+            self.machine.world.cures.kept(instance.name, epoch)
+            self._tell(events.Deactivated(instance.name, epoch, False, _HOLDER, kept=True))
+            self.machine.monitor.came_online(instance.name)
 
-    def _is_held(self, at: Instance) -> bool:
-        return (self.machine.key, at.name) in self.machine.world.held
+    def _is_held(self, instance: Instance) -> bool:
+        return (self.machine.key, instance.name) in self.machine.world.held
 
-    def _mend(self, at: Instance) -> None:
-        """Leave every maintenance, to come up again."""
-        self._clear(at)
-        at.states = {name: OFF if state == DEAD else state for name, state in at.states.items()}
+    def _mend(self, instance: Instance) -> None:
+        """Clear the maintenance state of all resources, including dead ones, so that they can start again."""
+        self._clear(instance)
+        instance.states = {name: OFF if state == DEAD else state for name, state in instance.states.items()}
 
-    def _clear(self, at: Instance) -> None:
-        """Leave every maintenance: what did not stop is up, what did not start is not."""
-        for name, state in at.states.items():
+    def _clear(self, instance: Instance) -> None:
+        """Clear failed methods: a resource whose stop failed is on, and one whose start failed is off."""
+        for name, state in instance.states.items():
             if state == STUCK:
-                at.states[name] = ON
+                instance.states[name] = ON
             elif state == BROKEN:
-                at.states[name] = OFF
+                instance.states[name] = OFF
 
     def adopted(self) -> dict[str, str]:
-        """What runs here when a daemon starts, as the daemon reads it from svcs."""
-        found = {}
-        for name, at in self.groups.items():
-            states = list(at.states.values())
-            if at.enabled and all(state == ON for state in states):
-                found[name] = "online"
+        """Return the state of each group as a starting coordinator reads it from svcs."""
+        states_by_group = {}
+        for name, instance in self.groups.items():
+            states = list(instance.states.values())
+            if instance.enabled and all(state == ON for state in states):
+                states_by_group[name] = "online"
             elif any(state in _MAINTENANCE for state in states) and all(s in (*_MAINTENANCE, OFF) for s in states):
-                found[name] = "stop-failed"
-            elif at.active - at.left or (at.busy and not at.sweeping) or (at.enabled and at.order == UP):
-                found[name] = "partial"
-        return found
+                states_by_group[name] = "stop-failed"
+            elif (
+                instance.active - instance.left
+                or (instance.busy and not instance.sweeping)
+                or (instance.enabled and instance.order == UP)
+            ):
+                states_by_group[name] = "partial"
+        return states_by_group
 
     def is_active(self, group: str) -> bool:
-        at = self.groups.get(group)
-        return at is not None and (bool(at.active) or at.busy or at.order == UP)
+        instance = self.groups.get(group)
+        return instance is not None and (bool(instance.active) or instance.busy or instance.order == UP)
 
-    def is_on(self, group: str, thing: str) -> bool:
-        """Has the resource that holds this thing started?"""
-        at = self.groups.get(group)
-        return at is not None and any(thing in one.holds and at.states[one.name] == ON for one in at.resources)
+    def is_on(self, group: str, identity: str) -> bool:
+        """Return whether the resource that holds this pool or address has started."""
+        instance = self.groups.get(group)
+        return instance is not None and any(
+            identity in resource.holds and instance.states[resource.name] == ON for resource in instance.resources
+        )
 
     @property
     def active(self) -> list[str]:
-        return [name for name, at in self.groups.items() if at.active]
+        return [name for name, instance in self.groups.items() if instance.active]
 
     @property
     def holds(self) -> dict[str, str]:
-        """What is active here, by what it is: "pool tank" -> its group."""
+        """The active exclusive resources, such as "pool tank", each with its group."""
         return {
-            thing: name
-            for name, at in self.groups.items()
-            if at.active
-            for one in at.resources
-            if one.name in at.active
-            for thing in one.holds
+            identity: name
+            for name, instance in self.groups.items()
+            if instance.active
+            for resource in instance.resources
+            if resource.name in instance.active
+            for identity in resource.holds
         }
 
-    # ---- what people and accidents do
+    # ---- faults and operator actions
 
     def fail(self, group: str) -> None:
-        """A running resource dies and ends in maintenance."""
-        at = self.groups[group]
-        running = [name for name, state in at.states.items() if state == ON]
-        if running and at.order == UP:
+        """Kill a running resource, which ends in the maintenance state."""
+        instance = self.groups[group]
+        running = [name for name, state in instance.states.items() if state == ON]
+        if running and instance.order == UP:
             name = self.random.choice(running)
-            at.states[name] = DEAD
+            instance.states[name] = DEAD
             self._tell(events.GroupFailed(group, name, "the process died"))
             self.machine.monitor.look_at(group)
 
     def crash(self, group: str, resource: str) -> None:
-        """Its processes end. SMF restarts it, again and again as Solaris does, unless the daemon refuses that."""
-        at = self.groups[group]
-        if at.serves and at.rests:
-            at.states[resource] = DEAD
+        """End a resource's processes. SMF restarts it every time, as Solaris does, unless the coordinator refuses."""
+        instance = self.groups[group]
+        if instance.serves and instance.rests:
+            instance.states[resource] = DEAD
             self.machine.happen(events.RestartAsked(group, resource))
             self.machine.monitor.look_at(group)
 
     def restart_answered(self, answer: AnswerRestart) -> None:
-        at = self.groups[answer.group]
-        if not at.rests or at.states.get(answer.resource) != DEAD:
+        instance = self.groups[answer.group]
+        if not instance.rests or instance.states.get(answer.resource) != DEAD:
             return
         if answer.refusal:
-            self._tell(events.ResourceIll(at.name, answer.resource, failed_check("it has stopped")))
+            self._tell(events.ResourceIll(instance.name, answer.resource, failed_check("it has stopped")))
             return
-        at.revives = True
-        at.active.add(_ITSELF)
-        self._inactive(at, answer.resource, OFF)
-        self._advance(at)
+        instance.revives = True
+        instance.active.add(_ITSELF)
+        self._inactive(instance, answer.resource, OFF)
+        self._advance(instance)
 
     def operator_disables(self, group: str) -> None:
-        at = self.groups[group]
-        if at.enabled:
-            at.enabled = False
+        instance = self.groups[group]
+        if instance.enabled:
+            instance.enabled = False
             self._tell(events.OperatorDisabled(group))
 
     def operator_enables(self, group: str) -> None:
-        at = self.groups[group]
-        if not at.active and not at.busy:
+        instance = self.groups[group]
+        if not instance.active and not instance.busy:
             self._tell(events.OperatorEnabled(group))
 
     def start_astray(self, group: str) -> None:
-        """Somebody runs a start method that nobody ordered: svcadm enable of a resource, say."""
-        at = self.groups[group]
-        if not at.busy and at.order == DOWN and any(state == OFF for state in at.states.values()):
-            self._start(at, next(r for r in at.resources if at.states[r.name] == OFF))
+        """Run a start method that the coordinator did not order, as `svcadm enable` of a resource does."""
+        instance = self.groups[group]
+        if not instance.busy and instance.order == DOWN and any(state == OFF for state in instance.states.values()):
+            self._start(
+                instance, next(resource for resource in instance.resources if instance.states[resource.name] == OFF)
+            )
 
     def start_outside(self, group: str) -> None:
-        """The host has the group up without anybody's permit."""
-        at = self.groups[group]
-        at.states = dict.fromkeys(at.states, ON)
-        at.active = set(at.states)
-        at.order = UP
-        at.enabled = True
+        """Make the group active without a permit."""
+        instance = self.groups[group]
+        instance.states = dict.fromkeys(instance.states, ON)
+        instance.active = set(instance.states)
+        instance.order = UP
+        instance.enabled = True
 
     def mend(self, group: str) -> None:
-        """A human ends by hand what would not stop. What has died where it is to run is for the cluster to mend."""
-        at = self.groups.get(group)
-        if at is None:
+        """Stop by hand the resources that would not stop.
+
+        Dead resources of a wanted group are left for the cluster to recover.
+        """
+        instance = self.groups.get(group)
+        if instance is None:
             return
-        for name, state in at.states.items():
-            if state == STUCK or name in at.left or (state == DEAD and at.order == DOWN):
-                self._inactive(at, name, OFF)
-                self._export(next(one for one in at.resources if one.name == name))
-        if at.order == UP:
-            self._advance(at)
+        for name, state in instance.states.items():
+            if state == STUCK or name in instance.left or (state == DEAD and instance.order == DOWN):
+                self._inactive(instance, name, OFF)
+                self._export(next(resource for resource in instance.resources if resource.name == name))
+        if instance.order == UP:
+            self._advance(instance)
 
     # ---- methods
 
-    def _advance(self, at: Instance) -> None:
-        if at.busy:
+    def _advance(self, instance: Instance) -> None:
+        if instance.busy:
             return
-        if at.order == DOWN:
-            self._downward(at)
-        elif at.paused:
-            self._down_for_change(at)
-        elif at.again:
-            self._down_and_up(at)
+        if instance.order == DOWN:
+            self._downward(instance)
+        elif instance.paused:
+            self._down_for_change(instance)
+        elif instance.again:
+            self._down_and_up(instance)
         else:
-            self._upward(at)
+            self._upward(instance)
 
-    def _upward(self, at: Instance) -> None:
-        if any(state in _MAINTENANCE for state in at.states.values()):
-            self._came_up(at, "a resource is in maintenance")
+    def _upward(self, instance: Instance) -> None:
+        if any(state in _MAINTENANCE for state in instance.states.values()):
+            self._came_up(instance, "a resource is in maintenance")
             return
-        resource = next((r for r in at.resources if at.states[r.name] == OFF), None)
+        resource = next((r for r in instance.resources if instance.states[r.name] == OFF), None)
         if resource is None:
-            self._came_up(at)
+            self._came_up(instance)
         else:
-            self._start(at, resource)
+            self._start(instance, resource)
 
-    def _came_up(self, at: Instance, failed: str = "") -> None:
-        """The end of a start: of the first one here, of a restart, or of that after a stop that was given up."""
-        self._restarts_no_more(at)
-        restarts, at.restarts, given_up, at.given_up = at.restarts, "", at.given_up, ""
+    def _came_up(self, instance: Instance, failed: str = "") -> None:
+        """Finish a first start, a restart, or the start after an aborted stop."""
+        self._restarts_no_more(instance)
+        restarts, instance.restarts, given_up, instance.given_up = instance.restarts, "", instance.given_up, ""
         if restarts or given_up or not failed:
-            self.machine.monitor.came_online(at.name)
-        revives = at.revives
-        at.revives = False
+            self.machine.monitor.came_online(instance.name)
+        revives = instance.revives
+        instance.revives = False
         if restarts == _CHANGE or revives:
-            at.reporting = None
+            instance.reporting = None
             if failed:
-                self._tell(events.GroupFailed(at.name, "it", failed))
+                self._tell(events.GroupFailed(instance.name, "it", failed))
         elif restarts:
             reason = given_up or failed
-            self._report(at, events.Restarted(at.name, at.epoch, restarts, not reason, reason))
-        elif given_up and self._is_watched(at):
-            self._report(at, events.Deactivated(at.name, at.epoch, False, given_up, kept=True))
+            self._report(instance, events.Restarted(instance.name, instance.epoch, restarts, not reason, reason))
+        elif given_up and self._is_watched(instance):
+            self._report(instance, events.Deactivated(instance.name, instance.epoch, False, given_up, kept=True))
             if failed:
-                self._tell(events.GroupFailed(at.name, "it", failed))
+                self._tell(events.GroupFailed(instance.name, "it", failed))
             else:
-                self.machine.world.cures.kept(at.name, at.epoch)
+                self.machine.world.cures.kept(instance.name, instance.epoch)
         else:
-            self._report(at, events.Activated(at.name, at.epoch, not failed, failed))
+            self._report(instance, events.Activated(instance.name, instance.epoch, not failed, failed))
 
-    def _restarts_no_more(self, at: Instance) -> None:
-        if _ITSELF in at.active:
-            at.active.discard(_ITSELF)
-            if not at.active:
-                self.machine.world.stopped_at(self.machine, at.name)
+    def _restarts_no_more(self, instance: Instance) -> None:
+        if _ITSELF in instance.active:
+            instance.active.discard(_ITSELF)
+            if not instance.active:
+                self.machine.world.stopped_at(self.machine, instance.name)
 
-    def _downward(self, at: Instance) -> None:
-        if any(state == STUCK for state in at.states.values()):
-            if at.gentle and self._is_watched(at):
-                self._give_up(at)
+    def _downward(self, instance: Instance) -> None:
+        if any(state == STUCK for state in instance.states.values()):
+            if instance.gentle and self._is_watched(instance):
+                self._give_up(instance)
             else:
-                self._report(at, events.Deactivated(at.name, at.epoch, False, "a resource does not stop"))
+                self._report(
+                    instance, events.Deactivated(instance.name, instance.epoch, False, "a resource does not stop")
+                )
             return
-        if not self._stop_next(at, list(at.states)):
-            at.states = dict.fromkeys(at.states, OFF)
-            self._report(at, events.Deactivated(at.name, at.epoch, True))
+        if not self._stop_next(instance, list(instance.states)):
+            instance.states = dict.fromkeys(instance.states, OFF)
+            self._report(instance, events.Deactivated(instance.name, instance.epoch, True))
 
-    def _down_and_up(self, at: Instance) -> None:
-        """What a restart is about; without the daemon that ordered it nothing comes up again."""
-        stuck = any(at.states[name] == STUCK for name in at.again)
-        if stuck and self._is_watched(at):
-            self._give_up(at)
-        elif not stuck and not self._stop_next(at, at.again) and self._is_watched(at):
-            at.states.update(dict.fromkeys(at.again, OFF))
-            at.again.clear()
-            self._upward(at)
+    def _down_and_up(self, instance: Instance) -> None:
+        """Continue a restart. Nothing starts again if the coordinator that ordered it has died."""
+        stuck = any(instance.states[name] == STUCK for name in instance.again)
+        if stuck and self._is_watched(instance):
+            self._give_up(instance)
+        elif not stuck and not self._stop_next(instance, instance.again) and self._is_watched(instance):
+            instance.states.update(dict.fromkeys(instance.again, OFF))
+            instance.again.clear()
+            self._upward(instance)
 
-    def _down_for_change(self, at: Instance) -> None:
-        """Where one of them does not stop, all come up again by the old configuration."""
-        if any(at.states[name] == STUCK for name in at.paused):
+    def _down_for_change(self, instance: Instance) -> None:
+        """Stop the next resource that a change affects.
+
+        If one does not stop, start all again with the old configuration.
+        """
+        if any(instance.states[name] == STUCK for name in instance.paused):
             self.resume()
-        elif not self._stop_next(at, at.paused):
-            at.states.update(dict.fromkeys(at.paused, OFF))
+        elif not self._stop_next(instance, instance.paused):
+            instance.states.update(dict.fromkeys(instance.paused, OFF))
 
-    def _give_up(self, at: Instance) -> None:
-        """What does not stop stays, and the rest comes up beside it, also what had died before."""
-        at.order, at.enabled, at.given_up = UP, True, _HOLDER if self._is_held(at) else "a resource does not stop"
-        at.again.clear()
-        self._mend(at)
-        self._upward(at)
+    def _give_up(self, instance: Instance) -> None:
+        """Abort a stop. The stuck resource stays up, and all others start again, including dead ones."""
+        instance.order, instance.enabled, instance.given_up = (
+            UP,
+            True,
+            _HOLDER if self._is_held(instance) else "a resource does not stop",
+        )
+        instance.again.clear()
+        self._mend(instance)
+        self._upward(instance)
 
-    def _stop_next(self, at: Instance, among: Collection[str]) -> bool:
-        """The last of these that is there; False: there is none. Only the daemon of the order disables it."""
-        left = at.left if self._is_watched(at) else ()
+    def _stop_next(self, instance: Instance, among: Collection[str]) -> bool:
+        """Stop the last active resource in `among`, if the ordering coordinator still runs.
+
+        Return False if there is none.
+        """
+        left = instance.left if self._is_watched(instance) else ()
         resource = next(
             (
                 r
-                for r in reversed(at.resources)
-                if r.name in among and (r.name in left or at.states[r.name] in (ON, DEAD))
+                for r in reversed(instance.resources)
+                if r.name in among and (r.name in left or instance.states[r.name] in (ON, DEAD))
             ),
             None,
         )
         if resource is None:
             return False
-        if self._is_watched(at):
-            at.sweeping = resource.name if resource.name in left else ""
-            self._stop(at, resource)
+        if self._is_watched(instance):
+            instance.sweeping = resource.name if resource.name in left else ""
+            self._stop(instance, resource)
         return True
 
-    def _start(self, at: Instance, resource: Resource) -> None:
-        at.busy = True
-        at.states[resource.name] = STARTING
-        self.machine.later(0.01 + 0.03 * self.random.random(), self._ask, at, resource)
+    def _start(self, instance: Instance, resource: Resource) -> None:
+        instance.busy = True
+        instance.states[resource.name] = STARTING
+        self.machine.later(0.01 + 0.03 * self.random.random(), self._ask, instance, resource)
 
-    def _ask(self, at: Instance, resource: Resource) -> None:
-        """The method asks for its permit; while no daemon answers it exits and is started again."""
-        asked = self.machine.ask_permit(at.name, resource.name, lambda answer: self._answered(at, resource, answer))
+    def _ask(self, instance: Instance, resource: Resource) -> None:
+        """Ask for the permit. If no coordinator answers, the method exits and is started again."""
+        asked = self.machine.ask_permit(
+            instance.name, resource.name, lambda answer: self._answered(instance, resource, answer)
+        )
         if not asked:
-            self._unanswered(at, resource)
+            self._unanswered(instance, resource)
 
-    def _unanswered(self, at: Instance, resource: Resource) -> None:
-        at.busy = False
-        at.states[resource.name] = OFF
-        if at.order == UP:
-            self.machine.later(0.3, self._advance, at)
+    def _unanswered(self, instance: Instance, resource: Resource) -> None:
+        instance.busy = False
+        instance.states[resource.name] = OFF
+        if instance.order == UP:
+            self.machine.later(0.3, self._advance, instance)
         else:
-            self._advance(at)
+            self._advance(instance)
 
-    def _answered(self, at: Instance, resource: Resource, answer: Optional[AnswerPermit]) -> None:
+    def _answered(self, instance: Instance, resource: Resource, answer: Optional[AnswerPermit]) -> None:
         if answer is None:
-            self._unanswered(at, resource)
+            self._unanswered(instance, resource)
             return
         if answer.permit is None:
-            self._started(at, resource, False, False)
+            self._started(instance, resource, False, False)
             return
-        at.active.add(resource.name)
-        self.machine.world.invariants.resource_started(self.machine, at.name, answer.permit)
+        instance.active.add(resource.name)
+        self.machine.world.invariants.resource_started(self.machine, instance.name, answer.permit)
         took = self.machine.world.method_s(resource.type, "start")
-        self.machine.later(took * self.random.random(), self._act, at, resource, answer.permit, took)
+        self.machine.later(took * self.random.random(), self._act, instance, resource, answer.permit, took)
 
-    def _act(self, at: Instance, resource: Resource, permit: Permit, took: float) -> None:
-        """The moment in a start method at which the resource comes to life."""
+    def _act(self, instance: Instance, resource: Resource, permit: Permit, took: float) -> None:
+        """Carry out the moment of a start method at which the resource becomes active."""
         world = self.machine.world
-        ok = not world.method_fails(self.machine, at.name, "start")
+        ok = not world.method_fails(self.machine, instance.name, "start")
         if ok and resource.type == "zpool":
             pool = world.pools[resource.params[0]]
             mirror = world.mirrors.of_pool(pool.name)
@@ -403,94 +444,97 @@ class Smf:
                 world.invariants.pool_imported(self.machine, pool, permit)
                 pool.imported(self.machine)
                 if mirror is not None:
-                    mirror.imported(self.machine, at.name)
+                    mirror.imported(self.machine, instance.name)
             else:
                 world.note(self.machine.key, f"zpool import {pool.name}: {refusal}")
                 ok = False
-        self.machine.later(took / 2, self._started, at, resource, ok, True)
+        self.machine.later(took / 2, self._started, instance, resource, ok, True)
 
-    def _started(self, at: Instance, resource: Resource, ok: bool, acted: bool) -> None:
-        at.busy = False
-        at.left.discard(resource.name)
+    def _started(self, instance: Instance, resource: Resource, ok: bool, acted: bool) -> None:
+        instance.busy = False
+        instance.left.discard(resource.name)
         if acted and not ok:
-            self.machine.start_failed_at[at.name] = self.machine.world.now
+            self.machine.start_failed_at[instance.name] = self.machine.world.now
         if ok:
-            at.states[resource.name] = ON
-            self._check_devices(at, resource)
+            instance.states[resource.name] = ON
+            self._check_devices(instance, resource)
             if self.machine.world.ills.now:
-                self.machine.world.ills.started(self.machine.key, at.name, resource.name)
+                self.machine.world.ills.started(self.machine.key, instance.name, resource.name)
         elif acted and self.random.random() < _LEFT:
-            at.states[resource.name] = BROKEN
-            at.left.add(resource.name)
+            instance.states[resource.name] = BROKEN
+            instance.left.add(resource.name)
         else:
-            self._inactive(at, resource.name, BROKEN)
+            self._inactive(instance, resource.name, BROKEN)
             if acted:
                 self._export(resource)
-        self._advance(at)
+        self._advance(instance)
 
-    def _stop(self, at: Instance, resource: Resource) -> None:
-        at.busy = True
-        self._check_devices(at, resource)
-        at.states[resource.name] = STOPPING
+    def _stop(self, instance: Instance, resource: Resource) -> None:
+        instance.busy = True
+        self._check_devices(instance, resource)
+        instance.states[resource.name] = STOPPING
         took = self.machine.world.method_s(resource.type, "stop")
-        self.machine.later(took, self._stopped, at, resource)
+        self.machine.later(took, self._stopped, instance, resource)
 
-    def _stopped(self, at: Instance, resource: Resource) -> None:
-        at.busy = False
-        swept = at.sweeping
-        at.sweeping = ""
-        if swept and not self._is_watched(at):
-            at.states[resource.name] = OFF  # the sweep has died with the daemon
-        elif self.machine.world.method_fails(self.machine, at.name, "stop") or (
-            resource is at.resources[0] and self._is_held(at)
+    def _stopped(self, instance: Instance, resource: Resource) -> None:
+        instance.busy = False
+        swept = instance.sweeping
+        instance.sweeping = ""
+        if swept and not self._is_watched(instance):
+            instance.states[resource.name] = OFF  # the sweep died with the coordinator
+        elif self.machine.world.method_fails(self.machine, instance.name, "stop") or (
+            resource is instance.resources[0] and self._is_held(instance)
         ):
-            at.states[resource.name] = OFF if swept else STUCK
+            instance.states[resource.name] = OFF if swept else STUCK
             if swept:
-                self._not_swept(at, "what a failed start has left does not stop")
+                self._not_swept(instance, "what a failed start has left does not stop")
                 return
         else:
-            self._inactive(at, resource.name, OFF)
-            at.left.discard(resource.name)
+            self._inactive(instance, resource.name, OFF)
+            instance.left.discard(resource.name)
             self._export(resource)
-        self._advance(at)
+        self._advance(instance)
 
-    def _not_swept(self, at: Instance, reason: str) -> None:
-        if at.order == UP:
-            at.again.clear()
-            self._came_up(at, reason)
+    def _not_swept(self, instance: Instance, reason: str) -> None:
+        if instance.order == UP:
+            instance.again.clear()
+            self._came_up(instance, reason)
         else:
-            self._report(at, events.Deactivated(at.name, at.epoch, False, reason))
+            self._report(instance, events.Deactivated(instance.name, instance.epoch, False, reason))
 
-    def _check_devices(self, at: Instance, resource: Resource) -> None:
-        """The coordinator checks a mirror at the end of its start, and before its stop."""
+    def _check_devices(self, instance: Instance, resource: Resource) -> None:
+        """Check a mirror's devices, as the coordinator does after the pool's start and before its stop."""
         mirror = self.machine.world.mirrors.of_pool(resource.params[0]) if resource.type == "zpool" else None
-        if mirror is not None and at.states[resource.name] == ON:
-            self.machine.daemon_later(0.0, mirror.check, self.machine, at.name)
+        if mirror is not None and instance.states[resource.name] == ON:
+            self.machine.daemon_later(0.0, mirror.check, self.machine, instance.name)
 
     def _export(self, resource: Resource) -> None:
-        """If it is a pool, and imported here."""
+        """Export the resource if it is a pool that is imported on this host."""
         if resource.type == "zpool" and self.machine.world.pools[resource.params[0]].importer is self.machine:
             self.machine.world.pools[resource.params[0]].export()
 
-    def _is_watched(self, at: Instance) -> bool:
-        """Does the run of the daemon live that gave the order?"""
-        return at.reporting == self.machine.run and self.machine.node is not None
+    def _is_watched(self, instance: Instance) -> bool:
+        """Return whether the coordinator run that gave the order is still alive."""
+        return instance.reporting == self.machine.run and self.machine.node is not None
 
-    def _inactive(self, at: Instance, resource: str, state: str) -> None:
-        at.states[resource] = state
-        at.active.discard(resource)
-        if not at.active:
-            self.machine.world.stopped_at(self.machine, at.name)
+    def _inactive(self, instance: Instance, resource: str, state: str) -> None:
+        instance.states[resource] = state
+        instance.active.discard(resource)
+        if not instance.active:
+            self.machine.world.stopped_at(self.machine, instance.name)
 
-    # ---- telling the daemon
+    # ---- reports to the coordinator
 
-    def _report(self, at: Instance, event: events.Event) -> None:
-        """The end of an order, to the daemon that gave it; a later daemon has adopted the group and asks anew."""
-        run = at.reporting
-        at.reporting = None
+    def _report(self, instance: Instance, event: events.Event) -> None:
+        """Report an order's result to the run that gave it.
+
+        A later run has adopted the group, and gives its own orders.
+        """
+        run = instance.reporting
+        instance.reporting = None
         if run is not None:
             if isinstance(event, events.Activated) and event.ok:
-                self.machine.world.online_at(self.machine, at.name)
+                self.machine.world.online_at(self.machine, instance.name)
             self._tell(event, run)
 
     def _tell(self, event: events.Event, run: Optional[int] = None) -> None:

@@ -1,7 +1,7 @@
-"""What machines share: partitions that vote, and pools that must never be written by two hosts.
+"""Simulated shared storage: quorum devices, and pools that two hosts must never write at once.
 
-A partition has two slots a writer and overwrites the older one, so a write torn by a power cut loses only itself.
-A pool is as ZFS shows it: imported by the host named in its label until exported (zpool(8)).
+A quorum device has two slots for each writer, and the older one is overwritten, so a write torn by a power cut loses
+only itself. As in ZFS, a pool counts as imported by the host in its label until it is exported (zpool(8)).
 """
 
 from random import Random
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class Partition:
-    """One passive holder, seen by all machines: a disk, a witness or an ensemble, which differ in their timing."""
+    """One quorum device, shared by all machines. Disks, witnesses and ensembles differ only in their timing."""
 
     def __init__(
         self,
@@ -33,29 +33,29 @@ class Partition:
         self.random = random
         self.read_back = read_back
         self.slots: dict[str, Block] = {}
-        self.labels = 1  # how often it was labelled
+        self.labels = 1  # how often the device was initialised
         self.slowest_s = self.usual_s = usual_s
         self.failing = 0.0  # probability that an exchange fails
         self.unreachable: set[str] = set()  # keys of machines that have lost their path
-        self.hung = False  # takes orders and does nothing, until it is released
-        self.late_s = float("inf")  # an exchange that takes longer is a trouble
-        self.troubled: dict[str, float] = {}  # machine -> until when it waited for such a one, or in vain
+        self.hung = False  # accepts requests but does nothing until `release`
+        self.late_s = float("inf")  # a longer exchange counts as a fault
+        self.troubled: dict[str, float] = {}  # machine -> end of its last slow or failed exchange
         self._hanging: list[Callable[[], None]] = []
         self._count = 0
-        self._landed: dict[str, int] = {}  # writer -> the newest of its writes that stands there
-        self._busy: dict[tuple[str, int], Optional[WriteDisk]] = {}  # (machine, run) -> the newest order that waits
+        self._landed: dict[str, int] = {}  # writer -> number of its newest stored write
+        self._busy: dict[tuple[str, int], Optional[WriteDisk]] = {}  # (machine, run) -> the newest waiting request
 
     @property
     def life(self) -> str:
         return f"{self.name}.{self.labels}"
 
     def label_anew(self) -> None:
-        """Everything on it is gone, as after `sundog quorum init-disk --force`."""
+        """Erase the device, as `sundog quorum init-disk --force` does."""
         self.labels += 1
         self.slots = {}
 
     def exchange(self, machine: "Machine", order: WriteDisk) -> None:
-        """As the daemon does it: one at a time; of those that wait only the newest is kept."""
+        """Write and read back, one request at a time like the daemon. Only the newest waiting request is kept."""
         at = (machine.key, machine.run)
         if at in self._busy:
             late = self._busy[at]
@@ -71,7 +71,7 @@ class Partition:
             self._begin(machine, machine.boot, at, order)
 
     def release(self) -> None:
-        """Whatever hangs here goes on."""
+        """End a hang, and begin the requests that were waiting."""
         self.hung = False
         hanging = self._hanging
         self._hanging = []
@@ -87,8 +87,8 @@ class Partition:
         written_in = 0.0005 + self.slowest_s * self.random.random()
         fails = machine.key in self.unreachable or self.random.random() < self.failing
         lands = not fails or (machine.key not in self.unreachable and self.random.random() < 0.5)
-        # The write lands even if the host freezes meanwhile; a power cut before it leaves a torn slot, that is nothing.
-        # One that was given up may land all the same, and late: a command that timed out is only then aborted.
+        # The write lands even if the host freezes meanwhile. A power cut before it leaves a torn slot, which is
+        # ignored. A failed write may still land late, because a command is aborted only after it has timed out.
         late_s = self.random.choice((0.0, 0.1, 1.0)) if fails else 0.0
         self._count += 1
         self.timeline.at(
@@ -102,7 +102,9 @@ class Partition:
     def _write(
         self, machine: "Machine", at: tuple[str, int], boot: int, order: WriteDisk, lands: bool, count: int
     ) -> None:
-        """A daemon does not end while its own write is under way; two slots keep the newer of two that overlap."""
+        """Store a block. A coordinator does not exit during its own write, and of two overlapping writes the newer one
+        stays.
+        """
         if order.block is None or not lands or machine.boot != boot or count < self._landed.get(machine.name, 0):
             return
         if machine.run == at[1] or machine.node is None:
@@ -132,13 +134,16 @@ class Pool:
         self.importer_boot = 0
 
     def refusal(self, machine: "Machine", force: bool) -> Optional[str]:
-        """Why zpool import says no: the label names another host and -f was not given."""
+        """Return why `zpool import` refuses, or None.
+
+        It refuses if the label names another host and -f is not given.
+        """
         if self.exported or force or self.importer is None or self.importer.hostid == machine.hostid:
             return None
         return "pool may be in use from other system"
 
     def open_elsewhere(self, machine: "Machine") -> "Optional[Machine]":
-        """Another machine that has this pool imported and could write to it."""
+        """Return another machine that has this pool imported and could write to it, or None."""
         other = self.importer
         if self.exported or other is None or other is machine or other.boot != self.importer_boot:
             return None
@@ -154,7 +159,7 @@ class Pool:
 
 
 class Pools(dict[str, Pool]):
-    """By name, whatever group they are in."""
+    """All pools by name, regardless of their groups."""
 
     def __missing__(self, name: str) -> Pool:
         self[name] = Pool(name)

@@ -1,9 +1,10 @@
-"""Resources that an operator has started by hand, and each host's reports of them.
+"""Simulates strays, which are resources that an operator has started by hand, and checks invariant S1.
 
-They are not in SMF and have no lease. They end with their host's power, by hand, or when the group starts there.
+A stray is not under SMF and has no lease. It ends when its host loses power, when it is stopped by hand, or when its
+group starts on that host.
 
-S1  no group starts beside a copy that a node has reported. A report counts if the ledger has it, or if the node is in
-    the sound part and made it 2 L ago. The only exception is a start on that node, of a copy that can be adopted.
+S1: No group starts while a node has reported a stray of it. A report counts if it is in the ledger, or if the node is
+in the stable partition and made it 2 L ago. The only exception is a start on that node which adopts the stray.
 """
 
 from dataclasses import dataclass
@@ -32,10 +33,10 @@ class Strays:
     def __init__(self, world: "World") -> None:
         self.world = world
         self._copies: dict[tuple[str, str], Copy] = {}  # by machine and group
-        self._reporting: set[str] = set()  # machines that have ever had one
+        self._reporting: set[str] = set()  # machines that have ever had a stray
 
     def start(self, key: str, group: str, adoptable: bool, found_after_s: float = 0.0) -> None:
-        """An operator starts something of the group there. The host's next check finds it."""
+        """Start a stray of the group on a host, whose next check finds it."""
         machine = self.world.machines[key]
         self.world.note(key, f"{group} is started by hand")
         self._copies[key, group] = Copy(machine.boot, adoptable)
@@ -73,12 +74,12 @@ class Strays:
             StraysFound(tuple(StrayReport(group, copy.adoptable, "it runs; stop it") for group, copy in here.items()))
         )
 
-    def excuses(self, group: str, sound: set[str]) -> bool:
-        """May the group be down for a copy that runs, or for the report of a node that cannot withdraw it?"""
-        return bool(self.of(group)) or any(stray.node not in sound for stray in self.world.entry(group).strays)
+    def excuses(self, group: str, stable: set[str]) -> bool:
+        """Return whether the group may be down because of a stray, or of a report that its node cannot withdraw."""
+        return bool(self.of(group)) or any(stray.node not in stable for stray in self.world.entry(group).strays)
 
     def judge(self, before: Ledger, after: Ledger) -> None:
-        """S1."""
+        """Check S1 for one ledger change."""
         for group in sorted({group for _, group in self._copies}):
             entry = after.groups.get(group, NEW)
             for machine, copy in self.of(group) if entry.epoch != before.groups.get(group, NEW).epoch else ():

@@ -1,7 +1,7 @@
-"""The links between machines: delay, loss, duplication, reordering, and cuts of one direction or both.
+"""The simulated network, with delay, loss, duplication, reordering, and one-way or two-way cuts.
 
-Replay protection of the link floor is modelled by what it lets through: the same frame once per link, its body once,
-nothing from a run of the daemon that a later one has replaced, nothing meant for a run of ours that is over.
+The link layer's replay protection is modelled by its result. A frame arrives once on each link, and its body only once.
+Frames from a replaced run of the sender, and frames for an earlier run of the receiver, are dropped.
 """
 
 from dataclasses import dataclass, field
@@ -26,7 +26,7 @@ class Frame:
 
 @dataclass
 class Quality:
-    """How a link behaves. Delays in seconds; loss and duplicate are probabilities per frame."""
+    """The behaviour of a link. Delays are in seconds; `loss` and `duplicate` are probabilities for each frame."""
 
     shortest_s: float = 0.0002
     spread_s: float = 0.0008
@@ -44,16 +44,16 @@ class Wire:
         self._random = random.random
         self.qualities = {link: Quality() for link in links}
         self.cuts: set[tuple[str, str, str]] = set()  # link, from, to: machine keys
-        self.ways: dict[tuple[str, str, str], Quality] = {}  # one direction that is not as its link
-        self.machines: dict[str, list["Machine"]] = {}  # by the name they use
+        self.ways: dict[tuple[str, str, str], Quality] = {}  # overrides for one direction between two machines
+        self.machines: dict[str, list["Machine"]] = {}  # by node name
         self.frames = 0
 
     def send(self, sender: "Machine", to: str, body: Optional[Body]) -> None:
-        """One frame, on every link that reaches."""
+        """Send one frame on every link that is not cut."""
         frame = Frame(sender.name, sender.boot_id, sender.incarnation, body)
         for receiver in self.machines[to]:
             if receiver is sender or receiver.node is None or not receiver.understands(sender):
-                continue  # frames of another timeout are as those of another cluster
+                continue  # a node with another timeout is treated like another cluster
             for link, quality in self.qualities.items():
                 if self.cuts and (link, sender.key, receiver.key) in self.cuts:
                     continue
@@ -71,7 +71,7 @@ class Wire:
         self.timeline.at(self.timeline.now + delay, receiver.receive, receiver.run, link, frame)
 
     def cut(self, one: str, other: str, links: tuple[str, ...] = (), one_way: bool = False) -> None:
-        """Cut from `one` to `other` (and back, unless one way) on some links, or on all."""
+        """Cut `links` (default: all) from `one` to `other`, and in the opposite direction unless `one_way`."""
         for link in links or tuple(self.qualities):
             self.cuts.add((link, one, other))
             if not one_way:

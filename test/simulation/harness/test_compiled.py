@@ -1,4 +1,4 @@
-"""The source that mypyc gets for long runs does what the source here does."""
+"""The source that is rewritten for mypyc behaves like the original."""
 
 import os
 import subprocess
@@ -10,7 +10,7 @@ from simulation import compiled, run
 
 def test_written_out_every_step_is_the_same(tmp_path: Path) -> None:
     assert len(compiled.written(tmp_path)) > 50
-    said = subprocess.run(
+    output = subprocess.run(
         [sys.executable, "-m", "simulation.run", "--storm", "20", "--seeds", "0:1"],
         check=True,
         env={**os.environ, "PYTHONPATH": str(tmp_path)},
@@ -19,4 +19,4 @@ def test_written_out_every_step_is_the_same(tmp_path: Path) -> None:
     ).stdout
     summary = run.Summary()
     assert run.many([0, 1], run.arguments_of(["--storm", "20"]), summary)
-    assert f"fingerprint {summary.fingerprint}\n" in said
+    assert f"fingerprint {summary.fingerprint}\n" in output

@@ -1,7 +1,7 @@
-"""A rule that is taken out of the core must be missed: some seed, or a scenario made for it, breaks an invariant.
+"""Removing any safety rule from the core makes a seed or a directed scenario fail.
 
-Each mutant replaces the one function that keeps the rule (the table in sundog/core/__init__.py). The same scenario
-passes with the rule in place, so it is the rule that is found missing and not the scenario that is wrong.
+Each mutant replaces the one function that enforces a rule (see the table in sundog/core/__init__.py). The same scenario
+must pass with the rule in place, which shows that the failure is due to the missing rule.
 """
 
 import importlib
@@ -60,7 +60,7 @@ from sundog.core.lead.retiming import step
 
 @dataclass(frozen=True)
 class Mutant:
-    """`function` is replaced by `broken`; one of `scenarios` must fail then."""
+    """`function` is replaced by `broken`, and then one of `scenarios` must fail."""
 
     rule: int
     function: str
@@ -206,7 +206,7 @@ def test_a_core_without_the_rule_is_found_out(mutant: Mutant, monkeypatch: pytes
     with monkeypatch.context() as patch:
         patch.setattr(importlib.import_module(f"sundog.core.{ROOM[module]}.{module}"), function, mutant.broken)
         found = next((scenario for scenario in mutant.scenarios if breaks(scenario)), None)
-    assert found is not None, f"nothing misses {mutant.function}"
+    assert found is not None, f"no scenario fails without {mutant.function}"
     passes(found)
 
 
@@ -218,7 +218,7 @@ def test_the_page_names_what_is_taken_out() -> None:
 
 @lru_cache(maxsize=None)
 def passes(scenario: Scenario) -> None:
-    """With the whole core; once, though it may find several mutants."""
+    """Run the scenario with the unchanged core, only once even if it kills several mutants."""
     scenario()
 
 

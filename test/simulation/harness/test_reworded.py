@@ -20,7 +20,7 @@ TRIALS = [
 ]
 #: The wire formats of earlier versions.
 FROZEN = ("legacy.py", "findings.py")
-#: Each cause reads like another one, which misleads whoever parses its sentence.
+#: Each cause gets the sentence of another one, which misleads any code that parses it.
 MISLEADING = """
 from sundog.core.cause.legacy import ENCODING
 TEMPLATES = dict(zip(ENCODING, [*list(ENCODING.values())[7:], *list(ENCODING.values())[:7]]))
@@ -28,7 +28,10 @@ TEMPLATES = dict(zip(ENCODING, [*list(ENCODING.values())[7:], *list(ENCODING.val
 
 
 def is_phrase(node):
-    """A word with a space after it is no phrase: it begins a key, such as "pool tank"."""
+    """Return whether the node is a string of several words.
+
+    A single word and a space begins a key, such as "pool tank".
+    """
     return (
         isinstance(node, ast.Constant)
         and isinstance(node.value, str)
@@ -66,12 +69,13 @@ def test_the_decisions_stay_the_same_when_every_sentence_is_nonsense(tmp_path):
     shutil.copytree(TOP / "lib/sundog", tmp_path / "sundog", ignore=shutil.ignore_patterns("__pycache__", "static"))
     assert reword(tmp_path / "sundog/core") > 500
     program = (
-        "import sundog; from simulation.trial import trial; print(sundog.__file__)\n"
-        f"for arguments in {TRIALS}: print(trial(*arguments))"
+        "import sundog; print(sundog.__file__)\n"
+        f"from {trial.__module__} import {trial.__name__} as run\n"
+        f"for arguments in {TRIALS}: print(run(*arguments))"
     )
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join([str(tmp_path), str(TOP / "test")])}
-    done = subprocess.run([sys.executable, "-c", program], env=environment, capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr[-3000:]
-    library, *results = done.stdout.splitlines()
+    process = subprocess.run([sys.executable, "-c", program], env=environment, capture_output=True, text=True)
+    assert process.returncode == 0, process.stderr[-3000:]
+    library, *results = process.stdout.splitlines()
     assert Path(library).is_relative_to(tmp_path)
     assert results == [str(trial(*arguments)) for arguments in TRIALS]

@@ -1,4 +1,4 @@
-"""The simulation as a tool: what it says when it is told to end."""
+"""The simulator's command line: interruption, selection of seeds, and the fingerprint."""
 
 from typing import Any
 
@@ -22,9 +22,9 @@ def test_an_interrupted_run_gives_the_summary_of_what_it_has_done(
     monkeypatch.setattr(run, "wait", interrupted)
     monkeypatch.setattr("sys.argv", ["run", "--storm", "1", "--seeds", "3:20", "--jobs", "1"])
     assert run.main() == 130
-    told = capsys.readouterr().out
-    assert "1 seeds, " in told
-    assert "interrupted after the 1 seeds that are counted here; --seeds 4:20 goes on" in told
+    output = capsys.readouterr().out
+    assert "1 seeds, " in output
+    assert "interrupted after 1 seeds; to continue, use --seeds 4:20" in output
 
 
 @pytest.mark.parametrize(
@@ -43,9 +43,9 @@ def test_which_seeds_are_run(given: str, seeds: list[int]) -> None:
 
 def test_the_same_seeds_have_the_same_fingerprint_and_others_another() -> None:
     arguments = run.arguments_of(["--storm", "5", "--jobs", "2"])
-    found = []
+    fingerprints = []
     for seeds in ([0, 1], [1, 0], [0, 2]):
         summary = run.Summary()
         assert run.many(seeds, arguments, summary)
-        found.append(summary.fingerprint)
-    assert found[0] == found[1] != found[2]
+        fingerprints.append(summary.fingerprint)
+    assert fingerprints[0] == fingerprints[1] != fingerprints[2]

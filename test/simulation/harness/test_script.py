@@ -1,4 +1,4 @@
-"""A failure must be found again from its script, and with fewer faults than chance has thrown at it."""
+"""A fault script reproduces its run, and can be shrunk to the faults that matter."""
 
 from collections import deque
 from pathlib import Path
@@ -23,14 +23,14 @@ def test_a_run_from_its_script_is_the_same_run(profile: str, tmp_path: Path) -> 
 
 
 def broken_after(faults: int) -> Broken:
-    """By the first seed of which so many are needed."""
+    """Return the violation of the first seed that fails after more than `faults` faults."""
     for seed in range(10, 100):
         try:
             trial(seed, storm_s=120.0)
         except Broken as broken:
             if broken.script is not None and len(broken.script.faults) > faults:
                 return broken
-    raise AssertionError("nothing breaks so late")
+    raise AssertionError("no seed fails after that many faults")
 
 
 def test_a_failure_is_shrunk_to_the_few_faults_that_it_needs(monkeypatch: pytest.MonkeyPatch) -> None:

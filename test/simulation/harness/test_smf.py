@@ -1,4 +1,4 @@
-"""The simulated SMF does what the daemon has SMF do: restarts, and stops that are not to be at any price."""
+"""The simulated SMF carries out restarts and graceful stops as the daemon and the real SMF do."""
 
 import pytest
 
@@ -18,7 +18,7 @@ def world() -> World:
 
 @pytest.fixture
 def told(monkeypatch: pytest.MonkeyPatch) -> list[Event]:
-    """What comes of orders; the core does not hear of it."""
+    """Collect the results of orders, and keep them from the core."""
     events: list[Event] = []
     happen = Machine.happen
 
@@ -47,7 +47,7 @@ def states(world: World) -> dict[str, str]:
 
 
 def course(world: World, told: list[Event]) -> list[dict[str, str]]:
-    """The states of the group's resources until something is told; it must be active all that time."""
+    """Return the successive states of the group's resources until a result arrives. The group must stay active."""
     seen = [states(world)]
 
     def step() -> bool:

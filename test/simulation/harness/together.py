@@ -1,4 +1,4 @@
-"""Tests of the simulation and then its hours of storms, by one process: PyPy compiles the core once for both.
+"""Runs simulation tests and then hours of storms in one process, so that PyPy compiles the core only once.
 
 usage: test/pypy -m simulation.harness.together HOURS PATH…
 """
@@ -12,7 +12,7 @@ from simulation import run
 
 
 def main(hours: str, *paths: str) -> int:
-    # Without test/conftest.py, which needs Hypothesis. Beside the labs a test may have to wait long for a processor.
+    # Skip test/conftest.py, which needs Hypothesis. The timeout is long, because lab tests compete for the processors.
     failed = pytest.main(
         ["-q", "-p", "no:cacheprovider", "--timeout", "3000", "--confcutdir", str(Path(run.__file__).parent), *paths]
     )
