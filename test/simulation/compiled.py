@@ -98,43 +98,46 @@ class _Plain(ast.NodeTransformer):
         """Rewrite `x in (*some, other)`, which mypyc cannot compile."""
         self.generic_visit(node)
         node.comparators = [
-            ast.parse(f"tuple([{ast.unparse(one)[1:-1]}])", mode="eval").body
-            if isinstance(one, ast.Tuple) and any(isinstance(part, ast.Starred) for part in one.elts)
-            else one
-            for one in node.comparators
+            ast.parse(f"tuple([{ast.unparse(operand)[1:-1]}])", mode="eval").body
+            if isinstance(operand, ast.Tuple) and any(isinstance(part, ast.Starred) for part in operand.elts)
+            else operand
+            for operand in node.comparators
         ]
         return node
 
 
 def _write_out(node: ast.ClassDef) -> None:
-    kinds = [ast.unparse(one) for one in (*node.decorator_list, *node.bases)]
-    if any(one.endswith(("Exception", "Error")) for one in kinds):
+    kinds = [ast.unparse(base) for base in (*node.decorator_list, *node.bases)]
+    if any(kind.endswith(("Exception", "Error")) for kind in kinds):
         node.decorator_list = [ast.parse("mypyc_attr(native_class=False)", mode="eval").body]
-    if not any(one.startswith("dataclass") or one == "NamedTuple" for one in kinds):
+    if not any(kind.startswith("dataclass") or kind == "NamedTuple" for kind in kinds):
         return
-    fields = [one for one in node.body if isinstance(one, ast.AnnAssign) and "ClassVar" not in ast.unparse(one)]
+    fields = [
+        member for member in node.body if isinstance(member, ast.AnnAssign) and "ClassVar" not in ast.unparse(member)
+    ]
     lazy = [
-        one
-        for one in node.body
-        if isinstance(one, ast.FunctionDef) and any(ast.unparse(by) == "cached_property" for by in one.decorator_list)
+        member
+        for member in node.body
+        if isinstance(member, ast.FunctionDef)
+        and any(ast.unparse(by) == "cached_property" for by in member.decorator_list)
     ]
     lines = [
         "__dataclass_fields__: ClassVar[Any] = "
         f"make_dataclass('_', [{', '.join(map(_shown, fields))}]).__dataclass_fields__",
         f"def __init__(self, {', '.join(map(_argument, fields))}) -> None:",
-        *(f"    {_kept(one)}" for one in fields),
+        *(f"    {_kept(member)}" for member in fields),
         "    self._made: Dict[str, Any] = {}" if lazy else "    pass",
     ]
-    for one in lazy:
+    for member in lazy:
         lines += [
             "@property",
-            f"def {one.name}(self) -> {ast.unparse(one.returns)}:",
-            f"    if '{one.name}' not in self._made: self._made['{one.name}'] = self._make_{one.name}()",
-            f"    return self._made['{one.name}']",
+            f"def {member.name}(self) -> {ast.unparse(member.returns)}:",
+            f"    if '{member.name}' not in self._made: self._made['{member.name}'] = self._make_{member.name}()",
+            f"    return self._made['{member.name}']",
         ]
-        one.name = f"_make_{one.name}"
-        one.decorator_list = []
-    names = [ast.unparse(one.target) for one in fields if _given(one).get("compare") != "False"]
+        member.name = f"_make_{member.name}"
+        member.decorator_list = []
+    names = [ast.unparse(member.target) for member in fields if _given(member).get("compare") != "False"]
     same = [f"(self.{name} is other.{name} or self.{name} == other.{name})" for name in names]
     lines += [
         "def __eq__(self, other: object) -> bool:",
@@ -144,13 +147,13 @@ def _write_out(node: ast.ClassDef) -> None:
         lines += ["def __hash__(self) -> int:", f"    return hash(({''.join(f'self.{name}, ' for name in names)}))"]
     node.decorator_list = []
     node.bases = []
-    node.body = [one for one in node.body if one not in fields] + ast.parse("\n".join(lines)).body
+    node.body = [member for member in node.body if member not in fields] + ast.parse("\n".join(lines)).body
 
 
 def _given(field: ast.AnnAssign) -> dict[str, str]:
     """Return the keyword arguments of `dataclasses.field`, if the field is defined with it."""
     uses_field = isinstance(field.value, ast.Call) and ast.unparse(field.value.func) == "field"
-    return {str(one.arg): ast.unparse(one.value) for one in field.value.keywords} if uses_field else {}
+    return {str(keyword.arg): ast.unparse(keyword.value) for keyword in field.value.keywords} if uses_field else {}
 
 
 def _shown(field: ast.AnnAssign) -> str:

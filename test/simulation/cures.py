@@ -47,7 +47,7 @@ class Cures:
         return configured.resources if configured is not None else ()
 
     def _steps(self, group: str) -> list[Steps]:
-        return [one.steps for one in self._resources(group)] or [Steps()]
+        return [resource.steps for resource in self._resources(group)] or [Steps()]
 
     def wanting(self, group: str) -> list[str]:
         """Describe each resource of an online group that does not run, or that a restart would make healthy."""
@@ -65,13 +65,15 @@ class Cures:
     def chosen(self, name: str, old: GroupEntry, new: GroupEntry) -> None:
         if name in self._kept and (new.epoch != self._kept[name][0] or new.state in (ONLINE, OFFLINE)):
             del self._kept[name]
-        if {one.node for one in old.failures} - {
-            one.node for one in new.failures
+        if {failure.node for failure in old.failures} - {
+            failure.node for failure in new.failures
         } and self.world.now < self.cleared_at.get(name, float("-inf")) + _CLEARED_S:
             self._moves.pop(name, None)
-        explained = {one.node for one in new.failures if one.cause in (*causes.EXPLAINED, causes.HOST_MONITOR)}
+        explained = {
+            failure.node for failure in new.failures if failure.cause in (*causes.EXPLAINED, causes.HOST_MONITOR)
+        }
         if explained and name in self._moves:
-            self._moves[name] = [one for one in self._moves[name] if one[1] not in explained]
+            self._moves[name] = [move for move in self._moves[name] if move[1] not in explained]
         for dependent in self.world.cluster.groups[name].rules.before if name in self.world.cluster.groups else ():
             self.excuse(dependent)
         if (
@@ -97,7 +99,7 @@ class Cures:
         world = self.world
         owner = entry.owner or ""
         world.repairs.moved(name, owner, self.cleared_at.get(name, float("-inf")) + _CLEARED_S)
-        if any(one.node == owner and one.cause == causes.HOST_FAULT for one in entry.failures):
+        if any(failure.node == owner and failure.cause == causes.HOST_FAULT for failure in entry.failures):
             return
         since = world.now - _LEAST * world.cluster.recovery.window_s
         version = world.invariants.latest.config_version
@@ -107,7 +109,7 @@ class Cures:
             if at > max(since, world.machines[node].booted_at) and then == version
         ]
         moves.append((world.now, owner, version))
-        if len(moves) > max(one.moves for one in steps):
+        if len(moves) > max(limits.moves for limits in steps):
             self.world.invariants.fail("R2", f"{name} fails over {len(moves)} times within the window ({entry.why})")
 
     def resets(self, machine: "Machine") -> None:
@@ -121,17 +123,17 @@ class Cures:
                 entry.resets
                 and entry.state == STOPPING
                 and entry.is_with(machine.name, machine.boot_id)
-                and not any(one.final == "reset-host" for one in self._steps(name))
+                and not any(limits.final == "reset-host" for limits in self._steps(name))
             ):
                 self._reset_for(name, machine)
 
     def _reset_for(self, group: str, machine: "Machine") -> None:
-        others = [one for one in self.world.machines.values() if one is not machine]
+        others = [other for other in self.world.machines.values() if other is not machine]
         for name, entry in self.world.invariants.latest.held(machine.name, machine.boot_id).items():
-            faults = [self.world.ills.of(machine.key, name, one.name) for one in self._resources(name)]
-            lost = any(one is not None and one.cure == RESET for one in faults)
+            faults = [self.world.ills.of(machine.key, name, resource.name) for resource in self._resources(name)]
+            lost = any(fault is not None and fault.cure == RESET for fault in faults)
             if (name == group or (entry.state == ONLINE and not lost)) and not any(
-                self._could_take(name, one) for one in others
+                self._could_take(name, other) for other in others
             ):
                 self.world.invariants.fail(
                     "R5", f"{machine.key} is reset for {group}, and no other host can take {name}"
@@ -172,13 +174,18 @@ class Cures:
         key = machine.run, order.group, order.resource
         steps = (
             next(
-                (one.steps for one in machine.smf.groups[order.group].resources if one.name == order.resource), Steps()
+                (
+                    resource.steps
+                    for resource in machine.smf.groups[order.group].resources
+                    if resource.name == order.resource
+                ),
+                Steps(),
             )
             if machine.smf is not None and order.group in machine.smf.groups
             else Steps()
         )
         since = self.world.now - _LEAST * steps.restart_window_s
-        restarts = self._restarts[key] = [one for one in self._restarts.get(key, ()) if one > since] + [self.world.now]
+        restarts = self._restarts[key] = [at for at in self._restarts.get(key, ()) if at > since] + [self.world.now]
         if len(restarts) > steps.restarts and self._excused.get(key, 0) < self._excuses.get(order.group, 0):
             self._excused[key] = self._excused.get(key, 0) + 1
             del restarts[:-1]

@@ -68,9 +68,11 @@ class Generations:
         return objection
 
     def _begin(self, ledger: Ledger, survivors: Sequence["Machine"]) -> None:
-        self.world.note("operator", f"forces quorum on {', '.join(one.key for one in survivors)}: v{ledger.version}")
+        self.world.note(
+            "operator", f"forces quorum on {', '.join(survivor.key for survivor in survivors)}: v{ledger.version}"
+        )
         known = [machine.stored.ledger for machine in survivors]
-        self._keeps(ledger, max(known, key=lambda one: (one.generation, one.version)))
+        self._keeps(ledger, max(known, key=lambda stored: (stored.generation, stored.version)))
         for name, device in self.world.devices.items():
             if name in ledger.written_off:
                 device.over = max(device.over, int(ledger.members[name].boot_id.rpartition(".")[2]))

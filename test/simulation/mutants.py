@@ -102,15 +102,17 @@ def main() -> int:
     arguments = arguments_of()
     known = verdicts.read(arguments.page)
     mutations = [
-        one
-        for one in MUTATIONS
-        if arguments.only in one.name
-        and not (arguments.unexplained and one.survives)
-        and not (arguments.left and one.name in known and (known[one.name].rule or one.survives))
+        mutation
+        for mutation in MUTATIONS
+        if arguments.only in mutation.name
+        and not (arguments.unexplained and mutation.survives)
+        and not (arguments.left and mutation.name in known and (known[mutation.name].rule or mutation.survives))
     ]
     unexplained: list[str] = []
     with ThreadPoolExecutor(arguments.jobs) as pool:
-        runs = {pool.submit(tried, one, arguments.cpu, _found_by(known, one)): one for one in mutations}
+        runs = {
+            pool.submit(tried, mutation, arguments.cpu, _found_by(known, mutation)): mutation for mutation in mutations
+        }
         for run in as_completed(runs):
             mutation = runs[run]
             verdict = run.result()

@@ -61,23 +61,23 @@ class Repairs:
         ):
             return []
         repaired = [
-            one
-            for one in map(self.world.machines.__getitem__, sorted(stable))
-            if one.name in group.nodes
-            and group.name not in one.unfit
-            and not one.barred
-            and not self._ills(group, one)
-            and entry.repairs.get(one.name, 0) < len(_WAITS_S)
+            machine
+            for machine in map(self.world.machines.__getitem__, sorted(stable))
+            if machine.name in group.nodes
+            and group.name not in machine.unfit
+            and not machine.barred
+            and not self._ills(group, machine)
+            and entry.repairs.get(machine.name, 0) < len(_WAITS_S)
         ]
-        failures = {one.node: one.cause for one in entry.failures}
+        failures = {failure.node: failure.cause for failure in entry.failures}
         unconfirmed = {node for node, cause in failures.items() if cause == causes.HOST_FAULT}
-        if any(node in entry.repairs or node not in [one.name for one in repaired] for node in unconfirmed):
+        if any(node in entry.repairs or node not in [machine.name for machine in repaired] for node in unconfirmed):
             return []  # the fault may be on every host
         return [
-            one
-            for one in repaired
-            if failures.get(one.name) in (causes.HOST_FAULT, causes.PREFLIGHT)
-            or (one.name in entry.repairs and one.name not in failures)
+            machine
+            for machine in repaired
+            if failures.get(machine.name) in (causes.HOST_FAULT, causes.PREFLIGHT)
+            or (machine.name in entry.repairs and machine.name not in failures)
         ]
 
     def _has_lost_its_link(self, group: Group, owner: "Machine") -> bool:

@@ -110,7 +110,7 @@ def arguments_of(argv: Optional[Sequence[str]] = None) -> argparse.Namespace:
         description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter,
         epilog="profiles:\n"
-        + "".join(f"  {one.name:11} {one.about}\n" for one in profiles.PROFILES.values())
+        + "".join(f"  {profile.name:11} {profile.about}\n" for profile in profiles.PROFILES.values())
         + "  nightly     all of them in turn\n\nexample: test/simulation/run --hours 10 --profile partitions",
     )
     parser.add_argument("--seed", type=int, help="run this seed; with --hours, the first seed")

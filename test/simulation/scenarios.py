@@ -228,7 +228,7 @@ def in_peace() -> None:
     world = two().settle()
     version = world.invariants.latest.version
     world.run(20)
-    assert world.invariants.latest.version == version, "the arbiter voted while both nodes were there"
+    assert world.invariants.latest.version == version, "the ping targets voted while both nodes were there"
 
 
 def targets_lost_alone() -> None:

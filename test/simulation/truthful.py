@@ -79,8 +79,8 @@ class Truthful:
             world.said,
             frozenset(world.wire.cuts),
             world.pings and frozenset(world.pings.unreached),
-            [(one.hung, one.failing, frozenset(one.unreachable)) for one in world.partitions.values()],
-            [(one.troubled_at, one.unfit_at, one.stalled) for one in world.machines.values()],
+            [(disk.hung, disk.failing, frozenset(disk.unreachable)) for disk in world.partitions.values()],
+            [(machine.troubled_at, machine.unfit_at, machine.stalled) for machine in world.machines.values()],
         )
 
     def _settling_s(self) -> float:
@@ -105,7 +105,7 @@ class Truthful:
                 self.verdicts[health] = self.verdicts.get(health, 0) + 1
                 weakness = next(weaknesses(world), "") if health == OK else ""
                 if weakness:
-                    world.invariants.fail("H1", f"{machine.key} says that health is ok, but {weakness}")
+                    world.invariants.fail("H1", f"{machine.key} reports health ok, but {weakness}")
 
 
 # ---- the reported health
@@ -116,9 +116,9 @@ def problems_of(world: "World", leader: "Machine") -> list[Problem]:
     now = leader.clock.read()
     assert node is not None
     reports = {
-        one.name: _report(world, one)
-        for one in world.machines.values()
-        if world.is_up(one.key) and one.node is not None and one.node.leader == leader.name
+        machine.name: _report(world, machine)
+        for machine in world.machines.values()
+        if world.is_up(machine.key) and machine.node is not None and machine.node.leader == leader.name
     }
     return model.assess(
         Evidence(
@@ -204,8 +204,8 @@ def _serves(world: "World", group: str) -> bool:
     owner = world.online(group)
     if owner is None or set(world.smf(owner).groups[group].states.values()) != {"on"}:
         return False
-    faults = (world.ills.of(owner, group, one.name) for one in world.cluster.groups[group].resources)
-    return all(one is None or one.lies for one in faults)
+    faults = (world.ills.of(owner, group, resource.name) for resource in world.cluster.groups[group].resources)
+    return all(fault is None or fault.lies for fault in faults)
 
 
 def _whole_hardware(world: "World") -> Hardware:
@@ -217,19 +217,19 @@ def _real_hardware(world: "World") -> Hardware:
     """Return the hardware that works now. A link or disk that fails intermittently counts as working."""
     latest = world.invariants.latest
     machines = [world.machines[key] for key in world.members if world.is_up(key) and world.joined(key)]
-    hosts = frozenset(one.name for one in machines)
+    hosts = frozenset(machine.name for machine in machines)
     store_ids = {
         voters.ARBITER: voters.PING,
-        **{one.name: one.stored.life for one in machines if not one.distrusted},
+        **{machine.name: machine.stored.life for machine in machines if not machine.distrusted},
         **{name: disk.life for name, disk in world.partitions.items() if not disk.hung and disk.failing < 1},
     }
     no_path = {(name, host) for name, disk in world.partitions.items() for host in disk.unreachable}
     no_path |= {(voters.ARBITER, host) for host in (world.pings.unreached if world.pings is not None else ())}
     not_ready = {
-        (group, one.name)
+        (group, machine.name)
         for group in world.cluster.groups
-        for one in machines
-        if group in one.unfit or one.barred or drained(latest.upkeep, one.name) is not None
+        for machine in machines
+        if group in machine.unfit or machine.barred or drained(latest.upkeep, machine.name) is not None
     }
     return Hardware(
         hosts,

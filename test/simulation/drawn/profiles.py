@@ -198,8 +198,8 @@ def _more(*kinds: str, by: float = 6.0) -> dict[str, float]:
 
 
 PROFILES = {
-    one.name: one
-    for one in (
+    profile.name: profile
+    for profile in (
         Profile(
             "mixed", "the profile of CI: 2 to 5 nodes, a broad mix of faults", (2, 2, 3, 3, 3, 3, 4, 5), mirrored=0.25
         ),

@@ -15,7 +15,7 @@ def broken(cluster: Cluster, ledger: Ledger, name: str, node: str) -> str:
     hosts = {other: entry.owner for other, entry in ledger.groups.items() if entry.state != OFFLINE and other != name}
     here = [name, *(other for other, host in hosts.items() if host == node)]
     for unit, limit in cluster.nodes[node].capacity.items():
-        if unit in rules.uses and sum(cluster.groups[one].rules.uses.get(unit, 0) for one in here) > limit:
+        if unit in rules.uses and sum(cluster.groups[other].rules.uses.get(unit, 0) for other in here) > limit:
             return f"capacity of {unit}"
     partners = [hosts[other] for other in rules.together if other in hosts]
     if set(rules.apart) & set(here):

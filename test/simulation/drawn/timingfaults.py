@@ -52,7 +52,7 @@ class TimingFaults(Part):
             suspend(machine)
             detach(machine)
             machine.daemon_later(self.random.uniform(0.0, 0.5), end, machine, self.a_while() * 3)
-            self.later(self.a_while(), lambda: self._on_a_machine(lambda one: one.request(EndMaintenance())))
+            self.later(self.a_while(), lambda: self._on_a_machine(lambda host: host.request(EndMaintenance())))
 
         def end(machine: "Machine", for_s: float) -> None:
             self.world.kill_daemon(machine.key, for_s)

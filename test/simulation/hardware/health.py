@@ -112,7 +112,7 @@ class Health:
         if not (wire.cuts or wire.ways or bad or mistimed):
             return
         good = [link for link in wire.qualities if link not in bad]
-        last_s = max(one.longest_s for one in (*wire.qualities.values(), *wire.ways.values()))
+        last_s = max(quality.longest_s for quality in (*wire.qualities.values(), *wire.ways.values()))
         for one, other in combinations(machines, 2):
             if one in mistimed or other in mistimed or not any(self._carries(link, one, other) for link in good):
                 pair = frozenset((one, other))
@@ -170,7 +170,9 @@ class Health:
         }
         # A voter change that can no longer be undone needs both sets, whether it has been chosen or not.
         before = voters.configured(world.first)
-        sets = [one for ledger in world.invariants.ballots.open() for one in voters.in_force(ledger, before)]
+        sets = [
+            voter_set for ledger in world.invariants.ballots.open() for voter_set in voters.in_force(ledger, before)
+        ]
         # Disks alone may be a majority, but a host has to lead.
         able = nodes and since >= 0 and voters.agree(sets, {**nodes, **disks})
         outside = [
@@ -178,7 +180,7 @@ class Health:
             for key, one in world.machines.items()
             if (not able or key not in hosts) and not world.invariants.generations.is_stale(one)
         ]
-        if any(leads(one) or one.name == elected for one in outside):
+        if any(leads(host) or host.name == elected for host in outside):
             self._outsider_at = world.now
         ruled = world.now < self._outsider_at + world.cluster.timing.timeout_s
         return hosts if able and not ruled and not self._rivalled(hosts, sets) else set()
@@ -194,9 +196,9 @@ class Health:
             for key, machine in world.machines.items()
             if key not in hosts
             and world.is_up(key)
-            and all(self._apart.get(frozenset((key, one)), NEVER) > lately for one in hosts)
+            and all(self._apart.get(frozenset((key, host)), NEVER) > lately for host in hosts)
         ]
-        store_ids = {one.name: one.stored.life for one in others if not one.distrusted}
+        store_ids = {host.name: host.stored.life for host in others if not host.distrusted}
         return bool(store_ids) and voters.agree(
             sets, {**store_ids, **{name: disk.life for name, disk in world.partitions.items()}}
         )

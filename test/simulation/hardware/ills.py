@@ -56,7 +56,7 @@ class Ills:
 
     def end(self, *ills: Illness) -> None:
         """End these faults, unless they have ended already."""
-        for fault in [one for one in self.now if one in ills]:
+        for fault in [active for active in self.now if active in ills]:
             self.now.remove(fault)
             self.world.note(fault.host or "world", f"no more: {fault}")
             self._look()
