@@ -58,7 +58,7 @@ def test_a_vote_disk_is_replaced_and_then_one_node_outlives_the_other_and_the_di
     for node in site.nodes:
         site.lab.disk(node, OLD_DISK, "fail")
     assert "the cluster has quorum" in site.sh("n2", "sundog quorum force --yes 2>&1 || :")
-    type_section(site, "A lost vote disk")
+    type_section(site, "A lost quorum disk")
     site.until("the new disk votes", lambda: site.all_vote("n2"), PATIENCE_S)
 
     # n1 continues with the disk for a while, so that it has the higher ballot and the newer ledger when it is lost.
