@@ -42,7 +42,7 @@ class Single(Site):
 @contextmanager
 def single_host(folder, edit):
     """Yield a single host whose group is online. `edit` transforms the text of the page's configuration."""
-    configuration, commands = blocks("single.md", "Set it up")
+    configuration, commands = blocks("single.md", "Set up single mode")
     for name, text in SCRIPTS.items():
         (folder / name).write_text(f"#!/bin/sh\n{text}\n")
     networks = {f"lan{number}": f"10.61.{number}" for number in range(3)}

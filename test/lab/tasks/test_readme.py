@@ -150,8 +150,8 @@ def commit_later_version(tree: Path) -> None:
 
 
 def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Site, tmp_path: Path) -> None:
-    (installation,) = blocks("Install it on two hosts")
-    cluster, zone, preparation, upgrade = blocks("A group that fails over")
+    (installation,) = blocks("Install a two-node cluster")
+    cluster, zone, preparation, upgrade = blocks("Add a resource group")
     tree = checkout.copy_tree(
         tmp_path, ".gitignore", "LICENSE", "docs/reference", "lib/sundog", "manifests", "pkg", "smf"
     )
