@@ -7,6 +7,9 @@ theme:
   name: readthedocs
   highlightjs: false  # It would be loaded from another site, and most code blocks are terminal sessions.
 
+extra_css:
+  - site.css
+
 plugins:
   - search
 
