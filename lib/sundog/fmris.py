@@ -7,22 +7,22 @@ separator.
 
 from __future__ import annotations
 
-RESOURCES = "svc:/system/sundog/resource/"
+RESOURCE_PREFIX = "svc:/system/sundog/resource/"
 COMMA = ","
 DOT = "."
 #: Matches both separators in a pattern of svcs(1), for remedies that concern another host.
-EITHER = "[,.]"
+ANY_SEPARATOR = "[,.]"
 
 
-def of_resource(type_name: str, group: str, resource: str, separator: str) -> str:
-    return f"{RESOURCES}{type_name}:{group}{separator}{resource}"
+def resource_fmri(type_name: str, group: str, resource: str, separator: str) -> str:
+    return f"{RESOURCE_PREFIX}{type_name}:{group}{separator}{resource}"
 
 
-def parts(fmri: str) -> tuple[str, str, str]:
+def split_fmri(fmri: str) -> tuple[str, str, str]:
     """Return the type, group and resource in an FMRI of either form; all are empty if it is not a resource's."""
-    if not fmri.startswith(RESOURCES):
+    if not fmri.startswith(RESOURCE_PREFIX):
         return "", "", ""
-    type_name, _, name = fmri[len(RESOURCES) :].partition(":")
+    type_name, _, name = fmri[len(RESOURCE_PREFIX) :].partition(":")
     group, _, resource = name.partition(separator_of(fmri))
     return type_name, group, resource
 

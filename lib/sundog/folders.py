@@ -14,7 +14,7 @@ RUN = "/var/run/sundog"
 PRIVATE = "private"
 
 
-def make_folder(path: str, mode: int) -> None:
+def make_directory(path: str, mode: int) -> None:
     """Create the directory if it is missing, and set `mode` regardless of the umask or its old mode.
 
     Raises OSError.
@@ -23,20 +23,20 @@ def make_folder(path: str, mode: int) -> None:
         # The Python of Solaris and of OmniOS would give `mode` to missing parents too.
         parent = os.path.dirname(os.path.abspath(path))
         if not os.path.exists(parent):
-            make_folder(parent, 0o755)
+            make_directory(parent, 0o755)
         os.makedirs(path, mode, exist_ok=True)
     if stat.S_IMODE(os.stat(path).st_mode) != mode:
         os.chmod(path, mode)
 
 
-def make_run_folder(run: str = RUN) -> str:
+def make_run_directory(run: str = RUN) -> str:
     """Create the runtime directory, and return the path of its private subdirectory. Raises OSError.
 
     Every user must be able to enter the runtime directory, because it contains the control socket.
     """
     private = os.path.join(run, PRIVATE)
-    make_folder(run, 0o755)
-    make_folder(private, 0o700)
+    make_directory(run, 0o755)
+    make_directory(private, 0o700)
     return private
 
 

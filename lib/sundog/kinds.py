@@ -126,7 +126,7 @@ def own_group() -> str:
     """Return the group for which this SMF method runs, or "GROUP" in any other process."""
     from sundog import fmris
 
-    _, group, _ = fmris.parts(os.environ.get("SMF_FMRI", ""))
+    _, group, _ = fmris.split_fmri(os.environ.get("SMF_FMRI", ""))
     return group or "GROUP"
 
 

@@ -21,18 +21,18 @@ from sundog.link.tcp import sealed
 
 #: Sent in place of a configuration's digest. An earlier version answers that it has no such configuration.
 REQUEST = hashlib.sha256(b"sundog: a control request follows").digest()
-LARGEST = MAX_MESSAGE_BYTES
-WITHIN_S = 5.0
-LONGEST_S = 25 * 3600.0
+MAX_BYTES = MAX_MESSAGE_BYTES
+DEFAULT_TIMEOUT_S = 5.0
+MAX_TIMEOUT_S = 25 * 3600.0
 #: If a link has not connected after this time, the next link is tried in parallel.
 _NEXT_LINK_S = 0.25
 #: Keeps a dead host from using up the whole timeout of a long operation.
-_CONNECTS_WITHIN_S = 10.0
+_CONNECT_TIMEOUT_S = 10.0
 
 T = TypeVar("T")
 Opened = tuple[sealed.Ciphered, asyncio.StreamWriter]
 #: The errors of a connection that breaks or does not deliver a JSON object.
-BROKEN = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, ValueError, RecursionError)
+CONNECTION_ERRORS = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, ValueError, RecursionError)
 
 
 class Unreachable(SundogError):
@@ -41,13 +41,13 @@ class Unreachable(SundogError):
     code = "unreachable"
 
 
-class Older(Unreachable):
+class PeerTooOld(Unreachable):
     """The node runs a version that accepts no requests from other nodes."""
 
     code = "older-version"
 
 
-class Peers:
+class PeerClient:
     """Sends requests to the nodes other than `name`. `members` returns the nodes that the ledger lists as joined."""
 
     def __init__(
@@ -70,7 +70,7 @@ class Peers:
         joined = set(self._members() if self._members else self.others())
         return [node for node in self.others() if node in joined]
 
-    async def ask(self, node: str, request: Mapping[str, Any], within_s: float = WITHIN_S) -> Answer:
+    async def ask(self, node: str, request: Mapping[str, Any], within_s: float = DEFAULT_TIMEOUT_S) -> Answer:
         """Send a request to one node and return its reply.
 
         Raises `Unreachable`, or `Refused` with the node's reason.
@@ -81,7 +81,7 @@ class Peers:
         return answer
 
     async def ask_all(
-        self, request: Mapping[str, Any], nodes: Optional[Iterable[str]] = None, within_s: float = WITHIN_S
+        self, request: Mapping[str, Any], nodes: Optional[Iterable[str]] = None, within_s: float = DEFAULT_TIMEOUT_S
     ) -> dict[str, Answer]:
         """Send a request to several nodes, by default all others, and return each node's reply.
 
@@ -91,7 +91,7 @@ class Peers:
         return dict(await asyncio.gather(*(self._outcome(node, request, within_s) for node in names)))
 
     async def ask_any(
-        self, request: Mapping[str, Any], good: Callable[[Answer], bool] = bool, within_s: float = WITHIN_S
+        self, request: Mapping[str, Any], good: Callable[[Answer], bool] = bool, within_s: float = DEFAULT_TIMEOUT_S
     ) -> tuple[str, Answer]:
         """Return the first acceptable reply and its node. Raises `Unreachable`.
 
@@ -114,7 +114,7 @@ class Peers:
         try:
             return node, await self._exchange(node, request, within_s)
         except Unreachable as error:
-            return node, {**error.answer(), "unreachable": True, "older": isinstance(error, Older)}
+            return node, {**error.answer(), "unreachable": True, "older": isinstance(error, PeerTooOld)}
 
     async def _exchange(self, node: str, request: Mapping[str, Any], within_s: float) -> Answer:
         cluster = self.cluster()
@@ -125,7 +125,7 @@ class Peers:
         return await exchange(node, addresses, self._key, request, within_s)
 
 
-def of_this_host(path: str = CLUSTER) -> Peers:
+def load_peer_client(path: str = CLUSTER) -> PeerClient:
     """Build a client from the local configuration, for root's commands when no coordinator answers.
 
     Raises ConfigProblem.
@@ -135,7 +135,9 @@ def of_this_host(path: str = CLUSTER) -> Peers:
 
     cluster = load(path, parameters())
     host = os.uname().nodename
-    return Peers(lambda: cluster, host if host in cluster.nodes else host.split(".")[0], load_key(cluster.key_file))
+    return PeerClient(
+        lambda: cluster, host if host in cluster.nodes else host.split(".")[0], load_key(cluster.key_file)
+    )
 
 
 async def exchange(
@@ -144,7 +146,7 @@ async def exchange(
     """Send one request to the first of `addresses` that proves the key. Raises `Unreachable`."""
 
     async def send_and_receive() -> Answer:
-        stream, writer = await asyncio.wait_for(_as_task(_first(peer_name, addresses, key)), _CONNECTS_WITHIN_S)
+        stream, writer = await asyncio.wait_for(_as_task(_connect_first(peer_name, addresses, key)), _CONNECT_TIMEOUT_S)
         try:
             await write(stream, request)
             return await read(stream)
@@ -152,10 +154,10 @@ async def exchange(
             writer.close()
 
     try:
-        return await asyncio.wait_for(_as_task(send_and_receive()), min(within_s, LONGEST_S))
-    except BROKEN as error:
+        return await asyncio.wait_for(_as_task(send_and_receive()), min(within_s, MAX_TIMEOUT_S))
+    except CONNECTION_ERRORS as error:
         raise Unreachable(
-            f"{peer_name} does not answer: {_reason(error)}", "check its coordinator and the network"
+            f"{peer_name} does not answer: {_describe_error(error)}", "check its coordinator and the network"
         ) from None
 
 
@@ -170,7 +172,7 @@ def _as_task(work: Coroutine[Any, Any, T]) -> "asyncio.Task[T]":
     return task
 
 
-async def _first(peer_name: str, addresses: list[tuple[str, int]], key: bytes) -> Opened:
+async def _connect_first(peer_name: str, addresses: list[tuple[str, int]], key: bytes) -> Opened:
     waiting = list(addresses)
     tried = []
     chosen = None
@@ -207,14 +209,14 @@ async def _open(peer_name: str, address: str, port: int, key: bytes) -> Opened:
     try:
         challenge = await reader.readexactly(sealed.SIZE)
         if not sealed.offered(key, challenge):
-            raise Older(
+            raise PeerTooOld(
                 f"{peer_name} offers no encrypted connection: it has an earlier version, another key, or no openssl"
             )
         stream = await sealed.asked(reader, writer, key, challenge, REQUEST)
         if stream is None:
             raise Unreachable(f"{peer_name} has another key")
         if not await read(stream):
-            raise Older(
+            raise PeerTooOld(
                 f"{peer_name} runs an earlier version of Sundog, which accepts no requests from other nodes",
                 "upgrade it",
             )
@@ -225,15 +227,15 @@ async def _open(peer_name: str, address: str, port: int, key: bytes) -> Opened:
 
 
 async def write(stream: sealed.Ciphered, message: Mapping[str, Any]) -> None:
-    """Send one length-prefixed JSON message. Raises one of `BROKEN`."""
+    """Send one length-prefixed JSON message. Raises one of `CONNECTION_ERRORS`."""
     text = json.dumps(message, separators=(",", ":")).encode()
-    if len(text) > LARGEST:
-        raise ValueError(f"a message is longer than {LARGEST} bytes")
+    if len(text) > MAX_BYTES:
+        raise ValueError(f"a message is longer than {MAX_BYTES} bytes")
     await stream.write(len(text).to_bytes(4, "big") + text)
 
 
-async def read(stream: sealed.Ciphered, largest: int = LARGEST) -> Answer:
-    """Read one length-prefixed JSON message. Raises one of `BROKEN`."""
+async def read(stream: sealed.Ciphered, largest: int = MAX_BYTES) -> Answer:
+    """Read one length-prefixed JSON message. Raises one of `CONNECTION_ERRORS`."""
     size = int.from_bytes(await stream.readexactly(4), "big")
     if size > largest:
         raise ValueError(f"a message is longer than {largest} bytes")
@@ -243,7 +245,7 @@ async def read(stream: sealed.Ciphered, largest: int = LARGEST) -> Answer:
     return message
 
 
-def _reason(error: BaseException) -> str:
+def _describe_error(error: BaseException) -> str:
     if isinstance(error, asyncio.TimeoutError):
         return "timed out"
     if isinstance(error, asyncio.IncompleteReadError):

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from typing import Iterable
 
 #: The default limit of `clean`, in characters.
-LONGEST = 1000
+DEFAULT_LIMIT = 1000
 MASK = "***"
 ELLIPSIS = "..."
 #: `clean` reads only this many characters beyond its limit, however long the text is.
@@ -27,7 +27,7 @@ _ESCAPE_SEQUENCE = (
 _URL_PASSWORD = r"(://[^\s/:@]{0,256}:)[^\s/]{1,256}@"
 
 
-def clean(text: str | bytes, limit: int = LONGEST, secrets: Iterable[str] = ()) -> str:
+def clean(text: str | bytes, limit: int = DEFAULT_LIMIT, secrets: Iterable[str] = ()) -> str:
     """Return `text` as one line of at most `limit` printable characters, cut between words.
 
     Escape sequences are removed. Control characters and bidirectional marks become spaces, and runs of spaces become
@@ -53,7 +53,7 @@ def printable(text: str, keep: str = "") -> str:
 
 def masked(text: str, secrets: Iterable[str] = ()) -> str:
     """Return `text` with MASK in place of `secrets` and of the passwords in URLs."""
-    patterns = {pattern for secret in secrets if secret for pattern in _patterns(secret)}
+    patterns = {pattern for secret in secrets if secret for pattern in _secret_patterns(secret)}
     if not patterns and "://" not in text:
         return text
     import re
@@ -63,7 +63,7 @@ def masked(text: str, secrets: Iterable[str] = ()) -> str:
     return re.sub(_URL_PASSWORD, rf"\1{MASK}@", text)
 
 
-def _patterns(secret: str) -> set[str]:
+def _secret_patterns(secret: str) -> set[str]:
     """Return regular expressions for the spellings in which a server may quote `secret`."""
     import html
     import re

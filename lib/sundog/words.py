@@ -9,39 +9,39 @@ from __future__ import annotations
 
 from sundog.errors import ConfigProblem
 
-TYPE_CHECKING = False  # a group's method needs `pairs` alone, and starts sooner without typing
+TYPE_CHECKING = False  # a group's method needs `parse_args` alone, and starts sooner without typing
 if TYPE_CHECKING:
     from typing import Any, Mapping, Sequence, TypeVar
 
     P = TypeVar("P")
 
 EXPANDED_BY_SHELL = "%$*?[]{}~#!"
-AGAIN = "run 'sundog apply' again"
+REAPPLY_REMEDY = "run 'sundog apply' again"
 
 #: The annotations of each `Params` class, cached because every health check needs them.
-_kinds: dict[type, dict[str, Any]] = {}
+_type_hints: dict[type, dict[str, Any]] = {}
 
 
-def encoded(text: str, special: str = EXPANDED_BY_SHELL) -> str:
+def encode_value(text: str, special: str = EXPANDED_BY_SHELL) -> str:
     return "".join(f"%{ord(c):02X}" if c in special else c for c in text)
 
 
-def decoded(text: str) -> str:
-    """Reverse `encoded`. Raises ValueError if the text is not a valid encoding."""
+def decode_value(text: str) -> str:
+    """Reverse `encode_value`. Raises ValueError if the text is not a valid encoding."""
     plain, *rest = text.split("%")
     return plain + "".join(chr(int(part[:2], 16)) + part[2:] for part in rest)
 
 
-def text_of(value: Any) -> str:
-    """Format a parameter as a string that `value_of` can parse. An absent parameter becomes ""."""
+def format_param(value: Any) -> str:
+    """Format a parameter as a string that `parse_param` can parse. An absent parameter becomes ""."""
     if value is None:
         return ""
     if isinstance(value, tuple):
-        return "".join(encoded(text_of(item), "%,") + "," for item in value) or ","
+        return "".join(encode_value(format_param(item), "%,") + "," for item in value) or ","
     return str(value)
 
 
-def value_of(annotation: Any, text: str) -> Any:
+def parse_param(annotation: Any, text: str) -> Any:
     """Parse `text` as the value type that an annotation names, also in Annotated, Optional or tuple.
 
     Raises ValueError.
@@ -52,11 +52,11 @@ def value_of(annotation: Any, text: str) -> Any:
     if not type_args:
         return annotation(text)
     if get_origin(annotation) is tuple:
-        return tuple(value_of(type_args[0], decoded(item)) for item in text.split(",") if item)
-    return value_of(type_args[0], text)
+        return tuple(parse_param(type_args[0], decode_value(item)) for item in text.split(",") if item)
+    return parse_param(type_args[0], text)
 
 
-def pairs(args: Sequence[str]) -> dict[str, str]:
+def parse_args(args: Sequence[str]) -> dict[str, str]:
     """Parse NAME=VALUE arguments into a dictionary, omitting empty values. Raises ConfigProblem."""
     values: dict[str, str] = {}
     for arg in args:
@@ -65,7 +65,7 @@ def pairs(args: Sequence[str]) -> dict[str, str]:
             raise ConfigProblem(f"parameter {len(values) + 1} has no name", "write NAME=VALUE")
         if value:
             try:
-                values[name] = decoded(value)
+                values[name] = decode_value(value)
             except ValueError:
                 raise ConfigProblem(
                     f"{name}: the value is not correctly encoded",
@@ -74,18 +74,21 @@ def pairs(args: Sequence[str]) -> dict[str, str]:
     return values
 
 
-def made(params_class: type[P], raw_params: Mapping[str, str]) -> P:
+def build_params(params_class: type[P], raw_params: Mapping[str, str]) -> P:
     """Build a type's `Params` from strings that the configuration has already validated. Raises ConfigProblem."""
-    if params_class not in _kinds:
+    if params_class not in _type_hints:
         from typing import get_type_hints
 
-        _kinds[params_class] = get_type_hints(params_class)
-    hints = _kinds[params_class]
+        _type_hints[params_class] = get_type_hints(params_class)
+    hints = _type_hints[params_class]
     try:
-        return params_class(**{name: value_of(hints[name], text) for name, text in raw_params.items()})
+        return params_class(**{name: parse_param(hints[name], text) for name, text in raw_params.items()})
     except (KeyError, TypeError):
         raise ConfigProblem(
-            f"parameters {', '.join(raw_params) or 'none'} do not fit the type, which takes " + ", ".join(hints), AGAIN
+            f"parameters {', '.join(raw_params) or 'none'} do not fit the type, which takes " + ", ".join(hints),
+            REAPPLY_REMEDY,
         ) from None
     except ValueError as error:
-        raise ConfigProblem(f"parameters {', '.join(raw_params)} do not fit the type: {error}", AGAIN) from None
+        raise ConfigProblem(
+            f"parameters {', '.join(raw_params)} do not fit the type: {error}", REAPPLY_REMEDY
+        ) from None

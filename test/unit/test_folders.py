@@ -13,7 +13,7 @@ def test_a_private_folder_does_not_close_its_new_parent(tmp_path, monkeypatch, u
     monkeypatch.setattr(os, "makedirs", makedirs)
     before = os.umask(umask)
     try:
-        folders.make_folder(str(tmp_path / "run/addresses"), 0o700)
+        folders.make_directory(str(tmp_path / "run/addresses"), 0o700)
     finally:
         os.umask(before)
     assert [(tmp_path / name).stat().st_mode & 0o777 for name in ("run", "run/addresses")] == [0o755, 0o700]

@@ -20,7 +20,7 @@ from sundog.fence.parts.sequence import device_of
 from sundog.kinds import ALERTS, FENCES, MONITORS, Family
 from sundog.resource import RESOURCES
 from sundog.resource.parts.instances import written
-from sundog.words import made, pairs, text_of
+from sundog.words import build_params, format_param, parse_args
 
 FAMILIES = (RESOURCES, MONITORS, ALERTS, FENCES)
 TYPES = [pytest.param(family, name, id=name) for family in FAMILIES for name in family.names()]
@@ -41,8 +41,8 @@ def example(name: str) -> Resource:
 
 def through_smf(params: Any) -> Any:
     """Return the parameters as a method receives them from svc.startd."""
-    given = pairs([f"{name}={written(getattr(params, name))}" for name in type(params).__annotations__])
-    return made(type(params), given)
+    given = parse_args([f"{name}={written(getattr(params, name))}" for name in type(params).__annotations__])
+    return build_params(type(params), given)
 
 
 @pytest.mark.parametrize("name", RESOURCES.names())
@@ -150,12 +150,12 @@ def test_lists_numbers_and_absent_keys_reach_a_method_as_what_they_are(params: M
 def test_what_the_first_release_has_written_for_its_instances_is_still_understood(
     name: str, words: str, first: str
 ) -> None:
-    given = {key: text for key, text in pairs(words.split()).items() if key not in ("group", "resource")}
-    assert made(RESOURCES.module(name).Params, given)[0] == first
+    given = {key: text for key, text in parse_args(words.split()).items() if key not in ("group", "resource")}
+    assert build_params(RESOURCES.module(name).Params, given)[0] == first
 
 
 def test_an_absent_key_and_an_empty_list_are_two_things() -> None:
-    assert [text_of(value) for value in (None, (), ("a", "b"))] == ["", ",", "a,b,"]
+    assert [format_param(value) for value in (None, (), ("a", "b"))] == ["", ",", "a,b,"]
 
 
 @pytest.mark.parametrize("name", ["zpol", "parts", "floating_ip", "os.path", "", "../x"])

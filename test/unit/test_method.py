@@ -257,7 +257,7 @@ def test_a_probe_that_tells_the_state_says_nothing_else(
 
 def test_a_method_imports_only_what_its_type_needs() -> None:
     code = (
-        "import sys, sundog.method; sundog.method.module('zpool'); import sundog.solaris.host\n"
+        "import sys, sundog.method; sundog.method.load_type('zpool'); import sundog.solaris.host\n"
         "print(*sorted(set(sys.modules) & {'asyncio', 'dataclasses', 'ipaddress', 'logging', 'subprocess', 'yaml',"
         " 'sundog.resource.zone', 'sundog.config.model', 'sundog.core'}))"
     )

@@ -3,7 +3,7 @@
 import os
 import syslog
 
-from sundog.folders import make_folder
+from sundog.folders import make_directory
 from sundog.journal.audited import AuditedJournal
 from sundog.secret.store import VAR
 from sundog.solaris.log import harmless, log
@@ -14,7 +14,7 @@ def record(code: str, text: str, var: str = VAR) -> None:
     syslog.openlog("sundog", 0, syslog.LOG_DAEMON)
     syslog.syslog(syslog.LOG_NOTICE, harmless(f"{code} {text}"))
     try:
-        make_folder(var, 0o700)
+        make_directory(var, 0o700)
         journal = AuditedJournal(os.path.join(var, "journal"), log)
     except OSError as error:
         log(f"sundog: the journal in {var} cannot be written: {error.strerror}")

@@ -14,7 +14,7 @@ from sundog.config import install
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 from sundog.resource import parameters
 from sundog.resource.parts import restored
 from sundog.secret.store import SecretStore
@@ -127,7 +127,7 @@ async def _find_survivor(plan: Plan) -> Optional[tuple[str, Cluster]]:
     Restored nodes that are waiting for this one have no ledger yet.
     """
     assert plan.backup.key is not None
-    peers = Peers(lambda: plan.cluster, plan.node, plan.backup.key)
+    peers = PeerClient(lambda: plan.cluster, plan.node, plan.backup.key)
     for node, answer in (await peers.ask_all({"op": "quorum"}, within_s=10.0)).items():
         if answer["ok"] and answer["quorum"]["version"]:
             export = await peers.ask(node, {"op": "export"}, 30.0)

@@ -242,7 +242,7 @@ class Resource:
         return tuple(str(value) for value in self.words if getattr(value, "exclusive", "") == kind)
 
     def instance(self, group: str) -> str:
-        return fmris.of_resource(self.type, group, self.name, self.separator)
+        return fmris.resource_fmri(self.type, group, self.name, self.separator)
 
 
 @dataclass(frozen=True)

@@ -4,7 +4,7 @@ from typing import Any, Optional
 
 from sundog.config.fields import FileName
 from sundog.kinds import CARRIED
-from sundog.words import EXPANDED_BY_SHELL, encoded, text_of
+from sundog.words import EXPANDED_BY_SHELL, encode_value, format_param
 
 #: svccfg's lexer reads at most 1024 bytes in one token, and two of them are the quotes.
 MAX_VALUE_BYTES = 1022
@@ -12,7 +12,7 @@ MAX_VALUE_BYTES = 1022
 
 def written(value: Any) -> str:
     """Return a parameter as an SMF property value. A referenced file is given by its path on the host."""
-    return encoded(text_of(placed(value)))
+    return encode_value(format_param(placed(value)))
 
 
 def placed(value: Any) -> Any:

@@ -21,7 +21,7 @@ from sundog.console import settings, tls, validity
 from sundog.console.login.checker import Checker
 from sundog.control.rights import CONSOLE_USER
 from sundog.errors import ConfigProblem, SundogError
-from sundog.folders import make_folder, make_run_folder
+from sundog.folders import make_directory, make_run_directory
 from sundog.journal.audited import AuditedJournal
 from sundog.link.tcp.connections import raise_limit
 from sundog.solaris.log import log
@@ -147,7 +147,7 @@ def account() -> pwd.struct_passwd:
 
 
 def give_up_root(user: pwd.struct_passwd) -> None:
-    make_folder(LOGS, 0o700)
+    make_directory(LOGS, 0o700)
     os.chown(LOGS, user.pw_uid, user.pw_gid, follow_symlinks=False)
     os.chdir("/")
     os.setgroups([])
@@ -161,7 +161,7 @@ def serve(path: str, background: bool) -> int:
     config = settings.load(path)
     listener = listen(config.address, config.port)
     os.umask(0o022)
-    make_run_folder(RUN)
+    make_run_directory(RUN)
     with contextlib.suppress(FileNotFoundError):
         os.unlink(f"{RUN}/passwords.{config.port}")  # the socket of earlier releases
     checker = Checker(f"{RUN}/console.{config.port}/passwords", user.pw_uid, listener)

@@ -22,7 +22,7 @@ from sundog.errors import SundogError
 from sundog.incident.times import Reading
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
-from sundog.peers import Older, Peers
+from sundog.peers import PeerClient, PeerTooOld
 
 #: The versions of one failover follow each other quickly, and are fetched together.
 _GATHER_S = 0.3
@@ -34,7 +34,7 @@ _COMMAND_S = 4.0
 _END_S = 2.0
 _MOST_PAGES = 200
 #: The errors of a node that cannot be asked, has no such operation, or gives its refusals no code.
-_OF_EARLIER_VERSIONS = (Older.code, UNKNOWN_OP, Refused.code)
+_OF_EARLIER_VERSIONS = (PeerTooOld.code, UNKNOWN_OP, Refused.code)
 
 
 class HistorySync:
@@ -45,7 +45,7 @@ class HistorySync:
         loop: asyncio.AbstractEventLoop,
         store: HistoryStore,
         recorder: Chronicle,
-        peers: Peers,
+        peers: PeerClient,
         ledger: Callable[[], Ledger],
         leader: Callable[[], Optional[str]],
         defects: Defects,

@@ -74,7 +74,7 @@ from sundog.journal.audited import AuditedJournal
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
 from sundog.link.lan import Lan
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 
 _FAILFAST_WITHIN_S = 1.0
 _SHORTEST_TICK_S = 0.001
@@ -91,7 +91,7 @@ class Daemon:
     exchange: Exchange
     layouts: LayoutReports
     secrets: SecretReplicator
-    peers: Peers
+    peers: PeerClient
     cluster_links: ClusterLinks
     children: Children
     history: HistorySync
@@ -396,7 +396,7 @@ class Daemon:
         if not ok:
             self.tell("METHOD-FAILED", "warning", f"{fmri}: {method} method: {error}", group=group)
         if method == "start":
-            self.watched.started(group, fmris.parts(fmri)[2])
+            self.watched.started(group, fmris.split_fmri(fmri)[2])
         self._durations.ends(group, fmri)
         may_retry = self.execution.outcome(fmri, group, method, ok, error, refused)
         self.control.changed()

@@ -73,12 +73,12 @@ from sundog.daemon.strays.survey import StraySurvey
 from sundog.daemon.tasks import is_abandoned_error
 from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.ending import reset
-from sundog.folders import PRIVATE, make_files_private, make_folder, make_run_folder
+from sundog.folders import PRIVATE, make_directory, make_files_private, make_run_directory
 from sundog.journal.audited import AuditedJournal
 from sundog.link.lan import Lan
 from sundog.link.tcp.connections import could_not_accept, raise_limit
 from sundog.monitord import questions
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 from sundog.resource.parts.layout import LayoutFailed
 from sundog.secret.store import SecretStore
 from sundog.solaris import spawner
@@ -105,8 +105,8 @@ class Paths:
 
     def make(self) -> None:
         os.makedirs(self.etc, 0o755, exist_ok=True)
-        make_folder(self.var, 0o700)
-        make_run_folder(self.run)
+        make_directory(self.var, 0o700)
+        make_run_directory(self.run)
         make_files_private(self.run)
 
 
@@ -431,7 +431,7 @@ class Run:
             loop, self.host.pool_commands(), execution, lambda: self.node.ledger, daemon.happen, daemon.tell
         )
         daemon.children = Children(loop)
-        daemon.peers = Peers(lambda: rollout.cluster, self.name, self.key, daemon.members)
+        daemon.peers = PeerClient(lambda: rollout.cluster, self.name, self.key, daemon.members)
         daemon.layouts = LayoutReports(rollout, daemon.peers, str(self.boot.incarnation), daemon.begin)
         rollout.groups_changed = self.readiness.may_be_fit
         rollout.failures_changed = self._layout_failures_changed

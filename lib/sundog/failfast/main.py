@@ -32,7 +32,7 @@ from sundog.failfast.server import (
     now,
     serve,
 )
-from sundog.folders import make_run_folder
+from sundog.folders import make_run_directory
 
 OK = 0
 AGAIN = 1
@@ -68,7 +68,7 @@ def only_one(path: str = LOCK) -> bool:
     The lock is held until this process exits, for whatever reason. Children do not inherit it (fcntl(2)), so a child
     that briefly outlives failfast does not prevent a restart.
     """
-    make_run_folder(os.path.dirname(path))
+    make_run_directory(os.path.dirname(path))
     fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)  # closing it would release the lock
     try:
         fcntl.lockf(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)

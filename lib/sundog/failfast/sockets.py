@@ -11,7 +11,7 @@ import os
 import socket
 import stat
 
-from sundog.folders import make_run_folder
+from sundog.folders import make_run_directory
 
 COORDINATOR = "coordinator"
 
@@ -74,4 +74,4 @@ def remove(path: str) -> None:
 
 def _private_path(path: str) -> str:
     directory, name = os.path.split(os.path.abspath(path))
-    return os.path.join(make_run_folder(directory), name)
+    return os.path.join(make_run_directory(directory), name)

@@ -239,7 +239,7 @@ def _look(group: str, failure: Cause) -> str:
             f"repeat the health check: 'sundog monitor test {group}.{failure.monitor} --node {failure.node}'; see "
             f"its earlier results: 'sundog monitor answers {group}.{failure.monitor}'"
         )
-    instances = fmris.of_resource("*", group, failure.resource or "*", fmris.EITHER)
+    instances = fmris.resource_fmri("*", group, failure.resource or "*", fmris.ANY_SEPARATOR)
     return f"on {failure.node}, read the resource's log, whose path this shows: 'svcs -L \"{instances}\"'"
 
 

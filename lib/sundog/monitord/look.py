@@ -19,7 +19,7 @@ from sundog.monitord.watch import Order
 from sundog.resource import module
 from sundog.solaris.host import Host
 from sundog.solaris.run import Done, Run, run
-from sundog.words import made, pairs
+from sundog.words import build_params, parse_args
 
 MEANS = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, Condition.UNKNOWN: UNSURE}
 
@@ -64,7 +64,7 @@ class Beheld(Host):
 
     def __init__(self, cache: Answers, order: Order) -> None:
         super().__init__(self._ask)
-        self.fmri = fmris.of_resource(order.spec.type, order.group, order.resource, order.spec.separator)
+        self.fmri = fmris.resource_fmri(order.spec.type, order.group, order.resource, order.spec.separator)
         self._answers = cache
         self._after = order.after
         self._within_s = order.spec.within_s
@@ -90,7 +90,7 @@ def look(answers: Answers, order: Order, reserve: Optional[Reserve] = None) -> L
     resource_identity: Optional[Mapping[str, str]] = None
     try:
         kind = module(order.spec.type)
-        params = made(kind.Params, pairs([f"{name}={text}" for name, text in order.spec.params.items()]))
+        params = build_params(kind.Params, parse_args([f"{name}={text}" for name, text in order.spec.params.items()]))
         check = getattr(kind, "second_look", None) if order.how == SECOND else kind.probe
         if check is None:
             return Looked(Look(UNSURE, "the type has no secondary check"), host.newest, None)
@@ -125,8 +125,8 @@ def _answer(order: Order, reserve: Optional[Reserve]) -> Look:
     """Run a monitor's check, and return its result."""
     spec = order.spec
     try:
-        given = pairs([f"{name}={text}" for name, text in spec.params.items()])
-        params = made(MONITORS.module(spec.type).Params, given)
+        given = parse_args([f"{name}={text}" for name, text in spec.params.items()])
+        params = build_params(MONITORS.module(spec.type).Params, given)
         result = ask(
             spec.type, params, spec.within_s, order.how == SECOND, spec.zone, reserve, order.overdue, order.verified
         )

@@ -44,7 +44,9 @@ def tried(spec: Mapping[str, Any], verified: bool = False) -> Plain:
     """Test a monitor once. `spec` is its definition as in the control operation `watched`."""
     from sundog.kinds import MONITORS
     from sundog.monitord.trial import ask_once
-    from sundog.words import made, pairs
+    from sundog.words import build_params, parse_args
 
-    params = made(MONITORS.module(spec["type"]).Params, pairs([f"{key}={one}" for key, one in spec["params"].items()]))
+    params = build_params(
+        MONITORS.module(spec["type"]).Params, parse_args([f"{key}={one}" for key, one in spec["params"].items()])
+    )
     return ask_once(spec["type"], params, spec["within_s"], spec.get("zone", ""), verified)

@@ -10,7 +10,7 @@ import json
 
 from sundog.config.model import Monitor
 from sundog.kinds import MONITORS
-from sundog.words import text_of
+from sundog.words import format_param
 
 FILE = "verified-monitors"
 PATH = f"/var/sundog/{FILE}"
@@ -23,7 +23,7 @@ def question_key(group: str, monitor: Monitor) -> str:
     """
     defaults = monitor.params._field_defaults
     given = {
-        name: text_of(value)
+        name: format_param(value)
         for name, value in monitor.params._asdict().items()
         if name not in defaults or value != defaults[name]
     }

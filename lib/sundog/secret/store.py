@@ -16,7 +16,7 @@ from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.config.install import DIRECTORY, PRIVATE, beside, sync_directory, to_look_at, write_whole
 from sundog.errors import ConfigProblem, SundogError
-from sundog.folders import make_folder
+from sundog.folders import make_directory
 from sundog.secret.values import MAX_BYTES, is_name
 
 VAR = "/var/sundog"
@@ -158,7 +158,7 @@ class SecretStore:
             versions = self.versions()
             try:
                 for name in names:
-                    make_folder(self.var, 0o700)
+                    make_directory(self.var, 0o700)
                     self._write(name, updates[name].value, versions.get(name))
                     versions[name] = updates[name].version
                     write_whole(self._index, json.dumps(versions).encode())

@@ -8,7 +8,7 @@ import contextlib
 import os
 from typing import Iterable
 
-from sundog.folders import RUN, make_folder
+from sundog.folders import RUN, make_directory
 from sundog.solaris import smf
 from sundog.solaris.run import Run
 
@@ -29,7 +29,7 @@ class Holds:
         return os.path.exists(self.path(fmri))
 
     def put(self, fmri: str) -> None:
-        make_folder(self._folder, 0o755)
+        make_directory(self._folder, 0o755)
         os.close(os.open(self.path(fmri), os.O_WRONLY | os.O_CREAT, 0o644))
 
     def lift(self, fmri: str) -> None:

@@ -22,9 +22,9 @@ def status(node: str = "") -> Answer:
     """Return the status of `node` or, by default, of the first node that has a leader. Raises SundogError."""
     import asyncio
 
-    from sundog.peers import of_this_host
+    from sundog.peers import load_peer_client
 
-    peers = of_this_host(CLUSTER)
+    peers = load_peer_client(CLUSTER)
     request = {"op": "status"}
     if node:
         return dict(asyncio.run(peers.ask(node, request, WITHIN_S))["status"])
@@ -49,9 +49,9 @@ def all_hosts(control: str, request: Mapping[str, Any]) -> dict[str, Answer]:
         return {}
     import asyncio
 
-    from sundog.peers import of_this_host
+    from sundog.peers import load_peer_client
 
     try:
-        return asyncio.run(of_this_host(CLUSTER).ask_all(request, within_s=WITHIN_S))
+        return asyncio.run(load_peer_client(CLUSTER).ask_all(request, within_s=WITHIN_S))
     except SundogError as error:
         return {"the other hosts": {**error.answer(), "error": str(error)}}

@@ -15,7 +15,7 @@ from typing import Optional
 
 from sundog.config.install import sync_directory, to_look_at, write_whole
 from sundog.errors import ConfigProblem, SundogError
-from sundog.folders import make_folder
+from sundog.folders import make_directory
 from sundog.link.witness_messages import LIFE, Kept
 
 PLACE = 64 * 1024
@@ -48,7 +48,7 @@ class WitnessStore:
         self._number = 0
         try:
             is_new = not os.path.isdir(folder)
-            make_folder(folder, 0o700)
+            make_directory(folder, 0o700)
             if is_new:
                 sync_directory(os.path.dirname(folder))
             self.life = self._life()

@@ -15,7 +15,7 @@ from sundog.alertd.testing import trial
 from sundog.errors import SundogError
 from sundog.kinds import ALERTS
 from sundog.link.tcp.certificate import certificate
-from sundog.words import made
+from sundog.words import build_params
 from unit.alert.mailserver import MailServer
 from unit.ports import free_port
 from unit.talkers import page, says, server
@@ -33,7 +33,7 @@ DOWN = Message(
 
 
 def tell(type_name: str, message: Message = DOWN, **params: str) -> None:
-    send(type_name, made(ALERTS.module(type_name).Params, params), message)
+    send(type_name, build_params(ALERTS.module(type_name).Params, params), message)
 
 
 def secret(tmp_path: Path, text: str = "s3cret") -> str:

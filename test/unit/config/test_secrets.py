@@ -5,7 +5,7 @@ import pytest
 from sundog.config.load import Reading, examine
 from sundog.errors import ConfigProblem
 from sundog.resource import parameters
-from sundog.words import pairs
+from sundog.words import parse_args
 
 SHOP = """\
 cluster: shop
@@ -73,7 +73,7 @@ def test_no_error_repeats_what_a_command_is_given() -> None:
     assert "'start …' is not a command: it does not begin with an absolute path" in said[0] and "sesame" not in said[0]
     for word in ("sesame", "start=sesame%zz"):
         with pytest.raises(ConfigProblem) as refused:
-            pairs([word])
+            parse_args([word])
         assert "sesame" not in str(refused.value)
 
 

@@ -21,7 +21,7 @@ def test_a_connection_that_fails_while_its_request_is_cancelled_is_no_unhandled_
             except asyncio.CancelledError:
                 raise ConnectionResetError from None
 
-        monkeypatch.setattr(peers, "_first", fails_when_cancelled)
+        monkeypatch.setattr(peers, "_connect_first", fails_when_cancelled)
         request = asyncio.ensure_future(peers.exchange("n2", [], b"", {"op": "status"}, 30))
         await connecting.wait()
         request.cancel()

@@ -78,7 +78,7 @@ def test_any_host_shows_the_lines_of_all_also_without_its_coordinator(tmp_path, 
         await three.kill()
         monkeypatch.setattr(elsewhere, "possible", lambda control: True)
         monkeypatch.setattr(elsewhere, "WITHIN_S", 20)
-        monkeypatch.setattr(peers, "of_this_host", lambda path: three.run.daemon.peers)
+        monkeypatch.setattr(peers, "load_peer_client", lambda path: three.run.daemon.peers)
         monkeypatch.setattr(entries, "JOURNAL", os.path.join(three.paths.var, "journal"))
         assert (await sundog(three, "log", "--grep", "backup"))[1].count("Backup") == 3
         assert "lines of n3 are missing" in (await sundog(one, "log"))[2]

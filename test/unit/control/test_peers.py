@@ -23,7 +23,7 @@ def test_a_coordinator_asks_the_others_and_is_told_why_one_does_not_answer(tmp_p
             with pytest.raises(Refused, match="only for local clients"):
                 await own.ask("n2", {"op": local, "group": "web"}, 30)
         with pytest.raises(peers.Unreachable, match="another key"):
-            await peers.Peers(own.cluster, "n1", bytes(32)).ask("n2", STATUS, 30)
+            await peers.PeerClient(own.cluster, "n1", bytes(32)).ask("n2", STATUS, 30)
 
         cluster["n2"].run.daemon.settlement.server.requests = None
         await cluster["n3"].kill()

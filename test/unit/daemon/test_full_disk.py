@@ -19,7 +19,7 @@ LIBRARY = str(Path(server.__file__).parents[2])
 SAYING = [
     "from sundog.daemon.main import say",
     "from sundog.witness.main import say",
-    "from sundog.method import say",
+    "from sundog.method import log_line as say",
     "from sundog.failfast.server import complain as say",
 ]
 

@@ -9,7 +9,7 @@ from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.reports.defects import Defects
 from sundog.journal.writer import stamped
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 
 
 def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(tmp_path):
@@ -35,7 +35,7 @@ def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(
     async def scene():
         loop = asyncio.get_running_loop()
         ledger = Ledger(version=5)
-        peers = Peers(lambda: SimpleNamespace(nodes=["n1"]), "n1", b"")
+        peers = PeerClient(lambda: SimpleNamespace(nodes=["n1"]), "n1", b"")
         sync = HistorySync(
             loop,
             SlowStore(str(tmp_path), "shop"),

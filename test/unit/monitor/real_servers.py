@@ -14,7 +14,7 @@ from typing import Callable, Iterator, Mapping, NamedTuple
 
 from sundog.kinds import MONITORS, Condition, State
 from sundog.monitor import ask
-from sundog.words import made
+from sundog.words import build_params
 from unit.ports import free_port
 
 POSTGRES = max(Path("/usr/lib/postgresql").glob("*/bin"), default="/usr/lib/postgresql/absent")
@@ -352,7 +352,7 @@ class Running:
         kind = MONITORS.module(real.type).Params
         place = {"url": f"http://127.0.0.1:{self.port}/"} if "url" in kind._fields else {"port": str(self.port)}
         given = {**place, **self.params({**real.params, **changed})}
-        params = made(kind, {key: text for key, text in given.items() if text is not None})
+        params = build_params(kind, {key: text for key, text in given.items() if text is not None})
         return ask(real.type, params, within_s, again, zone, reserve, verified=verified)
 
     def until(self, claim=lambda found: found.condition is Condition.ONLINE, **changed) -> State:

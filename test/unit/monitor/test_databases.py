@@ -8,7 +8,7 @@ import pytest
 
 from sundog.kinds import MONITORS, Condition, State
 from sundog.monitor import ask
-from sundog.words import made
+from sundog.words import build_params
 from unit.ports import free_port
 from unit.talkers import Act, goes_on_for_ever, keeps_silent, says, server
 
@@ -20,7 +20,9 @@ UNKNOWN = Condition.UNKNOWN
 def look(type_name: str, port: int, within_s: float = 30.0) -> State:
     for name in MONITORS.module(type_name).NEEDS:
         pytest.importorskip(name)
-    return ask(type_name, made(MONITORS.module(type_name).Params, {"port": str(port), "user": "shop"}), within_s)
+    return ask(
+        type_name, build_params(MONITORS.module(type_name).Params, {"port": str(port), "user": "shop"}), within_s
+    )
 
 
 def fails(state: str, said: str) -> Act:
@@ -142,7 +144,7 @@ def test_what_is_no_database_is_no_failure_of_one(type_name: str, act: Act, cond
 
 def test_a_driver_that_is_absent_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(MONITORS.module("mysql"), "NEEDS", ("no_such_driver",))
-    found = ask("mysql", made(MONITORS.module("mysql").Params, {"user": "shop"}), 1.0)
+    found = ask("mysql", build_params(MONITORS.module("mysql").Params, {"user": "shop"}), 1.0)
     assert found.condition is UNKNOWN and f"{sys.executable} -m pip install no_such_driver" in found.warning
 
 
@@ -157,7 +159,7 @@ def test_without_its_password_mysql_is_not_even_called() -> None:
     called: list[Any] = []
     with server(called.append) as port:
         params = {"port": str(port), "user": "shop", "password_file": "/no/such/file"}
-        found = ask("mysql", made(MONITORS.module("mysql").Params, params), 2.0)
+        found = ask("mysql", build_params(MONITORS.module("mysql").Params, params), 2.0)
     assert found.condition is UNKNOWN and "/no/such/file" in found.warning and not called
 
 

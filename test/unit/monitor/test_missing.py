@@ -10,7 +10,7 @@ from sundog.kinds import MONITORS, Condition
 from sundog.monitor import ask
 from sundog.monitor.parts import host
 from sundog.solaris.run import Done
-from sundog.words import made
+from sundog.words import build_params
 from unit.monitor.real_servers import SERVERS, SOURCE, private_network
 from unit.monitor.test_databases import greets
 from unit.monitor.test_servers import LISTED, pages
@@ -22,7 +22,7 @@ UNKNOWN = Condition.UNKNOWN
 
 
 def look(type_name, verified=False, **params):
-    return ask(type_name, made(MONITORS.module(type_name).Params, params), 60.0, verified=verified)
+    return ask(type_name, build_params(MONITORS.module(type_name).Params, params), 60.0, verified=verified)
 
 
 def assert_missing(look, text, **params):

@@ -5,7 +5,7 @@ import pytest
 from sundog.kinds import Condition, State
 from sundog.monitor import ask, http
 from sundog.monitor.parts.talk import MOST_BYTES
-from sundog.words import made
+from sundog.words import build_params
 from unit.talkers import answers, page, server
 
 GOOD = Condition.ONLINE
@@ -17,7 +17,7 @@ WELCOME = "ようこそ"
 
 def look(answer: bytes, **params: str) -> State:
     with server(answers(answer)) as port:
-        return ask("http", made(http.Params, {"url": f"http://127.0.0.1:{port}/", **params}), 60.0)
+        return ask("http", build_params(http.Params, {"url": f"http://127.0.0.1:{port}/", **params}), 60.0)
 
 
 def test_an_interim_answer_is_not_the_answer() -> None:

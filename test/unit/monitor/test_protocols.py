@@ -13,7 +13,7 @@ from sundog.kinds import MONITORS, Condition, State
 from sundog.link.tcp.certificate import certificate
 from sundog.monitor import ask
 from sundog.monitor.parts.certificate import end_of
-from sundog.words import made
+from sundog.words import build_params
 from unit.ports import free_port
 from unit.talkers import Act, goes_on_for_ever, hangs_up, keeps_silent, says, server
 
@@ -24,7 +24,7 @@ LINES = ("smtp", "ftp", "pop3", "imap")
 
 
 def look(type_name: str, port: int, within_s: float = 10.0, **params: str) -> State:
-    return ask(type_name, made(MONITORS.module(type_name).Params, {"port": str(port), **params}), within_s)
+    return ask(type_name, build_params(MONITORS.module(type_name).Params, {"port": str(port), **params}), within_s)
 
 
 @pytest.fixture()

@@ -21,7 +21,7 @@ from sundog.monitor.parts.sql.levels import Cause
 from sundog.monitor.parts.sql.words import Table
 from sundog.monitor.parts.talk import Call
 from sundog.resource import parameters
-from sundog.words import made
+from sundog.words import build_params
 from unit.ports import free_port
 from unit.talkers import goes_on_for_ever, hangs_up, keeps_silent, page, server
 from unit.two_nodes import TWO
@@ -52,7 +52,7 @@ def look(tmp_path):
         }
         return ask(
             name,
-            made(kind.Params, {key: given[key] for key in kind.Params._fields if key in given}),
+            build_params(kind.Params, {key: given[key] for key in kind.Params._fields if key in given}),
             within_s,
             again,
             zone,

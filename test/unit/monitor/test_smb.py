@@ -9,7 +9,7 @@ import pytest
 
 from sundog.kinds import Condition, State
 from sundog.monitor import ask, smb
-from sundog.words import made
+from sundog.words import build_params
 from unit.monitor.real_servers import SERVERS, smbd
 from unit.talkers import hangs_up, server
 
@@ -98,6 +98,6 @@ def test_a_server_that_speaks_only_smb_1_has_not_failed(start):
 
 def test_a_server_that_was_good_and_hangs_up_on_everything_has_failed():
     with server(hangs_up) as port:
-        params = made(smb.Params, {"port": str(port)})
+        params = build_params(smb.Params, {"port": str(port)})
         assert ask("smb", params, 60.0).condition is UNKNOWN
         assert ask("smb", params, 60.0, verified=True).condition is BAD

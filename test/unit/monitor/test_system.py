@@ -9,7 +9,7 @@ from sundog.kinds import MONITORS, Condition, State
 from sundog.monitor import ask
 from sundog.monitor.parts import inside, talk
 from sundog.solaris.run import Done
-from sundog.words import made
+from sundog.words import build_params
 from unit.talkers import Act, goes_on_for_ever, says, server
 
 GOOD = Condition.ONLINE
@@ -18,7 +18,7 @@ UNKNOWN = Condition.UNKNOWN
 
 
 def look(type_name: str, zone: str = "", within_s: float = 10.0, **params: str) -> State:
-    return ask(type_name, made(MONITORS.module(type_name).Params, params), within_s, zone=zone)
+    return ask(type_name, build_params(MONITORS.module(type_name).Params, params), within_s, zone=zone)
 
 
 def rpc(*words: int) -> Act:

@@ -12,7 +12,7 @@ import pytest
 from sundog.kinds import MONITORS, Condition, State
 from sundog.link.tcp.certificate import certificate
 from sundog.monitor import ask
-from sundog.words import made
+from sundog.words import build_params
 from unit.ports import free_port
 from unit.talkers import (
     Act,
@@ -33,7 +33,7 @@ UNKNOWN = Condition.UNKNOWN
 
 def look(type_name: str, port: int, within_s: float = 10.0, again: bool = False, **params: str) -> State:
     given = {"url": f"http://127.0.0.1:{port}/"} if type_name == "http" else {"port": str(port)}
-    return ask(type_name, made(MONITORS.module(type_name).Params, {**given, **params}), within_s, again)
+    return ask(type_name, build_params(MONITORS.module(type_name).Params, {**given, **params}), within_s, again)
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ import pytest
 from sundog.kinds import MONITORS, Condition, State
 from sundog.monitor import ask
 from sundog.monitor.parts import inside
-from sundog.words import made
+from sundog.words import build_params
 from unit.ports import free_port
 from unit.talkers import Act, answers, hangs_up, keeps_silent, page, server
 
@@ -30,7 +30,7 @@ def zlogin(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def look(port: int, zone: str = "web1", within_s: float = 30.0, **params: str) -> State:
     given = {"url": f"http://127.0.0.1:{port}/", **params}
-    return ask("http", made(MONITORS.module("http").Params, given), within_s, zone=zone)
+    return ask("http", build_params(MONITORS.module("http").Params, given), within_s, zone=zone)
 
 
 def children() -> int:
@@ -79,5 +79,5 @@ def test_a_name_server_in_a_zone_is_asked_too() -> None:
         import threading
 
         threading.Thread(target=answer, args=(line,), daemon=True).start()
-        params = made(MONITORS.module("dns").Params, {"name": "x", "port": str(line.getsockname()[1])})
+        params = build_params(MONITORS.module("dns").Params, {"name": "x", "port": str(line.getsockname()[1])})
         assert ask("dns", params, 30.0, zone="web1").condition is GOOD

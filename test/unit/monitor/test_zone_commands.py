@@ -12,7 +12,7 @@ import pytest
 from sundog.kinds import MONITORS, Condition, State
 from sundog.monitor import ask
 from sundog.monitor.parts import inside
-from sundog.words import made
+from sundog.words import build_params
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
@@ -50,7 +50,7 @@ def shell(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> No
 
 
 def look(type_name: str, within_s: float, **params: str) -> State:
-    return ask(type_name, made(MONITORS.module(type_name).Params, params), within_s, zone="web1")
+    return ask(type_name, build_params(MONITORS.module(type_name).Params, params), within_s, zone="web1")
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from sundog.monitord.answers import Answers
 from sundog.monitord.judge import BAD, SECOND, UNSURE, Look
 from sundog.monitord.look import look
 from sundog.monitord.watch import Order, Spec
-from sundog.words import made
+from sundog.words import build_params
 from unit.monitord.test_watch import WELL, World, resource
 from unit.talkers import keeps_silent, server
 
@@ -99,5 +99,6 @@ def test_a_driver_that_says_goodbye_too_late_does_not_hide_the_stall() -> None:
     instants = [0.0]
     with server(lets_in) as port, pytest.raises(Stalled):
         postgresql.ask(
-            made(postgresql.Params, {"user": "shop", "port": str(port)}), Hurried(60.0, clock=lambda: instants[-1])
+            build_params(postgresql.Params, {"user": "shop", "port": str(port)}),
+            Hurried(60.0, clock=lambda: instants[-1]),
         )

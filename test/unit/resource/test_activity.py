@@ -6,7 +6,7 @@ from sundog import resource
 from sundog.config.model import Resource
 from sundog.resource.parts.activity import check_resources, probe_command
 from sundog.solaris.storage import shares
-from sundog.words import made
+from sundog.words import build_params
 from unit.scripted import host
 
 KNOWN = {"pool tank": "42"}
@@ -20,7 +20,7 @@ def found(kind, raw_params, known=KNOWN, **outputs):
     """Return None if the resource is inactive, or else whether it is adoptable and the command that stops it."""
     module = resource.module(kind)
     scripted, _ = host(**{command: (0, out, "") for command, out in outputs.items()})
-    activity = module.activity(scripted, made(module.Params, raw_params), known)
+    activity = module.activity(scripted, build_params(module.Params, raw_params), known)
     return activity and (activity.adoptable, activity.remedy)
 
 
@@ -139,7 +139,7 @@ def test_a_share_counts(protocol, words, tmp_path, monkeypatch):
 
 
 def test_a_check_that_fails_is_no_evidence_that_the_resource_has_stopped():
-    pool = Resource("data", "zpool", (), made(resource.module("zpool").Params, {"pool": "tank"}))
+    pool = Resource("data", "zpool", (), build_params(resource.module("zpool").Params, {"pool": "tank"}))
     assert check_resources(host(zpool_list=(-9, "", ""))[0], [(pool, KNOWN)]) == {}
     assert check_resources(host(zpool_list=(0, "", ""))[0], [(pool, KNOWN)]) == {0: None}
 
@@ -148,5 +148,5 @@ def test_a_check_that_fails_is_no_evidence_that_the_resource_has_stopped():
     "more, is_asked", [({}, True), ({"oneshot": "true", "stop": "/opt/app/undo"}, True), ({"oneshot": "true"}, False)]
 )
 def test_the_probe_of_a_oneshot_that_nothing_undoes_neither_fails_its_stop_nor_blocks_its_group(more, is_asked):
-    params = made(resource.module("exec").Params, {"start": "/opt/app/do", "probe": "/opt/app/done", **more})
+    params = build_params(resource.module("exec").Params, {"start": "/opt/app/do", "probe": "/opt/app/done", **more})
     assert bool(probe_command(Resource("app", "exec", (), params))) is is_asked

@@ -12,7 +12,7 @@ from sundog.config.model import Cluster
 from sundog.resource import module, parameters
 from sundog.resource.parts.instances import batch, method_line
 from sundog.solaris.smf import quoted
-from sundog.words import decoded, encoded, made, pairs
+from sundog.words import build_params, decode_value, encode_value, parse_args
 
 TEXT = """
 cluster: shop
@@ -111,24 +111,27 @@ def token_quoted(value: str) -> str:
 
 @given(st.text(st.characters(blacklist_categories=("Cc", "Cs", "Zl", "Zp")), min_size=1))
 def test_a_value_comes_through_the_token_and_the_shell_as_it_was_written(text: str) -> None:
-    line = f"start={token_quoted(encoded(text))}"
-    assert not set(encoded(text)) & set("$*?[]{}~#!")
-    assert shlex.split(line, posix=True) == [f"start={encoded(text)}"]
-    assert pairs([f"start={encoded(text)}"]) == {"start": text}
+    line = f"start={token_quoted(encode_value(text))}"
+    assert not set(encode_value(text)) & set("$*?[]{}~#!")
+    assert shlex.split(line, posix=True) == [f"start={encode_value(text)}"]
+    assert parse_args([f"start={encode_value(text)}"]) == {"start": text}
 
 
 def test_a_real_shell_leaves_an_encoded_value_alone() -> None:
     text = "/bin/echo $HOME * ? [a-z] {a,b} ~root 'x y' \"z\" `id` \\ # ! %41 &"
     done = subprocess.run(
-        ["/bin/sh", "-c", f"printf %s start={token_quoted(encoded(text))}"], capture_output=True, text=True, check=True
+        ["/bin/sh", "-c", f"printf %s start={token_quoted(encode_value(text))}"],
+        capture_output=True,
+        text=True,
+        check=True,
     )
-    assert decoded(done.stdout.partition("=")[2]) == text
+    assert decode_value(done.stdout.partition("=")[2]) == text
 
 
 def test_what_is_written_for_an_instance_makes_the_same_parameters_again() -> None:
     app = cluster(more=", stop: /opt/app/stop 1, timeout: 30s, user: daemon").groups["web"].resources[2]
-    words = [f"{name}={encoded(str(value or ''))}" for name, value in app.params._asdict().items()]
-    again = made(module("exec").Params, pairs(words))
+    words = [f"{name}={encode_value(str(value or ''))}" for name, value in app.params._asdict().items()]
+    again = build_params(module("exec").Params, parse_args(words))
     assert again == app.params
     assert again.timeout.seconds == 30
 

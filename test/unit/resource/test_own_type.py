@@ -12,7 +12,7 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.daemon.groups.host import ThisHost
 from sundog.errors import ConfigProblem, SundogError
-from sundog.words import made
+from sundog.words import build_params
 from unit.scripted import host
 
 OWN = """from __future__ import annotations
@@ -42,11 +42,11 @@ def cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Cluster
 
 
 def test_annotations_may_be_postponed(cluster: Cluster) -> None:
-    assert made(resource.module("own").Params, {"port": "80"}) == (80,)
+    assert build_params(resource.module("own").Params, {"port": "80"}) == (80,)
 
 
 def test_a_method_names_the_line_of_a_defect(cluster: Cluster, tmp_path: Path, capfd: Any) -> None:
-    assert method.main(["own", "stop", "port=80"], str(tmp_path / "control")) == method.AGAIN
+    assert method.main(["own", "stop", "port=80"], str(tmp_path / "control")) == method.RETRY
     assert f"KeyError: 'pid'; see {tmp_path}/own.py, line 6" in capfd.readouterr().err
 
 

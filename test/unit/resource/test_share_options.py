@@ -3,13 +3,15 @@
 import pytest
 
 from sundog.resource.parts.sharing import ShareOptions
-from sundog.words import encoded, pairs
+from sundog.words import encode_value, parse_args
 
 
 @pytest.mark.parametrize("text", ["rw=@[2001:db8::]/64:@10.0.0.0/24", "uidmap=100:joe:@10.0.0.1~*:-1:@10.0.0.2"])
 def test_clients_of_ipv6_and_several_mappings_are_taken(text: str) -> None:
     assert ShareOptions.objection(text) == ""
-    assert not set(encoded(text)) & set("[]~*") and pairs([f"options={encoded(text)}"]) == {"options": text}
+    assert not set(encode_value(text)) & set("[]~*") and parse_args([f"options={encode_value(text)}"]) == {
+        "options": text
+    }
 
 
 @pytest.mark.parametrize("text", ["rw=ann bob", "rw=ann;ro", ""])

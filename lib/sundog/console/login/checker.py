@@ -14,7 +14,7 @@ from contextlib import closing, suppress
 
 from sundog.console.login import pam
 from sundog.errors import SundogError
-from sundog.folders import make_folder
+from sundog.folders import make_directory
 from sundog.solaris.log import log
 from sundog.solaris.rbac import peer_uid
 
@@ -34,7 +34,7 @@ class Checker:
         self._busy = 0
         # Root owns the directory during the setup, so that the account cannot replace the socket with a link.
         directory = os.path.dirname(path)
-        make_folder(directory, 0o700)
+        make_directory(directory, 0o700)
         os.chown(directory, os.geteuid(), -1)
         os.chmod(directory, 0o700)
         with suppress(FileNotFoundError):

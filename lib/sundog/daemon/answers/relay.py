@@ -25,14 +25,14 @@ class Relay:
         """Serve one request of a node that has proved that it has the cluster key."""
         self._busy += 1
         try:
-            with contextlib.suppress(*peers.BROKEN):  # The requesting node reports a broken connection.
+            with contextlib.suppress(*peers.CONNECTION_ERRORS):  # The requesting node reports a broken connection.
                 await peers.write(connection, {"ok": True})
                 request = await asyncio.wait_for(peers.read(connection), _TRANSFER_S)
                 refusal = self._objection(request)
                 reply = (
                     SundogError(refusal).answer()
                     if refusal
-                    else await asyncio.wait_for(self._ask(request), peers.LONGEST_S)
+                    else await asyncio.wait_for(self._ask(request), peers.MAX_TIMEOUT_S)
                 )
                 await asyncio.wait_for(peers.write(connection, reply), _TRANSFER_S)
         finally:
@@ -48,7 +48,7 @@ class Relay:
         return ""
 
     async def _ask(self, request: Answer) -> Answer:
-        reader, writer = await asyncio.open_unix_connection(self._path, limit=peers.LARGEST)
+        reader, writer = await asyncio.open_unix_connection(self._path, limit=peers.MAX_BYTES)
         try:
             writer.write(json.dumps(request).encode() + b"\n")
             while True:

@@ -26,7 +26,7 @@ class Durations:
 
     def ends(self, group: str, fmri: str) -> None:
         """Record that a method has finished."""
-        kind, _, name = fmris.parts(fmri)
+        kind, _, name = fmris.split_fmri(fmri)
         if name and group in self._ended:
             now = self._clock()
             self._ended[group][f"{kind} {name}"] = self._begun.pop((group, name), self._last[group]), now

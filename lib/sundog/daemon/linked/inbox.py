@@ -20,7 +20,7 @@ from sundog.daemon.linked.wire import ACTS_WITHIN_S, DONE, FAILED, WAITING, Even
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.json_types import Answer
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 from sundog.solaris.run import Done, run
 from sundog.text import clean, shorten_message
 
@@ -28,7 +28,7 @@ BEGUN = "begun"
 
 
 class Inbox:
-    def __init__(self, daemon: Coordinator, peers: Peers, records: Records) -> None:
+    def __init__(self, daemon: Coordinator, peers: PeerClient, records: Records) -> None:
         self._daemon = daemon
         self._peers = peers
         self.records = records

@@ -10,11 +10,11 @@ from sundog.daemon.linked.inbox import Inbox
 from sundog.daemon.linked.listener import Listener
 from sundog.daemon.linked.outbox import Outbox, triggered
 from sundog.daemon.linked.records import Records
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 
 
 class ClusterLinks:
-    def __init__(self, daemon: Coordinator, peers: Peers, var: str) -> None:
+    def __init__(self, daemon: Coordinator, peers: PeerClient, var: str) -> None:
         self._daemon = daemon
         self._ledger = daemon.node.ledger
         self.outbox = Outbox(daemon, Records(os.path.join(var, "events-sent")))

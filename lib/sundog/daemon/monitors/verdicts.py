@@ -7,7 +7,7 @@ from sundog.core.ledger import upkeep
 from sundog.core.ledger.check_result import BAD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
 from sundog.monitor.parts.combined import combined
-from sundog.words import encoded, text_of
+from sundog.words import encode_value, format_param
 
 #: States that only the status shows, besides those of a CheckResult.
 OFF = "off"
@@ -27,7 +27,9 @@ def status_row(result: CheckResult, for_s: float) -> Plain:
 
 def spec(monitor: Monitor) -> Plain:
     """Return a monitor's definition as monitord receives it."""
-    params = {name: encoded(text_of(getattr(monitor.params, name))) for name in type(monitor.params).__annotations__}
+    params = {
+        name: encode_value(format_param(getattr(monitor.params, name))) for name in type(monitor.params).__annotations__
+    }
     return {
         "type": monitor.type,
         "params": {name: text for name, text in params.items() if text},

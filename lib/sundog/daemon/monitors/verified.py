@@ -15,7 +15,7 @@ from sundog.config.model import Cluster
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.monitord.questions import is_per_host, question_key, read_verified
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 
 #: The pause between attempts to save and to reach other nodes doubles from the first value up to the second.
 _FIRST_PAUSE_S = 0.5
@@ -26,7 +26,11 @@ class VerifiedQuestions:
     """The keys of the verified monitors. `begin` starts a task, and `changed` is called when a key is added."""
 
     def __init__(
-        self, path: str, peers: Peers, begin: Callable[[Coroutine[Any, Any, None]], object], changed: Callable[[], None]
+        self,
+        path: str,
+        peers: PeerClient,
+        begin: Callable[[Coroutine[Any, Any, None]], object],
+        changed: Callable[[], None],
     ) -> None:
         self._path = path
         self._peers = peers

@@ -40,7 +40,7 @@ from sundog.errors import SundogError
 from sundog.incident.facts import finding_fields
 from sundog.json_types import Plain
 from sundog.monitord.questions import question_key
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 from sundog.resource.parts.instances import properties
 
 NO_MONITOR = "health checks are not running on this node; run 'svcadm enable system/sundog/monitor'"
@@ -141,7 +141,7 @@ class Watched:
         self._own.recall(journal)
         self._own.configure(cluster.monitors)
 
-    def attach_verified(self, cluster: Cluster, path: str, peers: Peers) -> None:
+    def attach_verified(self, cluster: Cluster, path: str, peers: PeerClient) -> None:
         """Keep the record of which monitors have had a good result in this file, and share it with these nodes."""
         self.verified = VerifiedQuestions(path, peers, self._tasks.begin, self.retimed)
         self.verified.configure(cluster)

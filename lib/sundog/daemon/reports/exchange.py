@@ -15,7 +15,7 @@ from sundog.daemon.reports.board import REFRESH_S, Board
 from sundog.daemon.reports.defects import HEALTH, Defects
 from sundog.health import wire
 from sundog.health.problem import Problem
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 
 OPERATION = "health-exchange"
 #: The health is assessed at this interval, or less often if that would take more than `_CPU_SHARE` of the time.
@@ -39,7 +39,7 @@ class Exchange:
     """Sends and receives health reports. `changed` is called when the list of problems changes."""
 
     def __init__(
-        self, daemon: Coordinator, board: Board, peers: Peers, changed: Callable[[], None], defects: Defects
+        self, daemon: Coordinator, board: Board, peers: PeerClient, changed: Callable[[], None], defects: Defects
     ) -> None:
         self._daemon = daemon
         self._board = board

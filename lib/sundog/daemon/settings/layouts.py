@@ -8,7 +8,7 @@ import asyncio
 from typing import Any, Callable, Collection, Coroutine, Mapping, NamedTuple, Optional
 
 from sundog.daemon.settings.settle import LAID_OUT_WITHIN_S, Settlement
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 
 REPORT_EACH_S = 10.0
 _EXPIRES_S = 3.5 * REPORT_EACH_S
@@ -31,7 +31,7 @@ class LayoutReports:
     """
 
     def __init__(
-        self, settlement: Settlement, peers: Peers, run: str, begin: Callable[[Coroutine[Any, Any, None]], None]
+        self, settlement: Settlement, peers: PeerClient, run: str, begin: Callable[[Coroutine[Any, Any, None]], None]
     ) -> None:
         self._settlement = settlement
         self._peers = peers

@@ -14,7 +14,7 @@ DOTTED = "dotted-instances"
 def instance_separator(states: States, var: str) -> str:
     """Return the separator of the existing instances. If both forms exist, return that of the instances in use."""
     marker = os.path.join(var, DOTTED)
-    resources = [fmri for fmri in states if fmri.startswith(fmris.RESOURCES)]
+    resources = [fmri for fmri in states if fmri.startswith(fmris.RESOURCE_PREFIX)]
     if not resources:
         return fmris.DOT if os.path.exists(marker) else fmris.COMMA
     in_use = [fmri for fmri in resources if states[fmri].state != DISABLED or states[fmri].moving]

@@ -12,7 +12,7 @@ from typing import Any, Callable, Mapping, NamedTuple, Optional, TypeVar
 from sundog.core.ledger.ledger import Member
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 from sundog.secret.store import SecretStore, Update
 
 _LOOK_S = 0.5
@@ -39,7 +39,7 @@ class SecretReplicator:
         self,
         loop: asyncio.AbstractEventLoop,
         store: SecretStore,
-        peers: Peers,
+        peers: PeerClient,
         members: Callable[[], Mapping[str, Member]],
         tell: Callable[[str, str, str], None],
     ) -> None:

@@ -16,7 +16,7 @@ from sundog.daemon.groups.track import ACTIVE
 from sundog.daemon.strays.trust import LOCAL, ProbeTrust, names_floating_address, only_tests_a_file, probe_key
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 from sundog.resource.parts.activity import probe_command
 
 _AT_ONCE = 8
@@ -35,7 +35,7 @@ LINGERS = (
 
 
 class StandbyProbes:
-    def __init__(self, daemon: Coordinator, host: Surroundings, peers: Peers, path: str) -> None:
+    def __init__(self, daemon: Coordinator, host: Surroundings, peers: PeerClient, path: str) -> None:
         self._daemon = daemon
         self._host = host
         self._peers = peers

@@ -7,7 +7,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW, OFFLINE
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.strays.scanner import StrayScanner
-from sundog.peers import Peers
+from sundog.peers import PeerClient
 
 #: Including the leader's reply, this stays within the 30 s that a client waits.
 CHECK_S = 6.0
@@ -18,7 +18,7 @@ _NAMED = 3
 
 
 class StraySurvey:
-    def __init__(self, daemon: Coordinator, scanner: StrayScanner, peers: Peers) -> None:
+    def __init__(self, daemon: Coordinator, scanner: StrayScanner, peers: PeerClient) -> None:
         self._daemon = daemon
         self._scanner = scanner
         self._peers = peers

@@ -12,7 +12,7 @@ from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import mnttab, units, users
 from sundog.solaris.storage.pooldisks import is_below
-from sundog.words import decoded
+from sundog.words import decode_value
 
 OURS = "svc:/system/sundog/"
 SERVICES = OURS + "resource/service:*"
@@ -84,7 +84,7 @@ def volumes(host: Host, pool: str, everybody: bool = False) -> list[str]:
 def given(host: Host, key: str) -> set[str]:
     """Return the values that the cluster's resources have for a key of cluster.yaml. Raises CommandFailed."""
     try:
-        return {decoded(value) for value in smf.each(host.run, f"sundog/{key}", RESOURCES).values()}
+        return {decode_value(value) for value in smf.each(host.run, f"sundog/{key}", RESOURCES).values()}
     except CommandFailed as failed:
         if failed.done.timed_out or "Couldn't find property" not in failed.done.err:
             raise

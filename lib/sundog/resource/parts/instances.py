@@ -146,7 +146,7 @@ def service_batch(type_name: str) -> str:
     (lscf_service_import). An instance gets the change at its next refresh.
     """
     is_group = type_name == "group"
-    lines = [f"select {GROUPS.rstrip(':') if is_group else fmris.RESOURCES + type_name}"]
+    lines = [f"select {GROUPS.rstrip(':') if is_group else fmris.RESOURCE_PREFIX + type_name}"]
     lines += [f'setprop sundog/{key} = astring: ""' for key in _keys(type_name)]
     for method, timeout_s in zip(("start", "stop"), GROUP_METHODS_S if is_group else trait(type_name, "METHODS_S")):
         lines += [

@@ -17,7 +17,7 @@ from sundog.resource.parts import instances
 from sundog.solaris import smf, svccfg
 from sundog.solaris.run import CommandFailed, Run
 
-OURS = (f"{fmris.RESOURCES}*", f"{instances.GROUPS}*")
+OURS = (f"{fmris.RESOURCE_PREFIX}*", f"{instances.GROUPS}*")
 
 
 class LayoutFailed(SundogError):
@@ -141,7 +141,7 @@ def _obsolete(cluster: Cluster, existing: Iterable[str]) -> dict[str, set[str]]:
     wanted = {fmri for group in cluster.groups.values() for fmri in instances.of_group(group)}
     by_group: dict[str, set[str]] = {}
     for fmri in set(existing) - wanted:
-        by_group.setdefault(fmris.parts(fmri)[1] or fmri.rpartition(":")[2], set()).add(fmri)
+        by_group.setdefault(fmris.split_fmri(fmri)[1] or fmri.rpartition(":")[2], set()).add(fmri)
     return dict(sorted(by_group.items()))
 
 

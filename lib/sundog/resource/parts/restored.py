@@ -11,7 +11,7 @@ from typing import Iterable, Mapping, Sequence
 
 from sundog.config.install import sync_directory, write_whole
 from sundog.errors import ConfigProblem
-from sundog.folders import make_folder
+from sundog.folders import make_directory
 from sundog.kinds import Permit, Problem, accept
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
@@ -27,8 +27,8 @@ class PoolUnverified(ConfigProblem):
 def record(pools: Mapping[str, str]) -> None:
     """Mark pools, given as name -> GUID, as not yet served since the restore. Raises OSError."""
     if pools:
-        make_folder(os.path.dirname(FOLDER), 0o700)
-        make_folder(FOLDER, 0o700)
+        make_directory(os.path.dirname(FOLDER), 0o700)
+        make_directory(FOLDER, 0o700)
     for pool, guid in pools.items():
         write_whole(os.path.join(FOLDER, os.path.basename(pool)), guid.encode())
 

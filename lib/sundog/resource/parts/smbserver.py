@@ -13,7 +13,7 @@ from sundog.solaris.log import log
 from sundog.solaris.run import CommandFailed, Run
 from sundog.solaris.storage import shares
 from sundog.solaris.storage.pooldisks import is_below
-from sundog.words import decoded
+from sundog.words import decode_value
 
 SERVER = "svc:/network/smb/server:default"
 INSTANCES = "svc:/system/sundog/resource/smb-share:*"
@@ -80,7 +80,7 @@ def nested_with(run: Run, place: str) -> list[shares.Share]:
     """Return the cluster's active SMB shares above or below a directory, with their names. Raises CommandFailed."""
     paths, names, options = (smf.each(run, f"sundog/{key}", INSTANCES) for key in ("path", "name", "options"))
     cluster_shares = [
-        shares.Share(decoded(path), decoded(names.get(fmri, "")), "smb", decoded(options.get(fmri, "")))
+        shares.Share(decode_value(path), decode_value(names.get(fmri, "")), "smb", decode_value(options.get(fmri, "")))
         for fmri, path in paths.items()
     ]
     return [

@@ -14,7 +14,7 @@ import time
 from typing import Any, Callable, Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.folders import make_folder
+from sundog.folders import make_directory
 from sundog.solaris.net import ipadm
 from sundog.solaris.run import Run
 
@@ -210,7 +210,7 @@ def watched(
         return cached
     try:
         result = ask(interface, address)
-        make_folder(ASKED, 0o700)
+        make_directory(ASKED, 0o700)
         with open(path, "w", encoding="ascii") as file:
             file.write(result)
     except (OSError, SundogError):

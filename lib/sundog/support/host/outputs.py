@@ -68,7 +68,7 @@ def groups(host: Host) -> str:
 
 def instance_names(host: Host) -> str:
     """svcs -R checks an FMRI by the rule for new instances (scf_parse_svc_fmri), and the instance need not exist."""
-    fmri = fmris.of_resource("floating-ip", "my_web-1", "ip_v4-1", fmris.COMMA)
+    fmri = fmris.resource_fmri("floating-ip", "my_web-1", "ip_v4-1", fmris.COMMA)
     result = host.run([smf.SVCS, "-H", "-R", fmri], timeout_s=LOOK_S)
     if result.timed_out:
         raise CommandFailed(result)

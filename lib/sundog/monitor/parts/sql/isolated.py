@@ -16,7 +16,7 @@ from sundog.monitor.parts.sql.levels import Cause, Database, Refused, Rows, limi
 from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.verdicts import NotServed, NotTold
 from sundog.solaris.run import ENVIRONMENT, spawn
-from sundog.words import text_of
+from sundog.words import format_param
 
 LAUNCH = os.path.join(os.path.dirname(version.__file__), "launch.py")
 WORKER = (sys.executable, "-I", LAUNCH, "-m", "sundog.monitor.parts.sql.worker")
@@ -60,7 +60,7 @@ class Isolated(Database):
                 ours.close()
                 raise NotTold(f"the driver's process cannot be started: {error.strerror}") from None
         self._line = ours
-        params = {name: text_of(value) for name, value in self.params._asdict().items() if value is not None}
+        params = {name: format_param(value) for name, value in self.params._asdict().items() if value is not None}
         self._ask(call, "the driver", {"type": self.TYPE, "params": params, "zone": call.zone, "zlogin": inside.ZLOGIN})
 
     def _ask(self, call: Call, subject: str, request: dict[str, Any], heard: bool = True) -> Any:

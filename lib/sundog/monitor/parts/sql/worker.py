@@ -22,7 +22,7 @@ from sundog.monitor.parts.sql.relay import relay
 from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.verdicts import NotServed, NotTold
 from sundog.text import shorten
-from sundog.words import made
+from sundog.words import build_params
 
 LOGOUT_S = 0.3
 #: A driver may allocate any length that a server of another protocol appears to announce.
@@ -63,7 +63,7 @@ class Worker:
         if "password" in request:
             return self._login(request["password"], request["within_s"])
         kind = MONITORS.module(request["type"])
-        self._params = made(kind.Params, request["params"])
+        self._params = build_params(kind.Params, request["params"])
         self._zone = request["zone"]
         inside.ZLOGIN = request["zlogin"]
         self._driver = kind.Driver(self._params)
