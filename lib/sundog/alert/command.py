@@ -8,7 +8,7 @@ from sundog.config.fields import Command
 
 TITLE = "command"
 EXAMPLE = "{type: command, run: /opt/site/bin/page-somebody}"
-_WITHIN_S = 60.0
+_TIMEOUT_S = 60.0
 
 
 class Params(NamedTuple):
@@ -38,5 +38,5 @@ def send(params: Params, message: Message) -> None:
         params.run,
     ]
     commands.run_to_success(
-        Command.told(params.run), argv, json.dumps(message.as_json()), _WITHIN_S, commands.possible_secrets(params.run)
+        Command.told(params.run), argv, json.dumps(message.as_json()), _TIMEOUT_S, commands.possible_secrets(params.run)
     )

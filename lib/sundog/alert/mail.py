@@ -11,7 +11,7 @@ from sundog.errors import SundogError
 from sundog.monitor.parts.words import Host, Port, Secret
 
 if TYPE_CHECKING:
-    from sundog.alert.parts.smtp import Client
+    from sundog.alert.parts.smtp import SmtpClient
 
 TITLE = "mail"
 EXAMPLE = (
@@ -187,9 +187,9 @@ def _port(params: Params) -> int:
     return 587 if params.user else 25
 
 
-def _connect(params: Params, confirmation_s: float) -> "Client":
+def _connect(params: Params, confirmation_s: float) -> "SmtpClient":
     """Return a connection after the greeting, with TLS started if it is configured or offered."""
-    from sundog.alert.parts.smtp import Client
+    from sundog.alert.parts.smtp import SmtpClient
 
     port = _port(params)
     if params.tls:
@@ -198,7 +198,7 @@ def _connect(params: Params, confirmation_s: float) -> "Client":
         tls_mode = "direct"
     else:
         tls_mode = "starttls" if params.user else ""
-    server = Client(
+    server = SmtpClient(
         str(params.server), port, confirmation_s, context(params.certificate) if tls_mode == "direct" else None
     )
     try:

@@ -83,12 +83,12 @@ def pattern(params: Params, message: Message) -> tuple[int, ...]:
 
 def send(params: Params, message: Message) -> None:
     try:
-        (_by_http if params.protocol == "http" else _by_pns)(params, pattern(params, message))
+        (_send_by_http if params.protocol == "http" else _send_by_pns)(params, pattern(params, message))
     except OSError as error:
         raise SundogError(f"the light at {params.server} cannot be set: {error.strerror or error}") from None
 
 
-def _by_pns(params: Params, wanted: tuple[int, ...]) -> None:
+def _send_by_pns(params: Params, wanted: tuple[int, ...]) -> None:
     import socket
 
     with socket.create_connection((params.server, int(params.port or 10000)), ANSWER_S) as connection:
@@ -102,7 +102,7 @@ def _by_pns(params: Params, wanted: tuple[int, ...]) -> None:
         )
 
 
-def _by_http(params: Params, wanted: tuple[int, ...]) -> None:
+def _send_by_http(params: Params, wanted: tuple[int, ...]) -> None:
     from sundog.alert.parts import http, quoting
 
     host = f"[{params.server}]" if ":" in params.server else params.server

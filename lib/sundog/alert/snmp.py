@@ -17,12 +17,12 @@ NEEDS = ("pysnmp",)
 NEWER_KEYS = ("engine",)
 #: The boot counter of this node's own engine.
 BOOTS_FILE = "/var/sundog/snmp-boots"
-_TIMES = 4
+_ATTEMPTS = 4
 _ANSWER_S = 5.0
 _HASHES = {"sha": "HMAC96_SHA", "sha256": "HMAC192_SHA256", "sha512": "HMAC384_SHA512"}
 #: 2020-01-01. The clock of the cluster's engine began then, so it is about the same on all nodes.
 _ENGINE_BEGAN = 1577836800
-_MOST_BOOTS = (1 << 31) - 2
+_MAX_BOOTS = (1 << 31) - 2
 _SHORTEST_PASSWORD = 8
 #: RFC 3411: an engine ID has an enterprise number, a format (4: text, 5: octets), and at most 27 bytes.
 _TEXT_ID = b"\x80\x00\x00\x00\x04"
@@ -143,11 +143,11 @@ def _next_boot() -> Iterator[int]:
             stack.callback(os.close, descriptor)
             fcntl.flock(descriptor, fcntl.LOCK_EX)
             stored = os.read(descriptor, 10)
-            if stored.isdigit() and int(stored) < _MOST_BOOTS:
+            if stored.isdigit() and int(stored) < _MAX_BOOTS:
                 boots = max(boots, int(stored) + 1)
             os.pwrite(descriptor, b"%010d\n" % boots, 0)
             os.fsync(descriptor)
-        yield min(boots, _MOST_BOOTS)
+        yield min(boots, _MAX_BOOTS)
 
 
 def send(params: Params, message: Message) -> None:
@@ -185,8 +185,8 @@ async def _notify(params: Params, address: str, message: Message, boots: int) ->
     credentials = _credentials(snmp, params)
     engine = _engine(snmp, _own_engine_id(params, message.cluster), boots)
     transport = snmp.Udp6TransportTarget if ":" in address else snmp.UdpTransportTarget
-    target = await transport.create((address, int(params.port)), timeout=_ANSWER_S, retries=_TIMES - 1)
-    bindings = mibs.sundog(message) if params.mib == "sundog" else mibs.syslog(message, time.time())
+    target = await transport.create((address, int(params.port)), timeout=_ANSWER_S, retries=_ATTEMPTS - 1)
+    bindings = mibs.sundog_bindings(message) if params.mib == "sundog" else mibs.syslog_bindings(message, time.time())
     try:
         error, status, _, _ = await snmp.send_notification(
             engine, credentials, target, snmp.ContextData(), str(params.kind), *bindings, lookupMib=False

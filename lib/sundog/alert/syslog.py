@@ -19,7 +19,7 @@ from sundog.config.fields import Word
 from sundog.text import clean, printable
 
 #: The maximum number of buffered lines.
-MOST = 1000
+MAX_BUFFERED_LINES = 1000
 PRIORITIES = {
     "info": syslog.LOG_INFO,
     "notice": syslog.LOG_NOTICE,
@@ -52,14 +52,14 @@ def send(params: Params, message: Message) -> None:
 class Syslog:
     """Forwards journal entries to syslog. `send` takes a priority and a text, and may block."""
 
-    def __init__(self, send: Callable[[int, str], None] = syslog.syslog, most: int = MOST) -> None:
+    def __init__(self, send: Callable[[int, str], None] = syslog.syslog, most: int = MAX_BUFFERED_LINES) -> None:
         self._send = send
         self._most = most
         self._waiting: deque[Line] = deque()
         self._lost = 0
         self._more = threading.Condition()
         syslog.openlog("sundog", 0, syslog.LOG_DAEMON)
-        self._begin()
+        self._start_thread()
 
     def take(self, entry: Mapping[str, Union[str, float]]) -> None:
         """Queue an entry, and return at once."""
@@ -73,9 +73,9 @@ class Syslog:
                 self._lost += 1
             self._more.notify()
         if not self._thread.is_alive():
-            self._begin()
+            self._start_thread()
 
-    def _begin(self) -> None:
+    def _start_thread(self) -> None:
         self._thread = threading.Thread(target=self._run, daemon=True, name="syslog")
         # The process table may be full. The lines then wait, and the next entry retries.
         with contextlib.suppress(RuntimeError):

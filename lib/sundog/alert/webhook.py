@@ -89,8 +89,8 @@ def send(params: Params, message: Message) -> None:
     message = outgoing.sanitized(message)
     for body in _bodies(params, message):
         date = _post(params, body).date
-        if params.format == "alertmanager" and date and alertmanager.ends_early(message, date - time.time()):
-            _post(params, alertmanager.alerts(message, [], date))
+        if params.format == "alertmanager" and date and alertmanager.would_expire_early(message, date - time.time()):
+            _post(params, alertmanager.build_alerts(message, [], date))
 
 
 def _post(params: Params, body: Any) -> "Response":
@@ -119,14 +119,14 @@ def _alertmanager_bodies(params: Params, message: Message) -> list[Any]:
 
     # A problem has the same key each time, so even its first message may find an earlier alert that still fires.
     if not message.number and not message.problem:
-        return [alertmanager.alerts(message, [], time.time())]
+        return [alertmanager.build_alerts(message, [], time.time())]
     listing = _request(params, "GET", alertmanager.query_url(params.url, message))
     if listing.retry_after_s is not None and not listing.ok:
         raise _failure(params, listing)
     firing = alertmanager.firing_severities(listing.body) if listing.ok else None
     # Alertmanager ignores an end that is still ahead on its own clock, if it has a later one.
     now = min(time.time(), listing.date or time.time())
-    return [alertmanager.alerts(message, firing, now)]
+    return [alertmanager.build_alerts(message, firing, now)]
 
 
 def _token(params: Params) -> str:

@@ -15,7 +15,7 @@ from typing import Any, Optional
 from urllib.parse import urlencode, urlsplit
 
 from sundog.alert import Message
-from sundog.alert.parts.outgoing import fit, json_size
+from sundog.alert.parts.outgoing import json_size, truncate_to_fit
 
 PATH = "/api/v2/alerts"
 #: An alert whose end is never sent expires after this time.
@@ -57,7 +57,7 @@ def firing_severities(listing: bytes) -> Optional[list[str]]:
     return [severity for severity in _SEVERITIES if severity in found] if isinstance(alerts, list) else None
 
 
-def alerts(message: Message, firing: Optional[list[str]], now: float) -> list[dict[str, Any]]:
+def build_alerts(message: Message, firing: Optional[list[str]], now: float) -> list[dict[str, Any]]:
     """Return the alerts to post. `firing`: as `firing_severities` returns it. `now`: on Alertmanager's clock."""
     severity = message.level if message.level in _SEVERITIES else "info"
     if message.is_ping:
@@ -69,7 +69,7 @@ def alerts(message: Message, firing: Optional[list[str]], now: float) -> list[di
     return [current, *(_alert(message, one, now, now) for one in outdated if one != severity)]
 
 
-def ends_early(message: Message, behind_s: float) -> bool:
+def would_expire_early(message: Message, behind_s: float) -> bool:
     """Return whether a short-lived alert must be sent again, because this node's clock is `behind_s` behind
     Alertmanager's.
     """
@@ -92,9 +92,9 @@ def _alert(message: Message, severity: str, now: float, ends_at: float) -> dict[
     if message.problem:
         labels["code"] = message.problem["code"]
     annotations = {
-        "summary": fit(message.subject, _SUMMARY_BYTES, size=json_size),
-        "description": fit(message.text, _DESCRIPTION_BYTES, size=json_size),
-        "groups": fit(" ".join(message.groups), _SUMMARY_BYTES),
+        "summary": truncate_to_fit(message.subject, _SUMMARY_BYTES, size=json_size),
+        "description": truncate_to_fit(message.text, _DESCRIPTION_BYTES, size=json_size),
+        "groups": truncate_to_fit(" ".join(message.groups), _SUMMARY_BYTES),
         "nodes": " ".join(message.nodes),
     }
     return {

@@ -5,7 +5,7 @@ import re
 from typing import Any
 
 from sundog.alert import Message
-from sundog.alert.parts.outgoing import fit, json_size
+from sundog.alert.parts.outgoing import json_size, truncate_to_fit
 
 _ZERO_WIDTH_SPACE = "\u200b"
 #: Block Kit's limits, in characters.
@@ -22,14 +22,14 @@ def slack(message: Message) -> dict[str, Any]:
     """Build the body for a Slack incoming webhook. Notifications show `text`, and the channel shows the blocks."""
 
     def plain_text(text: str, limit: int) -> dict[str, Any]:
-        return {"type": "plain_text", "text": fit(text, limit, _escape_for_slack), "emoji": False}
+        return {"type": "plain_text", "text": truncate_to_fit(text, limit, _escape_for_slack), "emoji": False}
 
     header = plain_text(message.subject, _SLACK_HEADER)
     text = message.text.strip()
     if not text or header["text"] != _escape_for_slack(message.subject):
         text = f"{message.headline}\n\n{text}".strip()
     return {
-        "text": fit(message.subject, _SLACK_SECTION, _escape_for_slack),
+        "text": truncate_to_fit(message.subject, _SLACK_SECTION, _escape_for_slack),
         "mrkdwn": False,
         "blocks": [{"type": "header", "text": header}, {"type": "section", "text": plain_text(text, _SLACK_SECTION)}],
     }
@@ -41,9 +41,9 @@ def teams(message: Message) -> dict[str, Any]:
     def paragraph(text: str, spacing: str, **style: str) -> dict[str, Any]:
         return {"type": "RichTextBlock", "spacing": spacing, "inlines": [{"type": "TextRun", "text": text, **style}]}
 
-    subject = fit(message.subject, _SUBJECT_BYTES, _escape_for_teams, json_size)
+    subject = truncate_to_fit(message.subject, _SUBJECT_BYTES, _escape_for_teams, json_size)
     body = [paragraph(subject, "none", weight="bolder", color=_TEAMS_COLOURS.get(message.level, "default"))]
-    lines = fit(message.text, _TEXT_BYTES, _escape_for_teams, json_size).split("\n")
+    lines = truncate_to_fit(message.text, _TEXT_BYTES, _escape_for_teams, json_size).split("\n")
     if len(lines) > _TEAMS_LINES:
         lines = [*lines[:_TEAMS_LINES], "..."]
     for previous, line in zip(["", *lines], lines):
@@ -64,8 +64,8 @@ def teams(message: Message) -> dict[str, Any]:
 
 def google_chat(message: Message) -> dict[str, Any]:
     """Build a Google Chat text message. Its markup has no escapes, so the subject and text are sent as code."""
-    subject = fit(message.subject, _SUBJECT_BYTES, _escape_for_google_chat, json_size)
-    text = fit(message.text.strip(), _TEXT_BYTES, _escape_for_google_chat, json_size)
+    subject = truncate_to_fit(message.subject, _SUBJECT_BYTES, _escape_for_google_chat, json_size)
+    text = truncate_to_fit(message.text.strip(), _TEXT_BYTES, _escape_for_google_chat, json_size)
     thread = hashlib.sha256(f"{message.cluster}/{message.incident}".encode()).hexdigest()[:32]
     return {"text": f"`{subject}`\n```\n{text}\n```", "thread": {"threadKey": thread}}
 

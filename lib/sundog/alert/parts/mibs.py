@@ -31,7 +31,7 @@ _KINDS = {
 Bindings = list[tuple[str, Any]]
 
 
-def sundog(message: Message) -> Bindings:
+def sundog_bindings(message: Message) -> Bindings:
     values = (
         _text(message.cluster),
         _text(message.incident),
@@ -43,21 +43,21 @@ def sundog(message: Message) -> Bindings:
         _text(message.facts.get("cause", "")),
     )
     return [
-        *_head(f"{_SUNDOG}.0.{_KINDS[_worst(message)]}"),
+        *_head(f"{_SUNDOG}.0.{_KINDS[_worst_kind(message)]}"),
         *((f"{_SUNDOG}.1.{number}.0", one) for number, one in enumerate(values, 1)),
     ]
 
 
-def syslog(message: Message, now: float) -> Bindings:
+def syslog_bindings(message: Message, now: float) -> Bindings:
     columns = (
         Integer32(_DAEMON),
         Integer32(_SEVERITIES[message.severity]),
         Unsigned32(1),
-        _instant(now),
+        _syslog_timestamp(now),
         _text(os.uname().nodename),
         _text("sundog"),
         _text(message.incident),
-        _text(_worst(message)),
+        _text(_worst_kind(message)),
         Unsigned32(0),
         _text(f"{message.cluster}: {message.headline}", 1000),
     )
@@ -68,7 +68,7 @@ def _head(name: str) -> Bindings:
     return [(_UP_TIME, TimeTicks(int(time.monotonic() * 100) % (1 << 32))), (_NAME, ObjectIdentifier(name))]
 
 
-def _worst(message: Message) -> str:
+def _worst_kind(message: Message) -> str:
     return next((one for one in _KINDS if one in message.kinds), "test")
 
 
@@ -76,7 +76,7 @@ def _text(text: str, most: int = 255) -> Any:
     return OctetString(text.encode(errors="replace")[:most].decode(errors="ignore").encode())
 
 
-def _instant(now: float) -> Any:
+def _syslog_timestamp(now: float) -> Any:
     """Encode a SyslogTimeStamp in UTC: year, month, day, time and microseconds."""
     at = time.gmtime(now)
     return OctetString(

@@ -26,7 +26,7 @@ def _printable_values(value: Any) -> Any:
     return value
 
 
-def fit(text: str, limit: int, escape: Callable[[str], str] = str, size: Callable[[str], int] = len) -> str:
+def truncate_to_fit(text: str, limit: int, escape: Callable[[str], str] = str, size: Callable[[str], int] = len) -> str:
     """Return as much of `text` as has a `size` of at most `limit` after `escape`. No escape is cut in two."""
     length = limit
     while True:

@@ -4,7 +4,7 @@ import hashlib
 from typing import Any
 
 from sundog.alert import Message
-from sundog.alert.parts.outgoing import fit
+from sundog.alert.parts.outgoing import truncate_to_fit
 
 _DEDUP_KEY_CHARACTERS = 255
 _SUMMARY_CHARACTERS = 1024
@@ -36,10 +36,10 @@ def _payload(message: Message) -> dict[str, Any]:
         "incident": message.incident,
         "groups": message.groups,
         "nodes": message.nodes,
-        "text": fit(message.text, _TEXT_CHARACTERS),
+        "text": truncate_to_fit(message.text, _TEXT_CHARACTERS),
     }
     return {
-        "summary": fit(message.subject, _SUMMARY_CHARACTERS),
+        "summary": truncate_to_fit(message.subject, _SUMMARY_CHARACTERS),
         "source": message.cluster,
         "severity": _SEVERITIES.get(message.level, "info"),
         "class": message.problem["code"] if message.problem else "incident",

@@ -15,7 +15,7 @@ class Unconfirmed(AnswerCutOff):
     """The server received the whole mail, but did not confirm that it will deliver it."""
 
 
-class Client(smtplib.SMTP):
+class SmtpClient(smtplib.SMTP):
     """Connects, and reads the greeting. With `context` it speaks TLS from the start.
 
     A server has ANSWER_S for each reply, and `confirmation_s` for the one after the end of the mail.
