@@ -3,27 +3,27 @@
 from typing import Any, Optional
 
 from sundog.alert import Message
-from sundog.alertd.outlet import Outlet, pause_after, say
+from sundog.alertd.outlet import SenderThread, log_line, retry_delay
 from sundog.config.model import Alert
 
 #: A signal tower is refreshed at this interval, because it may have lost power or been cleared by hand.
-LIGHT_EACH_S = 30.0
+LIGHT_REFRESH_S = 30.0
 
 
-class Beacon:
-    def __init__(self, config: Alert, outlet: Outlet) -> None:
+class PeriodicAlert:
+    def __init__(self, config: Alert, outlet: SenderThread) -> None:
         self.alert = config
         self.outlet = outlet
         self._message: Optional[Message] = None
-        self._is_blind = False
-        self._shown = ""  # the severity at the last turn
+        self._is_state_unknown = False
+        self._last_severity = ""  # the severity at the last turn
         self._next_at = self._retry_at = float("-inf")
         self._failures = 0
         self._error = ""
 
     @property
     def _every_s(self) -> float:
-        return self.alert.ping_s or LIGHT_EACH_S
+        return self.alert.ping_s or LIGHT_REFRESH_S
 
     def reconfigure(self, config: Alert) -> None:
         if config != self.alert:
@@ -39,28 +39,28 @@ class Beacon:
         does so once, so that any node that knows the state can override it.
         """
         self._message = message
-        self._is_blind = is_blind
+        self._is_state_unknown = is_blind
         for outcome in self.outlet.take_outcomes():
             if outcome.error and outcome.error != self._error:
-                say(f"{self.alert.name}: {outcome.error}")
+                log_line(f"{self.alert.name}: {outcome.error}")
             self._error = outcome.error
             self._failures = self._failures + 1 if outcome.error else 0
             if outcome.error:
                 self._retry_at = self._next_at = now + (
-                    outcome.pause_s or min(pause_after(self._failures), self._every_s)
+                    outcome.pause_s or min(retry_delay(self._failures), self._every_s)
                 )
 
     def is_due(self, now: float) -> bool:
         if self._message is None or self.outlet.is_busy or now < self._retry_at:
             return False
-        if self._is_blind:
-            return self._shown in ("", "notice") or bool(self._error)
-        return now >= self._next_at or self._message.severity != self._shown
+        if self._is_state_unknown:
+            return self._last_severity in ("", "notice") or bool(self._error)
+        return now >= self._next_at or self._message.severity != self._last_severity
 
     def take_turn(self, is_mine: bool, now: float) -> None:
         """Send the message if it is this node's turn; otherwise leave it to a node ahead."""
         assert self._message is not None
-        self._shown, self._next_at = self._message.severity, now + self._every_s
+        self._last_severity, self._next_at = self._message.severity, now + self._every_s
         if is_mine:
             self.outlet.start(self.alert, [self._message])
         else:
@@ -75,5 +75,5 @@ class Beacon:
             "oldest_s": 0.0,
             "failing": bool(error),
             "error": error,
-            "able": self._message is not None and not self._is_blind and not error,
+            "able": self._message is not None and not self._is_state_unknown and not error,
         }

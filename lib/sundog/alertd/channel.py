@@ -7,15 +7,15 @@ from sundog import alert
 from sundog.alert import Message
 from sundog.alertd import receipts
 from sundog.alertd.deliveries import Deliveries
-from sundog.alertd.duty import Duty
-from sundog.alertd.messages import Due, is_for
-from sundog.alertd.outlet import LONGEST_PAUSE_S, PAUSES_S, Outcome, Outlet, pause_after, say
-from sundog.alertd.queue import MOST, Item, Queue
-from sundog.alertd.repeats import Repeats, can_repeat, subjects
+from sundog.alertd.duty import SenderElection
+from sundog.alertd.messages import DueMessage, is_wanted_by
+from sundog.alertd.outlet import LONGEST_PAUSE_S, PAUSES_S, SenderThread, SendResult, log_line, retry_delay
+from sundog.alertd.queue import MAX_MESSAGES, AlertQueue, QueuedMessage
+from sundog.alertd.repeats import RepeatLimiter, can_repeat, subjects
 from sundog.config.model import Alert
 
 #: An incident's message that is undelivered for this long is dropped, unless it closes an alert.
-OLDEST_S = 3 * 86400.0
+MAX_AGE_S = 3 * 86400.0
 #: The retry delays for a message that the receiver refuses. After the last, it is dropped if others are accepted.
 REFUSED_PAUSES_S = (*PAUSES_S, 300.0, 900.0, 900.0, 900.0)
 #: When the oldest message has failed this often, the newest is tried as well, because the fault may be in the message.
@@ -30,26 +30,32 @@ class _Progress:
     free_since: Optional[float] = None  # None while the rate limit holds the item
     failures: int = 0
     retry_at: float = 0.0
-    others_were_taken: bool = False
+    others_were_accepted: bool = False
 
 
-class Channel:
+class AlertChannel:
     def __init__(
-        self, config: Alert, queue: Queue, deliveries: Deliveries, repeats: Repeats, outlet: Outlet, now: float
+        self,
+        config: Alert,
+        queue: AlertQueue,
+        deliveries: Deliveries,
+        repeats: RepeatLimiter,
+        outlet: SenderThread,
+        now: float,
     ) -> None:
         self.alert = config
         self.outlet = outlet
         self.repeats = repeats
         self._queue = queue
         self._deliveries = deliveries
-        self._progress: dict[Item, _Progress] = {}
-        self._sending: dict[str, Item] = {}
+        self._progress: dict[QueuedMessage, _Progress] = {}
+        self._sending: dict[str, QueuedMessage] = {}
         self._failures = 0
         self._retry_at = 0.0
         self._paused_until = min(max([0.0, *(item.paused_until for item in self.items())]), now + LONGEST_PAUSE_S)
         self.has_claim = False
 
-    def items(self) -> list[Item]:
+    def items(self) -> list[QueuedMessage]:
         return self._queue.items(self.alert.name)
 
     def reconfigure(self, config: Alert) -> None:
@@ -61,16 +67,19 @@ class Channel:
             self._paused_until = 0.0
             self._progress.clear()
 
-    def offer(self, due: Due, now: float, wall: float) -> bool:
+    def offer(self, due: DueMessage, now: float, wall: float) -> bool:
         """Queue the message if this alert should get it, and return whether it was queued."""
         name = self.alert.name
         message = due.message
-        wanted = is_for(self.alert, message) and (due.only is None or name in due.only)
+        wanted = is_wanted_by(self.alert, message) and (due.only is None or name in due.only)
         if not wanted and not self._must_follow_up(message.key):
             return False
         evicted = self._queue.put(name, message, now, wall, due.state, self._deliveries.serial(name, message.key))
         if evicted is not None:
-            say(f"{name}: the queue is full ({MOST} messages), so this message is dropped: {evicted.message.subject}")
+            log_line(
+                f"{name}: the queue is full ({MAX_MESSAGES} messages), so this message is dropped: "
+                f"{evicted.message.subject}"
+            )
         return True
 
     def _must_follow_up(self, key: str) -> bool:
@@ -89,55 +98,55 @@ class Channel:
         for outcome in self.outlet.take_outcomes():
             item = self._sending[outcome.message.key]
             if outcome.error:
-                self._failed(item, outcome, now)
+                self._on_failed(item, outcome, now)
             else:
-                self._delivered(item, outcome.message, now)
-        self._review(now)
+                self._on_delivered(item, outcome.message, now)
+        self._apply_limits(now)
 
-    def _delivered(self, item: Item, message: Message, now: float) -> None:
+    def _on_delivered(self, item: QueuedMessage, message: Message, now: float) -> None:
         self._failures = 0
         self._retry_at = 0.0
         self._deliveries.add(self.alert.name, message, item.state)
-        self.repeats.delivered(item.message, now)
+        self.repeats.record_delivered(item.message, now)
         self._queue.drop(item)
         for progress in self._progress.values():
-            progress.others_were_taken = progress.failures > 0
+            progress.others_were_accepted = progress.failures > 0
 
-    def _failed(self, item: Item, outcome: Outcome, now: float) -> None:
+    def _on_failed(self, item: QueuedMessage, outcome: SendResult, now: float) -> None:
         progress = self._progress.setdefault(item, _Progress(now))
         progress.failures += 1
         if outcome.pause_s:
             self._paused_until = item.paused_until = now + outcome.pause_s
-        elif outcome.is_refused or progress.others_were_taken:
-            progress.retry_at = now + pause_after(progress.failures, REFUSED_PAUSES_S)
+        elif outcome.is_refused or progress.others_were_accepted:
+            progress.retry_at = now + retry_delay(progress.failures, REFUSED_PAUSES_S)
         else:
             self._failures += 1
-            self._retry_at = now + pause_after(self._failures)
+            self._retry_at = now + retry_delay(self._failures)
         if outcome.error != item.error:
-            say(f"{self.alert.name}: {outcome.error}")
+            log_line(f"{self.alert.name}: {outcome.error}")
         if outcome.error != item.error or outcome.pause_s:
             item.error = outcome.error
-            self._queue.changed(item)
-        if outcome.is_refused and progress.others_were_taken and progress.failures > len(REFUSED_PAUSES_S):
-            say(f"{self.alert.name}: dropped after repeated refusals: {item.message.subject}")
+            self._queue.mark_changed(item)
+        if outcome.is_refused and progress.others_were_accepted and progress.failures > len(REFUSED_PAUSES_S):
+            log_line(f"{self.alert.name}: dropped after repeated refusals: {item.message.subject}")
             self._queue.drop(item)
 
-    def _review(self, now: float) -> None:
+    def _apply_limits(self, now: float) -> None:
         """Apply the rate limit and the age limit.
 
         The newest item is handled first, because it replaces a held message.
         """
         later: set[str] = set()
-        kept: dict[Item, _Progress] = {}
+        kept: dict[QueuedMessage, _Progress] = {}
         for item in reversed(self.items()):
             message = item.message
             progress = self._progress.get(item, _Progress())
-            is_held = self.repeats.holds(message, now) and self._deliveries.last(item.alert, message.key) is None
+            is_held = self.repeats.is_held(message, now) and self._deliveries.last(item.alert, message.key) is None
             if is_held and not later.isdisjoint(subjects(message)):
-                self.repeats.dropped(message)
+                self.repeats.record_dropped(message)
                 self._queue.drop(item)
-            elif now - item.at > OLDEST_S and not item.closes and not message.problem:
-                say(f"{item.alert}: not delivered within three days, and dropped: {message.subject}")
+            elif now - item.at > MAX_AGE_S and not item.closes and not message.problem:
+                log_line(f"{item.alert}: not delivered within three days, and dropped: {message.subject}")
                 self._queue.drop(item)
             else:
                 if is_held:
@@ -153,12 +162,17 @@ class Channel:
 
     # ---- deliveries by other nodes
 
-    def settle(
-        self, states: Mapping[str, str], late: Collection[str], peer_receipts: Collection[receipts.Told], now: float
+    def drop_delivered(
+        self,
+        states: Mapping[str, str],
+        late: Collection[str],
+        peer_receipts: Collection[receipts.ReceiptTable],
+        now: float,
     ) -> None:
         """Drop the messages that the receiver already has.
 
-        `states` and `late` are the attributes of `Notes`, and the third argument has the receipts of other nodes.
+        `states` and `late` are the attributes of `IncidentTracker`, and the third argument has the receipts of other
+        nodes.
         """
         for item in self.items():
             key = item.message.key
@@ -167,11 +181,11 @@ class Channel:
             if earlier & {item.state, present} or (earlier and key in late and not item.closes):
                 self._deliveries.add(item.alert, item.message, item.state)
             if self._is_delivered(item, present, key in late):
-                self.repeats.delivered(item.message, now)
+                self.repeats.record_delivered(item.message, now)
                 self._queue.drop(item)
-        self._review(now)
+        self._apply_limits(now)
 
-    def _is_delivered(self, item: Item, present: str, is_late: bool) -> bool:
+    def _is_delivered(self, item: QueuedMessage, present: str, is_late: bool) -> bool:
         last = self._deliveries.last(item.alert, item.message.key)
         if last is None:
             return False
@@ -196,26 +210,28 @@ class Channel:
         """Return whether there is a message that the rate limit does not hold."""
         return any(progress.free_since is not None for progress in self._progress.values())
 
-    def claim(self, duty: Duty, now: float) -> None:
+    def claim(self, duty: SenderElection, now: float) -> None:
         """Claim the alert if a message is ready. If two nodes claim at once, the first by name keeps its claim."""
-        rivals = duty.rivals(self.alert.name, now)
+        rivals = duty.competing_nodes(self.alert.name, now)
         may_claim = not rivals or (self.has_claim and duty.me < min(rivals))
-        self.has_claim = may_claim and bool(self._ready(duty, now))
+        self.has_claim = may_claim and bool(self._ready_items(duty, now))
 
-    def send(self, duty: Duty, now: float) -> None:
+    def send(self, duty: SenderElection, now: float) -> None:
         """Send the ready messages. Call this after the claim was reported and all other nodes were queried."""
-        ready = self._ready(duty, now)
-        if not self.has_claim or not ready or duty.rivals(self.alert.name, now):
+        ready = self._ready_items(duty, now)
+        if not self.has_claim or not ready or duty.competing_nodes(self.alert.name, now):
             return
         batch = _first_batch(ready)
         is_suspect = len(ready) > 1 and self._progress[ready[0]].failures >= _SUSPECT_AFTER
         self._sending = {item.message.key: item for item in (*batch, ready[-1])}
         self.has_claim = False
         self.outlet.start(
-            self.alert, [self._worded(item) for item in batch], self._worded(ready[-1]) if is_suspect else None
+            self.alert,
+            [self._final_message(item) for item in batch],
+            self._final_message(ready[-1]) if is_suspect else None,
         )
 
-    def _ready(self, duty: Duty, now: float) -> list[Item]:
+    def _ready_items(self, duty: SenderElection, now: float) -> list[QueuedMessage]:
         if self.outlet.is_busy or not duty.is_settled(now) or now < max(self._retry_at, self._paused_until):
             return []
         waits_s = {is_problem: duty.wait_s(self.alert.name, is_problem) for is_problem in (False, True)}
@@ -227,9 +243,9 @@ class Channel:
             and now >= progress.free_since + waits_s[bool(item.message.problem)]
         ]
 
-    def _worded(self, item: Item) -> Message:
+    def _final_message(self, item: QueuedMessage) -> Message:
         message = item.message
-        missed = self.repeats.missed(item.message)
+        missed = self.repeats.dropped_count(item.message)
         last = self._deliveries.last(item.alert, message.key)
         if last is not None and not message.problem:
             # Another node may have counted further, and a mail server drops a second mail with the same number.
@@ -253,12 +269,12 @@ class Channel:
         }
 
 
-def _first_batch(ready: list[Item]) -> list[Item]:
+def _first_batch(ready: list[QueuedMessage]) -> list[QueuedMessage]:
     """Return the first batch.
 
     It ends before a message that the rate limit may hold once the earlier ones are delivered.
     """
-    batch: list[Item] = []
+    batch: list[QueuedMessage] = []
     covered: set[str] = set()
     for item in ready[:_BATCH]:
         if can_repeat(item.message) and not covered.isdisjoint(subjects(item.message)):

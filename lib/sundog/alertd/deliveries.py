@@ -12,12 +12,12 @@ from sundog.alertd.files import parse_rows, read_object, write_object
 
 FILE = "deliveries"
 #: The maximum number of records for each alert.
-MOST = 300
+MAX_RECORDS = 300
 
 
 class Delivery(NamedTuple):
     serial: int
-    state: str  # as messages.Due.state
+    state: str  # as messages.DueMessage.state
     number: int  # as Message.number
     resolved: bool
 
@@ -52,7 +52,7 @@ class Deliveries:
         records = self.records.setdefault(alert, {})
         records.pop(key, None)
         records[key] = delivery
-        if len(records) > MOST:
+        if len(records) > MAX_RECORDS:
             oldest_resolved = (name for name, one in records.items() if one.resolved and name != key)
             del records[next(oldest_resolved, next(iter(records)))]
         self._is_saved = False

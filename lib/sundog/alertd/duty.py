@@ -12,7 +12,7 @@ from sundog.alertd import report
 
 #: The time allowed for a node ahead that reports, and for one that does not (an earlier version, or no connection).
 TURN_S = 10.0
-BLIND_TURN_S = 30.0
+UNREPORTED_TURN_S = 30.0
 LONGEST_WAIT_S = 60.0
 #: A report of this age no longer shows the state of its alertd.
 STALE_S = 15.0
@@ -22,7 +22,7 @@ ELECTION_S = 30.0
 _WATCHED = 4
 
 
-class Peer(NamedTuple):
+class PeerReport(NamedTuple):
     """`report` is None if the node did not answer, or runs an earlier version."""
 
     report: Optional[Mapping[str, Any]]
@@ -30,20 +30,20 @@ class Peer(NamedTuple):
     is_older: bool = False
 
     @property
-    def works(self) -> bool:
+    def is_working(self) -> bool:
         return self.report is not None and self.report["state"] == report.OK and self.report["age_s"] < STALE_S
 
     def channel(self, alert: str) -> Mapping[str, Any]:
         """Return the peer's report on an alert, or an empty one if its alertd does not work."""
-        return self.report["channels"].get(alert, {}) if self.report is not None and self.works else {}
+        return self.report["channels"].get(alert, {}) if self.report is not None and self.is_working else {}
 
 
-class Duty:
+class SenderElection:
     def __init__(self, now: float) -> None:
         self.me = ""
-        self._line: list[str] = []
+        self._order: list[str] = []
         self._others: list[str] = []
-        self._peers: dict[str, Peer] = {}
+        self._peers: dict[str, PeerReport] = {}
         self._has_leader = False
         # Another node may have sent the messages that an earlier process left in the queue.
         self._held_until = now + 2 * ELECTION_S
@@ -52,7 +52,7 @@ class Duty:
         self.me = status["node"]
         leader = status["leader"]
         up = [name for name, node in status["nodes"].items() if node["state"] == "up" or name in (self.me, leader)]
-        self._line = sorted(up, key=lambda name: (name != leader, name))
+        self._order = sorted(up, key=lambda name: (name != leader, name))
         self._others = sorted(name for name in (up if leader else status["nodes"]) if name != self.me)
         self._peers = {name: peer for name, peer in self._peers.items() if name in self._others}
         if leader:
@@ -61,11 +61,13 @@ class Duty:
             self._held_until = now + ELECTION_S
         self._has_leader = bool(leader)
 
-    def hear(self, asked: list[str], answer: Mapping[str, Any], now: float) -> None:
+    def record_reports(self, asked: list[str], answer: Mapping[str, Any], now: float) -> None:
         """Record the reply to `alert-receipts`."""
         reports = answer.get("reports", {})
         for node in asked:
-            self._peers[node] = Peer(reports.get(node), now, node in answer.get("receipts", {}) and node not in reports)
+            self._peers[node] = PeerReport(
+                reports.get(node), now, node in answer.get("receipts", {}) and node not in reports
+            )
 
     def is_settled(self, now: float) -> bool:
         return now >= self._held_until
@@ -74,17 +76,17 @@ class Duty:
         return self._others
 
     def ahead(self) -> list[str]:
-        return self._line[: self._line.index(self.me)] if self._line else []
+        return self._order[: self._order.index(self.me)] if self._order else []
 
-    def watched(self) -> list[str]:
+    def nodes_to_poll(self) -> list[str]:
         busy = [
             name
             for name, peer in self._peers.items()
             if peer.report is not None
-            and peer.works
+            and peer.is_working
             and any(_is_busy(channel) for channel in peer.report["channels"].values())
         ]
-        return sorted({*self._line[:_WATCHED], *busy} - {self.me})
+        return sorted({*self._order[:_WATCHED], *busy} - {self.me})
 
     def wait_s(self, alert: str, is_problem: bool) -> float:
         """Return how long this node leaves a message to the nodes ahead of it."""
@@ -95,10 +97,10 @@ class Duty:
         if peer is None:
             return TURN_S
         if peer.report is None:
-            return 0.0 if peer.is_older and is_problem else BLIND_TURN_S
-        return TURN_S if peer.works and not peer.channel(alert).get("failing") else 0.0
+            return 0.0 if peer.is_older and is_problem else UNREPORTED_TURN_S
+        return TURN_S if peer.is_working and not peer.channel(alert).get("failing") else 0.0
 
-    def rivals(self, alert: str, now: float) -> list[str]:
+    def competing_nodes(self, alert: str, now: float) -> list[str]:
         """Return the nodes that claim the alert, or whose receiver has asked for a pause."""
         return [
             name

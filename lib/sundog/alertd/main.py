@@ -8,10 +8,10 @@ import os
 import sys
 from typing import Any, Optional
 
-from sundog.alertd.messages import is_for as is_for
-from sundog.alertd.outlet import say as say
-from sundog.alertd.queue import PLACE
-from sundog.alertd.teller import Teller
+from sundog.alertd.messages import is_wanted_by as is_wanted_by
+from sundog.alertd.outlet import log_line as log_line
+from sundog.alertd.queue import QUEUE_DIRECTORY
+from sundog.alertd.teller import AlertDispatcher
 from sundog.config.model import Cluster
 from sundog.control.client import CONTROL, Control
 from sundog.errors import ConfigProblem
@@ -23,10 +23,10 @@ BUSY_S = 1.0
 IDLE_S = 3.0
 ANSWER_S = 5.0
 #: With this argument, alertd writes a byte to standard output after each pass, to show monitord that it does not hang.
-SIGNS = "--signs"
+KEEPALIVE_OPTION = "--signs"
 
 
-class InForce:
+class ActiveConfigReader:
     """Returns this node's active configuration, and reads it again when the file changes."""
 
     def __init__(self, path: str) -> None:
@@ -53,33 +53,33 @@ class InForce:
         return examine_file(self._path, parameters(), in_force=True).cluster
 
 
-def go_on(
+def run_alertd(
     var: str = "/var/sundog",
     config: str = "/etc/sundog/cluster.yaml",
     control: str = CONTROL,
     gives_signs: bool = False,
 ) -> None:
     parent = os.getppid()
-    in_force = InForce(config)
+    in_force = ActiveConfigReader(config)
     with contextlib.ExitStack() as held:
         try:
-            os.makedirs(os.path.join(var, PLACE), 0o700, exist_ok=True)
-            held.callback(OnlyOne(os.path.join(var, PLACE, "lock"), "another alertd runs", "").close)
+            os.makedirs(os.path.join(var, QUEUE_DIRECTORY), 0o700, exist_ok=True)
+            held.callback(OnlyOne(os.path.join(var, QUEUE_DIRECTORY, "lock"), "another alertd runs", "").close)
         except ConfigProblem:
             sys.exit(1)  # The alertd of an earlier monitord is about to exit, and monitord retries.
         except OSError:
             pass  # The disk is full. Continue, because that needs an alert too.
-        dispatcher = Teller(var, in_force, Control(control, ANSWER_S))
+        dispatcher = AlertDispatcher(var, in_force, Control(control, ANSWER_S))
         while os.getppid() == parent and (cluster := in_force()) is not None and cluster.alerts:
             dispatcher.woken.clear()
-            is_busy = dispatcher.look()
-            if gives_signs and not _give_sign():
+            is_busy = dispatcher.run_once()
+            if gives_signs and not _send_keepalive():
                 break
             dispatcher.woken.wait(BUSY_S if is_busy else IDLE_S)
         dispatcher.finish(ANSWER_S)
 
 
-def _give_sign() -> bool:
+def _send_keepalive() -> bool:
     """Write a keepalive byte, and return whether monitord still reads it."""
     try:
         os.write(1, b".")
@@ -90,4 +90,4 @@ def _give_sign() -> bool:
 
 if __name__ == "__main__":
     spawner.enable()
-    go_on(gives_signs=SIGNS in sys.argv[1:])
+    run_alertd(gives_signs=KEEPALIVE_OPTION in sys.argv[1:])

@@ -16,7 +16,7 @@ _LONGEST_HEADLINE = 400
 _PROBLEM_KINDS = {"critical": words.AWAY, "unknown": alert.UNKNOWN}
 
 
-class Due(NamedTuple):
+class DueMessage(NamedTuple):
     """A message that is to be sent. `state` is equal on all nodes for equivalent messages about one key."""
 
     message: Message
@@ -118,7 +118,7 @@ def is_queued(config: Alert) -> bool:
     return not config.ping_s and not alert.shows_state(config.type)
 
 
-def is_for(config: Alert, message: Message) -> bool:
+def is_wanted_by(config: Alert, message: Message) -> bool:
     """Return whether the alert should get this message. Warnings are sent only if `when` lists them."""
     problem = message.problem
     if problem and problem["subject"] == {"kind": "alert", "name": config.name}:

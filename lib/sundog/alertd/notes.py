@@ -9,7 +9,7 @@ import os
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.alertd.files import parse_rows, read_object, write_object
-from sundog.alertd.messages import Due, closing_message, digest, incident_message
+from sundog.alertd.messages import DueMessage, closing_message, digest, incident_message
 from sundog.incident import words
 from sundog.incident.model import Incident
 from sundog.incident.times import Reading, seconds
@@ -19,12 +19,12 @@ EARLIER_FILE = "notes"
 #: An incident that has ended is sent when no entry has followed for this long.
 SETTLES_S = 3.0
 #: An open incident is sent after this long, and so is each later change.
-AT_MOST_S = 60.0
+MAX_DELAY_S = 60.0
 #: An incident that ended this long before alertd first saw it is not sent.
 OLD_S = 600.0
 
 
-class Note(NamedTuple):
+class IncidentRecord(NamedTuple):
     state: str  # the last state that was due or skipped; "" if none yet
     at: float  # when that was, or when the incident was first seen
     messages: int = 0  # the number of messages so far
@@ -32,7 +32,7 @@ class Note(NamedTuple):
     only: Optional[list[str]] = None  # the alerts that the next message is for; None: all
 
 
-class Present(NamedTuple):
+class CurrentTime(NamedTuple):
     """The clock readings from which the age of an entry is computed."""
 
     reading: Optional[Reading]  # of the cluster's monotonic clock
@@ -45,7 +45,7 @@ class Present(NamedTuple):
         return all(abs(wall - seconds(incident.changed)) >= OLD_S for wall in self.walls)
 
 
-class Notes:
+class IncidentTracker:
     """Tracks which incidents need a message.
 
     `states` has the current state of each incident, and `late` the incidents that this node learned of only afterwards.
@@ -65,7 +65,7 @@ class Notes:
         self._quiet_since: dict[str, tuple[Any, float]] = {}  # for each of them: its last entry, and since when
         self._vanished: set[str] = set()
 
-    def follow(self, incidents: Sequence[Incident], now: float, present: Present) -> None:
+    def follow(self, incidents: Sequence[Incident], now: float, present: CurrentTime) -> None:
         """Update the records from the complete list of incidents."""
         self.states = {incident.id: _state(incident) for incident in incidents}
         self.late = {incident.id for incident in incidents if incident.late}
@@ -85,7 +85,7 @@ class Notes:
     def _is_open(self, incident: Incident) -> bool:
         return incident.id in self._notes and self._notes[incident.id].opened is not None
 
-    def _has_changed(self, incident: Incident, now: float, present: Present) -> bool:
+    def _has_changed(self, incident: Incident, now: float, present: CurrentTime) -> bool:
         state = self.states[incident.id]
         note = self._notes.get(incident.id)
         was_opened = self._is_open(incident)
@@ -94,35 +94,35 @@ class Notes:
         is_past = incident.late or (note is None and present.is_old(incident))
         if _is_about_quorum(incident) and incident.ended and not was_opened:
             # A node that was cut off may have opened an alert that no other knows of, and may be off by now.
-            if note is None and not is_past and (incident.lasted_s or 0.0) >= AT_MOST_S:
-                note = self._notes[incident.id] = Note("", now, 1)
+            if note is None and not is_past and (incident.lasted_s or 0.0) >= MAX_DELAY_S:
+                note = self._notes[incident.id] = IncidentRecord("", now, 1)
             is_past = note is None or not note.messages
         if incident.ended and not was_opened and is_past:
             if note is None or note.state != state:
-                self._notes[incident.id] = Note(state, now, note.messages if note else 0)
+                self._notes[incident.id] = IncidentRecord(state, now, note.messages if note else 0)
             return False
         if note is None:
-            note = self._notes[incident.id] = Note("", now)
+            note = self._notes[incident.id] = IncidentRecord("", now)
         elif note.state == state and note.opened is None and note.messages and _is_unresolved(incident):
             self._notes[incident.id] = note._replace(opened=_summary(incident))  # noted by an earlier version
         return note.state != state
 
-    def waits(self) -> bool:
+    def has_pending(self) -> bool:
         """Return whether a message will become due without any further event."""
         return bool(self._changed)
 
-    def is_ripe(self, now: float) -> bool:
+    def has_due(self, now: float) -> bool:
         return any(self._is_due(incident, now) for incident in self._changed.values())
 
-    def due(self, cluster: str, now: float, wall: float) -> Iterator[Due]:
+    def due(self, cluster: str, now: float, wall: float) -> Iterator[DueMessage]:
         for incident in [one for one in self._changed.values() if self._is_due(one, now)]:
             note = self._notes[incident.id]
             state = self.states[incident.id]
             message = incident_message(cluster, incident, note.messages)
             opened = None if message.resolved else _summary(incident)
-            self._notes[incident.id] = Note(state, now, note.messages + 1, opened)
+            self._notes[incident.id] = IncidentRecord(state, now, note.messages + 1, opened)
             del self._changed[incident.id]
-            yield Due(message, state, note.only, json.dumps(words.news(incident)))
+            yield DueMessage(message, state, note.only, json.dumps(words.news(incident)))
         yield from self._close_vanished(cluster, wall)
 
     def _is_due(self, incident: Incident, now: float) -> bool:
@@ -130,9 +130,9 @@ class Notes:
         is_over = incident.ended and (incident.groups or not incident.nodes)
         if is_over and now >= self._quiet_since[incident.id][1] + SETTLES_S:
             return True
-        return now >= self._notes[incident.id].at + AT_MOST_S
+        return now >= self._notes[incident.id].at + MAX_DELAY_S
 
-    def _close_vanished(self, cluster: str, wall: float) -> Iterator[Due]:
+    def _close_vanished(self, cluster: str, wall: float) -> Iterator[DueMessage]:
         """Close the open alerts of incidents that were merged into another, or rotated out of the history."""
         troubled = {one.group for incident in self.unresolved if not incident.ended for one in incident.groups}
         for name in sorted(self._vanished):
@@ -140,7 +140,7 @@ class Notes:
             if note.opened is not None and troubled.isdisjoint(note.opened["groups"]):
                 self._vanished.remove(name)
                 del self._notes[name]
-                yield Due(closing_message(cluster, name, note.messages, note.opened, wall), "closed")
+                yield DueMessage(closing_message(cluster, name, note.messages, note.opened, wall), "closed")
 
     def save(self) -> None:
         """Save the records. Call this after saving the queue, so that a message lost in a crash between the two is due
@@ -166,19 +166,21 @@ def _summary(incident: Incident) -> dict[str, Any]:
     return {"headline": words.headline(incident), "groups": [one.group for one in incident.groups]}
 
 
-def _parse(row: Any, now: float) -> Note:
+def _parse(row: Any, now: float) -> IncidentRecord:
     state, at, count, opened, only = row
     if opened is not None:
         opened = {"headline": str(opened["headline"]), "groups": [str(group) for group in opened["groups"]]}
-    return Note(str(state), min(float(at), now), int(count), opened, None if only is None else list(map(str, only)))
+    return IncidentRecord(
+        str(state), min(float(at), now), int(count), opened, None if only is None else list(map(str, only))
+    )
 
 
-def _parse_earlier(row: Any, now: float, wall: float) -> Note:
+def _parse_earlier(row: Any, now: float, wall: float) -> IncidentRecord:
     """Convert a record of an earlier version.
 
     Those versions queued a message on one node. The other nodes recorded the alerts for which it still waited there.
     """
     news, at, _, number, waiting, heard_at = row
     if waiting or (waiting is None and abs(wall - max(at, heard_at)) < OLD_S):
-        return Note("", now - AT_MOST_S, int(number), None, waiting and list(map(str, waiting)))
-    return Note(digest(news), now, int(number) + 1)
+        return IncidentRecord("", now - MAX_DELAY_S, int(number), None, waiting and list(map(str, waiting)))
+    return IncidentRecord(digest(news), now, int(number) + 1)

@@ -17,31 +17,31 @@ PAUSES_S = (5.0, 10.0, 20.0, 60.0)
 LONGEST_PAUSE_S = 3600.0
 
 
-def say(text: str) -> None:
+def log_line(text: str) -> None:
     """Write a line to the log of svc:/system/sundog/monitor:default."""
     log(f"sundog alerts: {text}")
 
 
-class Outcome(NamedTuple):
+class SendResult(NamedTuple):
     message: Message
     error: str = ""  # "" if the message was delivered
     is_refused: bool = False  # only this message was refused, and others may be accepted
     pause_s: float = 0.0  # the pause that the receiver asks for
 
 
-def try_to_send(config: Alert, message: Message) -> Outcome:
+def try_to_send(config: Alert, message: Message) -> SendResult:
     try:
         alert.send(config.type, config.params, message)
     except alert.Partly as error:
-        say(f"{config.name}: {describe(error, config)}")
+        log_line(f"{config.name}: {describe_error(error, config)}")
     except alert.RetryLater as error:
-        return Outcome(message, describe(error, config), pause_s=min(error.after_s, LONGEST_PAUSE_S))
+        return SendResult(message, describe_error(error, config), pause_s=min(error.after_s, LONGEST_PAUSE_S))
     except Exception as error:  # noqa: BLE001  # (on any error this message waits, and the other alerts continue)
-        return Outcome(message, describe(error, config), isinstance(error, alert.Refused))
-    return Outcome(message)
+        return SendResult(message, describe_error(error, config), isinstance(error, alert.Refused))
+    return SendResult(message)
 
 
-def describe(error: Exception, config: Alert) -> str:
+def describe_error(error: Exception, config: Alert) -> str:
     """Return the text of an error without secrets.
 
     The error may quote a reply that repeats the secret path of a URL.
@@ -50,18 +50,18 @@ def describe(error: Exception, config: Alert) -> str:
     return clean(str(error), secrets=urls) or type(error).__name__
 
 
-def pause_after(failures: int, pauses_s: Sequence[float] = PAUSES_S) -> float:
+def retry_delay(failures: int, pauses_s: Sequence[float] = PAUSES_S) -> float:
     return pauses_s[min(failures, len(pauses_s)) - 1]
 
 
-class Outlet:
+class SenderThread:
     """Sends messages in a thread. The thread calls `wake` when it has finished."""
 
     def __init__(self, clock: Callable[[], float], wake: Callable[[], None]) -> None:
         self._clock = clock
         self._wake = wake
         self._thread: Optional[threading.Thread] = None
-        self._outcomes: deque[Outcome] = deque()
+        self._outcomes: deque[SendResult] = deque()
         self._attempt_at = 0.0
         self._is_done = True
 
@@ -75,7 +75,7 @@ class Outlet:
         except RuntimeError as error:
             self._thread = None
             self._is_done = True
-            self._outcomes.append(Outcome(messages[0], str(NoThread(error))))
+            self._outcomes.append(SendResult(messages[0], str(NoThread(error))))
 
     def _send(self, config: Alert, messages: Sequence[Message], fallback: Optional[Message]) -> None:
         try:
@@ -89,13 +89,13 @@ class Outlet:
             self._is_done = True
             self._wake()
 
-    def _attempt(self, config: Alert, message: Message) -> Outcome:
+    def _attempt(self, config: Alert, message: Message) -> SendResult:
         self._attempt_at = self._clock()
         outcome = try_to_send(config, message)
         self._outcomes.append(outcome)
         return outcome
 
-    def take_outcomes(self) -> list[Outcome]:
+    def take_outcomes(self) -> list[SendResult]:
         return [self._outcomes.popleft() for _ in range(len(self._outcomes))]
 
     @property

@@ -6,7 +6,7 @@ from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.alert import problem_key
 from sundog.alertd.files import parse_rows, read_object, write_object
-from sundog.alertd.messages import Due, problem_message
+from sundog.alertd.messages import DueMessage, problem_message
 from sundog.config.model import Cluster
 from sundog.incident.story import Incident
 
@@ -23,7 +23,7 @@ GONE_S = 15.0
 LONGEST_GONE_S = 600.0
 FLAPS_WITHIN_S = 3600.0
 #: Further problems of one code are sent as one message.
-MOST_OF_A_CODE = 10
+MAX_PER_CODE = 10
 #: `when: [warning]` selects the first of these, and the incident of the failure has reported the second.
 _NEVER_SENT = ("check-warning", "failure-recorded")
 #: A node with one of these cannot report its own incidents.
@@ -32,23 +32,23 @@ _SILENCING = ("alertd-down", "state-disk-full", "history-failed")
 Problem = Mapping[str, Any]
 
 
-class Opened(NamedTuple):
+class OpenProblem(NamedTuple):
     problem: Problem
     summarised: bool  # only alerts with `groups` got a separate message
 
 
-class Problems:
+class ProblemTracker:
     def __init__(self, folder: str) -> None:
         self._path = os.path.join(folder, FILE)
         self._opened = parse_rows(read_object(self._path), _parse)
         self._saved = dict(self._opened)
         self._gone_since: dict[str, float] = {}
-        self._excused_at: dict[str, float] = {}  # when it was last planned, or left to an incident
+        self._suppressed_at: dict[str, float] = {}  # when it was last planned, or left to an incident
         self._flaps: dict[str, tuple[int, float]] = {}  # how often it has ended recently, and when it last did
 
     def due(
         self, cluster: Cluster, status: Mapping[str, Any], unresolved: Sequence[Incident], now: float, wall: float
-    ) -> list[Due]:
+    ) -> list[DueMessage]:
         """Return the messages that are due.
 
         None is due without a leader: the list of problems is then incomplete, and the loss of quorum is an incident.
@@ -56,10 +56,10 @@ class Problems:
         if not status["leader"] or "problems" not in status:
             self._gone_since.clear()
             return []
-        view = _View(cluster, status, unresolved)
+        view = _StatusView(cluster, status, unresolved)
         present = {problem_key(problem): problem for problem in status["problems"]}
-        self._excused_at = {
-            key: now if view.is_excused(one) else self._excused_at.get(key, float("-inf"))
+        self._suppressed_at = {
+            key: now if view.is_suppressed(one) else self._suppressed_at.get(key, float("-inf"))
             for key, one in present.items()
         }
         due = list(
@@ -68,15 +68,15 @@ class Problems:
                 [
                     one
                     for key, one in present.items()
-                    if key not in self._opened and _has_lasted(one, now - self._excused_at[key])
+                    if key not in self._opened and _has_lasted(one, now - self._suppressed_at[key])
                 ],
             )
         )
         for summary in _summaries(cluster, self._opened):
             present[problem_key(summary)] = summary
             if problem_key(summary) not in self._opened:
-                self._opened[problem_key(summary)] = Opened(summary, False)
-                due.append(Due(problem_message(cluster.name, summary), OPEN))
+                self._opened[problem_key(summary)] = OpenProblem(summary, False)
+                due.append(DueMessage(problem_message(cluster.name, summary), OPEN))
         self._gone_since = {
             key: self._gone_since.get(key, now)
             for key, one in self._opened.items()
@@ -89,14 +89,14 @@ class Problems:
         """The state of each problem that is gone, but whose end is not due yet."""
         return dict.fromkeys(self._gone_since, RESOLVED)
 
-    def _open(self, cluster: Cluster, problems: Sequence[Problem]) -> Iterator[Due]:
+    def _open(self, cluster: Cluster, problems: Sequence[Problem]) -> Iterator[DueMessage]:
         counts = Counter(one.problem["code"] for one in self._opened.values())
         for problem in problems:
             counts[problem["code"]] += 1
-            opened = self._opened[problem_key(problem)] = Opened(problem, counts[problem["code"]] > MOST_OF_A_CODE)
-            yield Due(problem_message(cluster.name, problem), OPEN, only=_audience(cluster, opened))
+            opened = self._opened[problem_key(problem)] = OpenProblem(problem, counts[problem["code"]] > MAX_PER_CODE)
+            yield DueMessage(problem_message(cluster.name, problem), OPEN, only=_audience(cluster, opened))
 
-    def _resolve(self, cluster: Cluster, now: float, wall: float) -> Iterator[Due]:
+    def _resolve(self, cluster: Cluster, now: float, wall: float) -> Iterator[DueMessage]:
         self._flaps = {key: flaps for key, flaps in self._flaps.items() if now - flaps[1] < FLAPS_WITHIN_S}
         for key, since in list(self._gone_since.items()):
             count = self._flaps.get(key, (0, now))[0]
@@ -105,14 +105,14 @@ class Problems:
                 del self._gone_since[key]
                 self._flaps[key] = min(count + 1, 10), now
                 message = problem_message(cluster.name, opened.problem, wall - (now - since))
-                yield Due(message, RESOLVED, only=_audience(cluster, opened))
+                yield DueMessage(message, RESOLVED, only=_audience(cluster, opened))
 
     def save(self) -> None:
         if self._opened != self._saved and write_object(self._path, self._opened):
             self._saved = dict(self._opened)
 
 
-class _View:
+class _StatusView:
     """One status, with the incidents that this node knows to be unresolved."""
 
     def __init__(self, cluster: Cluster, status: Mapping[str, Any], unresolved: Sequence[Incident]) -> None:
@@ -130,7 +130,7 @@ class _View:
         self._troubled = {one.group for incident in unresolved if not incident.ended for one in incident.groups}
         self._bad_hosts: set[str] = {incident.finding.node for incident in unresolved if incident.finding}
 
-    def is_excused(self, problem: Problem) -> bool:
+    def is_suppressed(self, problem: Problem) -> bool:
         if problem.get("planned") or problem["code"] in _NEVER_SENT:
             return True
         return self._is_left_to_an_incident(problem) if problem.get("incident") else self._follows_lost_node(problem)
@@ -169,7 +169,7 @@ def _has_lasted(problem: Problem, unexcused_s: float) -> bool:
     return unexcused_s > 0 and bool(min(problem["since_s"], unexcused_s) >= needed_s)
 
 
-def _summaries(cluster: Cluster, opened: Mapping[str, Opened]) -> Iterator[Problem]:
+def _summaries(cluster: Cluster, opened: Mapping[str, OpenProblem]) -> Iterator[Problem]:
     """Yield one summary problem for each code that has too many problems."""
     rest: dict[str, list[Problem]] = {}
     for one in opened.values():
@@ -186,12 +186,12 @@ def _summaries(cluster: Cluster, opened: Mapping[str, Opened]) -> Iterator[Probl
         }
 
 
-def _audience(cluster: Cluster, opened: Opened) -> Optional[list[str]]:
+def _audience(cluster: Cluster, opened: OpenProblem) -> Optional[list[str]]:
     return [name for name, one in cluster.alerts.items() if one.groups] if opened.summarised else None
 
 
-def _parse(row: Any) -> Opened:
+def _parse(row: Any) -> OpenProblem:
     problem, summarised = row
     hash((problem["code"], problem.get("node"), problem.get("group")))
     problem_message("", problem)  # raises if a field is missing
-    return Opened(problem, bool(summarised))
+    return OpenProblem(problem, bool(summarised))

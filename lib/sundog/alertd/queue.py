@@ -18,14 +18,14 @@ from sundog.config.model import Alert
 from sundog.text import clean
 
 #: The queue's directory below /var/sundog.
-PLACE = "alerts"
+QUEUE_DIRECTORY = "alerts"
 #: The maximum number of messages for each alert. A further one evicts the oldest message that closes no alert.
-MOST = 1000
+MAX_MESSAGES = 1000
 _FILE_NAME = re.compile(r"([0-9]{8,18})-.*\.json")
 
 
 @dataclass(eq=False)
-class Item:
+class QueuedMessage:
     """One queued message. Times are on the steady clock."""
 
     path: str
@@ -33,7 +33,7 @@ class Item:
     at: float  # when it was queued
     wall: float  # the same by the wall clock, for people and earlier versions
     message: Message
-    state: str = ""  # as messages.Due.state
+    state: str = ""  # as messages.DueMessage.state
     serial: int = 0  # of the last delivery about its key that was known when it was queued
     error: str = ""  # why the last attempt failed
     paused_until: float = 0.0  # the end of the pause that the receiver asked for
@@ -44,13 +44,13 @@ class Item:
         return self.message.resolved and self.message.number > 0
 
 
-class Queue:
+class AlertQueue:
     """The messages of all alerts, in one directory. Only `save` changes the directory, and only alertd calls it."""
 
     def __init__(self, folder: str, now: float) -> None:
         self._folder = folder
-        self._items: dict[str, dict[str, Item]] = {}  # by alert and key, the oldest first
-        self._unwritten: dict[str, Item] = {}
+        self._items: dict[str, dict[str, QueuedMessage]] = {}  # by alert and key, the oldest first
+        self._unwritten: dict[str, QueuedMessage] = {}
         self._obsolete: list[str] = []
         self._last_number = 0
         self.damaged: list[str] = []  # the files that could not be read
@@ -74,43 +74,43 @@ class Queue:
 
     def put(
         self, alert: str, message: Message, now: float, wall: float, state: str = "", serial: int = 0
-    ) -> Optional[Item]:
+    ) -> Optional[QueuedMessage]:
         """Queue a message. Return the item that had to make room for it, if the queue was full."""
         self._last_number += 1
         path = os.path.join(self._folder, f"{self._last_number:08}-{alert}.json")
         replaced = self.find(alert, message.key)
-        item = Item(path, alert, now, wall, message, state, serial)
+        item = QueuedMessage(path, alert, now, wall, message, state, serial)
         if replaced is not None:
             item.error = replaced.error
             item.paused_until = replaced.paused_until
         self._unwritten[path] = item
         return self._add(item)
 
-    def _add(self, item: Item) -> Optional[Item]:
+    def _add(self, item: QueuedMessage) -> Optional[QueuedMessage]:
         replaced = self.find(item.alert, item.message.key)
         if replaced is not None:
             self.drop(replaced)
         items = self._items.setdefault(item.alert, {})
         evicted = None
-        if len(items) >= MOST:
+        if len(items) >= MAX_MESSAGES:
             evicted = next((one for one in items.values() if not one.closes), next(iter(items.values())))
             self.drop(evicted)
         items[item.message.key] = item
         return evicted
 
-    def find(self, alert: str, key: str) -> Optional[Item]:
+    def find(self, alert: str, key: str) -> Optional[QueuedMessage]:
         return self._items.get(alert, {}).get(key)
 
-    def items(self, alert: str = "") -> list[Item]:
+    def items(self, alert: str = "") -> list[QueuedMessage]:
         """Return the items of one alert, or of all alerts, oldest first."""
         return [item for name in ([alert] if alert else self._items) for item in self._items.get(name, {}).values()]
 
-    def changed(self, item: Item) -> None:
+    def mark_changed(self, item: QueuedMessage) -> None:
         """Mark the item's file to be written again."""
         if self.find(item.alert, item.message.key) is item:
             self._unwritten[item.path] = item
 
-    def drop(self, item: Item) -> None:
+    def drop(self, item: QueuedMessage) -> None:
         if self.find(item.alert, item.message.key) is item:
             del self._items[item.alert][item.message.key]
             self._unwritten.pop(item.path, None)
@@ -134,21 +134,21 @@ class Queue:
             ):
                 break
             del self._unwritten[path]
-        self._obsolete = [path for path in self._obsolete if not _remove(path)][-MOST:]
+        self._obsolete = [path for path in self._obsolete if not _remove(path)][-MAX_MESSAGES:]
         return not self._unwritten
 
 
-def summary(folder: str, alerts: Mapping[str, Alert]) -> list[dict[str, Any]]:
+def summarize_queue(folder: str, alerts: Mapping[str, Alert]) -> list[dict[str, Any]]:
     """Return a row for each alert, with the messages that wait on this node and the last error.
 
     `keys` identifies the messages.
     """
     now = SteadyClock(folder).now()
-    queue = Queue(folder, now)
+    queue = AlertQueue(folder, now)
     rows = []
     for name, config in alerts.items():
         items = queue.items(name)
-        limit = repeats.Repeats(folder, name, now)
+        limit = repeats.RepeatLimiter(folder, name, now)
         rows.append(
             {
                 "alert": name,
@@ -157,7 +157,7 @@ def summary(folder: str, alerts: Mapping[str, Alert]) -> list[dict[str, Any]]:
                 "groups": list(config.groups),
                 "waiting": len(items),
                 "trouble": next((item.error for item in items if item.error), ""),
-                "held": sum(limit.holds(item.message, now) for item in items),
+                "held": sum(limit.is_held(item.message, now) for item in items),
                 "ping_s": config.ping_s or None,
                 "keys": [item.message.key for item in items],
             }
@@ -165,7 +165,7 @@ def summary(folder: str, alerts: Mapping[str, Alert]) -> list[dict[str, Any]]:
     return rows
 
 
-def _parse(path: str, stored: Mapping[str, Any], now: float) -> Item:
+def _parse(path: str, stored: Mapping[str, Any], now: float) -> QueuedMessage:
     """Build an item from the content of its file. Raises one of MALFORMED."""
     message = Message(*stored["message"])
     message = message._replace(number=int(message.number), kinds=tuple(message.kinds))
@@ -184,7 +184,7 @@ def _parse(path: str, stored: Mapping[str, Any], now: float) -> Item:
     )
     if not all(isinstance(text, str) for text in texts):
         raise TypeError("not a text")
-    return Item(
+    return QueuedMessage(
         path,
         stored["alert"],
         min(float(stored.get("steady", now)), now),

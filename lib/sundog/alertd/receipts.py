@@ -9,37 +9,37 @@ from typing import Any, Iterable, Optional
 
 from sundog.alertd.files import MALFORMED, read_object, write_object
 from sundog.alertd.messages import digest
-from sundog.alertd.queue import Queue
+from sundog.alertd.queue import AlertQueue
 
 FILE = "receipts"
-MOST = 200
+MAX_RECEIPTS = 200
 
 #: Incident -> `news`, `at` by the wall clock, the `alerts` that got it, and the alerts for which it is still `waiting`.
-Told = dict[str, dict[str, Any]]
+ReceiptTable = dict[str, dict[str, Any]]
 
 
-def read(folder: str) -> Told:
+def read_receipts(folder: str) -> ReceiptTable:
     return read_object(os.path.join(folder, FILE))
 
 
 class Receipts:
     def __init__(self, folder: str) -> None:
         self._path = os.path.join(folder, FILE)
-        self._saved = read(folder)
-        self._told = {name: one for name, one in self._saved.items() if _is_receipt(one)}
+        self._saved = read_receipts(folder)
+        self._receipts = {name: one for name, one in self._saved.items() if _is_receipt(one)}
 
     def queued(self, incident: str, news: str, alerts: Iterable[str], wall: float) -> None:
-        self._told.pop(incident, None)
-        self._told[incident] = {"news": news, "at": wall, "alerts": [], "waiting": list(alerts)}
+        self._receipts.pop(incident, None)
+        self._receipts[incident] = {"news": news, "at": wall, "alerts": [], "waiting": list(alerts)}
 
-    def save(self, queue: Queue) -> None:
-        latest = list(self._told.items())[-MOST:]
-        self._told = {incident: _updated(incident, receipt, queue) for incident, receipt in latest}
-        if self._told != self._saved and write_object(self._path, self._told):
-            self._saved = dict(self._told)
+    def save(self, queue: AlertQueue) -> None:
+        latest = list(self._receipts.items())[-MAX_RECEIPTS:]
+        self._receipts = {incident: _updated(incident, receipt, queue) for incident, receipt in latest}
+        if self._receipts != self._saved and write_object(self._path, self._receipts):
+            self._saved = dict(self._receipts)
 
 
-def delivered_state(receipts: Told, incident: str, alert: str) -> Optional[str]:
+def delivered_state(receipts: ReceiptTable, incident: str, alert: str) -> Optional[str]:
     """Return the state of the incident that another node has delivered through this alert, if any."""
     receipt = receipts.get(incident)
     if receipt is None or not _is_receipt(receipt) or alert not in receipt["alerts"] or alert in receipt["waiting"]:
@@ -47,7 +47,7 @@ def delivered_state(receipts: Told, incident: str, alert: str) -> Optional[str]:
     return digest(receipt["news"])
 
 
-def _updated(incident: str, receipt: dict[str, Any], queue: Queue) -> dict[str, Any]:
+def _updated(incident: str, receipt: dict[str, Any], queue: AlertQueue) -> dict[str, Any]:
     """Return the receipt with its current `waiting` and `alerts`.
 
     An alert enters `alerts` only when its message no longer waits; otherwise two nodes would each leave the message to

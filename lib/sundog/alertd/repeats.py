@@ -11,52 +11,52 @@ from sundog.alert import Message
 from sundog.alertd.files import parse_rows, read_object, write_object
 
 #: A repeated message is sent at most once in this time.
-AGAIN_S = 3600.0
+REPEAT_INTERVAL_S = 3600.0
 
 
-class Sent(NamedTuple):
+class SentRecord(NamedTuple):
     until: float  # by the steady clock
     missed: int  # repetitions that were dropped since
     places: str  # where the groups ran
     subjects: frozenset[str]
 
 
-class Repeats:
+class RepeatLimiter:
     def __init__(self, folder: str, alert: str, now: float) -> None:
         self._path = os.path.join(folder, f"sent-{alert}")
-        self._sent: dict[str, Sent] = parse_rows(read_object(self._path), lambda row: _parse(row, now))
+        self._sent: dict[str, SentRecord] = parse_rows(read_object(self._path), lambda row: _parse(row, now))
         self._is_saved = True
 
-    def holds(self, message: Message, now: float) -> bool:
+    def is_held(self, message: Message, now: float) -> bool:
         sent = self._same(message) if can_repeat(message) else None
         return sent is not None and now < sent.until and sent.places == _places(message)
 
-    def missed(self, message: Message) -> int:
+    def dropped_count(self, message: Message) -> int:
         """Return how many equal messages were dropped since the last one was sent."""
         sent = self._same(message)
         return sent.missed if sent else 0
 
-    def dropped(self, message: Message) -> None:
+    def record_dropped(self, message: Message) -> None:
         """Count a message that was held until a later one replaced it."""
-        sent = self._sent[_news(message)]
-        self._sent[_news(message)] = sent._replace(missed=sent.missed + 1)
+        sent = self._sent[_repeat_key(message)]
+        self._sent[_repeat_key(message)] = sent._replace(missed=sent.missed + 1)
         self._is_saved = False
 
-    def delivered(self, message: Message, now: float) -> None:
+    def record_delivered(self, message: Message, now: float) -> None:
         if message.problem:
             return
         about = subjects(message)
         self._sent = {
             news: sent
             for news, sent in self._sent.items()
-            if sent.until > now - AGAIN_S and about.isdisjoint(sent.subjects)
+            if sent.until > now - REPEAT_INTERVAL_S and about.isdisjoint(sent.subjects)
         }
         if message.resolved:
-            self._sent[_news(message)] = Sent(now + AGAIN_S, 0, _places(message), about)
+            self._sent[_repeat_key(message)] = SentRecord(now + REPEAT_INTERVAL_S, 0, _places(message), about)
         self._is_saved = False
 
-    def _same(self, message: Message) -> Optional[Sent]:
-        return None if message.problem else self._sent.get(_news(message))
+    def _same(self, message: Message) -> Optional[SentRecord]:
+        return None if message.problem else self._sent.get(_repeat_key(message))
 
     def save(self) -> None:
         if not self._is_saved:
@@ -81,7 +81,7 @@ def subjects(message: Message) -> frozenset[str]:
     return frozenset([*message.groups, *("@" + node for node in message.nodes)])
 
 
-def _news(message: Message) -> str:
+def _repeat_key(message: Message) -> str:
     """Return a key that is equal for messages that say the same."""
     finding = message.facts.get("finding")
     about = " ".join((message.groups or message.nodes) + ([finding["name"]] if finding else []))
@@ -92,8 +92,8 @@ def _places(message: Message) -> str:
     return " ".join(sorted(f"{one['group']}:{one.get('state')}@{one.get('node')}" for one in message.facts["groups"]))
 
 
-def _parse(row: Any, now: float) -> Sent:
+def _parse(row: Any, now: float) -> SentRecord:
     if len(row) == 2:
-        return Sent(now, int(row[1]), "", frozenset())  # of an earlier version: only the count is kept
+        return SentRecord(now, int(row[1]), "", frozenset())  # of an earlier version: only the count is kept
     _, missed, until, places, about = row
-    return Sent(min(float(until), now + AGAIN_S), int(missed), str(places), frozenset(about))
+    return SentRecord(min(float(until), now + REPEAT_INTERVAL_S), int(missed), str(places), frozenset(about))

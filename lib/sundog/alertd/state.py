@@ -7,7 +7,9 @@ from sundog.incident import words
 from sundog.incident.story import OFF, SERVES, Incident
 
 
-def state(cluster: str, incidents: Sequence[Incident], status: Mapping[str, Any], groups: Sequence[str]) -> Message:
+def build_state_message(
+    cluster: str, incidents: Sequence[Incident], status: Mapping[str, Any], groups: Sequence[str]
+) -> Message:
     """Return the cluster's state as a message.
 
     If `groups` is not empty, only those groups count, and no nodes. `status` is empty if no coordinator responds.

@@ -8,26 +8,26 @@ import time
 from typing import Any, Callable, Mapping, Optional, Protocol, Union
 
 from sundog.alert import PING, Message
-from sundog.alertd.beacon import Beacon
-from sundog.alertd.channel import Channel
+from sundog.alertd.beacon import PeriodicAlert
+from sundog.alertd.channel import AlertChannel
 from sundog.alertd.clock import SteadyClock
 from sundog.alertd.deliveries import Deliveries
-from sundog.alertd.duty import Duty
-from sundog.alertd.messages import Due, is_queued, ping_message
-from sundog.alertd.notes import Notes, Present
-from sundog.alertd.outlet import Outlet, say
-from sundog.alertd.problems import Problems
-from sundog.alertd.queue import PLACE, Queue
+from sundog.alertd.duty import SenderElection
+from sundog.alertd.messages import DueMessage, is_queued, ping_message
+from sundog.alertd.notes import CurrentTime, IncidentTracker
+from sundog.alertd.outlet import SenderThread, log_line
+from sundog.alertd.problems import ProblemTracker
+from sundog.alertd.queue import QUEUE_DIRECTORY, AlertQueue
 from sundog.alertd.receipts import Receipts
-from sundog.alertd.repeats import Repeats
-from sundog.alertd.state import state
+from sundog.alertd.repeats import RepeatLimiter
+from sundog.alertd.state import build_state_message
 from sundog.config.model import Alert, Cluster
 from sundog.errors import SundogError
 from sundog.incident.read import FILE, entries
 from sundog.incident.story import incidents
 
 #: While a message waits, other nodes are asked at this interval whether they have delivered it.
-ASK_EACH_S = 3.0
+POLL_INTERVAL_S = 3.0
 #: A light is switched away from green when the coordinator has not responded for this long. A restart is quicker.
 UNANSWERED_S = 30.0
 
@@ -37,7 +37,7 @@ class Coordinator(Protocol):
         """Send a control request, and return the reply. Raises SundogError."""
 
 
-class Teller:
+class AlertDispatcher:
     """Queues and sends the alerts of one node.
 
     `cluster` returns the active configuration. `woken` is set when an attempt to send ends.
@@ -52,18 +52,18 @@ class Teller:
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self._var = var
-        self._folder = os.path.join(var, PLACE)
+        self._folder = os.path.join(var, QUEUE_DIRECTORY)
         self._cluster = cluster
         self._coordinator = coordinator
         self._wall = wall
         self._clock = SteadyClock(self._folder, monotonic)
         now = self._clock.now()
-        self.queue, self._deliveries = Queue(self._folder, now), Deliveries(self._folder)
-        self._notes, self._problems = Notes(self._folder, now, wall()), Problems(self._folder)
+        self.queue, self._deliveries = AlertQueue(self._folder, now), Deliveries(self._folder)
+        self._notes, self._problems = IncidentTracker(self._folder, now, wall()), ProblemTracker(self._folder)
         self._receipts = Receipts(self._folder)
-        self._duty = Duty(now)
-        self._channels: dict[str, Channel] = {}
-        self._beacons: dict[str, Beacon] = {}
+        self._duty = SenderElection(now)
+        self._channels: dict[str, AlertChannel] = {}
+        self._periodic_alerts: dict[str, PeriodicAlert] = {}
         self._history_mark: Any = None
         self._error = ""  # why the history cannot be read
         self._last_wall = self._clock.last_wall or wall()
@@ -71,12 +71,12 @@ class Teller:
         self._answered_at = now
         self.woken = threading.Event()
         for path in self.queue.damaged:
-            say(f"{path} is damaged, and is removed")
+            log_line(f"{path} is damaged, and is removed")
         # On a full disk, only the coordinator remembers what the previous process has delivered.
         for report in self._ask(op="alert-receipts").get("reports", {}).values():
             self._deliveries.merge(report["deliveries"])
 
-    def look(self) -> bool:
+    def run_once(self) -> bool:
         """Run one pass, and return whether a message is still waiting."""
         cluster = self._cluster()
         if cluster is None or not cluster.alerts:
@@ -95,12 +95,14 @@ class Teller:
             due += self._problems.due(cluster, status, self._notes.unresolved, now, wall)
         for one in due:
             self._offer(one, now, wall)
-        if due or (now >= self._asked_at + ASK_EACH_S and any(one.is_waiting() for one in self._channels.values())):
-            self._compare(self._duty.watched())
-        self._signal(cluster, status, wall)
+        if due or (
+            now >= self._asked_at + POLL_INTERVAL_S and any(one.is_waiting() for one in self._channels.values())
+        ):
+            self._sync_with_peers(self._duty.nodes_to_poll())
+        self._send_periodic(cluster, status, wall)
         self._save(cluster, wall)
         self._send()
-        return self._notes.waits() or any(channel.is_waiting() for channel in self._channels.values())
+        return self._notes.has_pending() or any(channel.is_waiting() for channel in self._channels.values())
 
     def finish(self, within_s: float) -> None:
         """Wait for the attempts in progress and record them, so that the next process does not repeat them."""
@@ -113,30 +115,32 @@ class Teller:
             self._save(cluster, self._wall())
         self._report()
 
-    def _senders(self) -> dict[str, Union[Channel, Beacon]]:
-        return {**self._channels, **self._beacons}
+    def _senders(self) -> dict[str, Union[AlertChannel, PeriodicAlert]]:
+        return {**self._channels, **self._periodic_alerts}
 
     def _configure(self, cluster: Cluster) -> None:
         now = self._clock.now()
         queued = {name for name, one in cluster.alerts.items() if is_queued(one)}
         self._channels = {name: one for name, one in self._channels.items() if name in queued}
-        self._beacons = {name: one for name, one in self._beacons.items() if name in cluster.alerts.keys() - queued}
+        self._periodic_alerts = {
+            name: one for name, one in self._periodic_alerts.items() if name in cluster.alerts.keys() - queued
+        }
         for name, one in cluster.alerts.items():
             if name in self._channels:
                 self._channels[name].reconfigure(one)
-            elif name in self._beacons:
-                self._beacons[name].reconfigure(one)
+            elif name in self._periodic_alerts:
+                self._periodic_alerts[name].reconfigure(one)
             elif name in queued:
-                self._channels[name] = Channel(
+                self._channels[name] = AlertChannel(
                     one,
                     self.queue,
                     self._deliveries,
-                    Repeats(self._folder, name, now),
-                    Outlet(self._clock.now, self.woken.set),
+                    RepeatLimiter(self._folder, name, now),
+                    SenderThread(self._clock.now, self.woken.set),
                     now,
                 )
             else:
-                self._beacons[name] = Beacon(one, Outlet(self._clock.now, self.woken.set))
+                self._periodic_alerts[name] = PeriodicAlert(one, SenderThread(self._clock.now, self.woken.set))
         for item in self.queue.items():
             if item.alert not in queued:
                 self.queue.drop(item)
@@ -148,32 +152,32 @@ class Teller:
         except OSError:
             return  # No coordinator has run here, or the file is being rotated.
         mark = file.st_ino, file.st_size, file.st_mtime_ns
-        if mark != self._history_mark or self._notes.is_ripe(now):
+        if mark != self._history_mark or self._notes.has_due(now):
             try:
                 history = entries(self._var)
             except SundogError as error:
                 if str(error) != self._error:
-                    say(str(error))
+                    log_line(str(error))
                 self._error = str(error)
                 return
             self._history_mark = mark
             self._error = ""
             all_incidents = incidents(history, wall, warnings=True)
-            self._notes.follow(all_incidents, now, Present(history.now, (wall, self._last_wall)))
+            self._notes.follow(all_incidents, now, CurrentTime(history.now, (wall, self._last_wall)))
         self._last_wall = wall
 
-    def _offer(self, due: Due, now: float, wall: float) -> None:
+    def _offer(self, due: DueMessage, now: float, wall: float) -> None:
         names = [name for name, channel in self._channels.items() if channel.offer(due, now, wall)]
         if due.news:
             self._receipts.queued(due.message.incident, due.news, names, wall)
 
-    def _compare(self, nodes: list[str]) -> None:
+    def _sync_with_peers(self, nodes: list[str]) -> None:
         """Fetch the reports of these nodes, and drop the messages that they have delivered."""
         # Without any key, the others would answer with all their records.
         keys = sorted({item.message.key for item in self.queue.items()}) or [PING]
         answer = self._ask(op="alert-receipts", nodes=nodes, keys=keys) if nodes else {}
         now = self._asked_at = self._clock.now()
-        self._duty.hear(nodes, answer, now)
+        self._duty.record_reports(nodes, answer, now)
         reports = answer.get("reports", {})
         for report in reports.values():
             self._deliveries.merge(report["deliveries"])
@@ -185,26 +189,28 @@ class Teller:
         ]
         states = {**self._notes.states, **self._problems.ending}
         for channel in self._channels.values():
-            channel.settle(states, self._notes.late, legacy_receipts, now)
+            channel.drop_delivered(states, self._notes.late, legacy_receipts, now)
 
-    def _signal(self, cluster: Cluster, status: Optional[Mapping[str, Any]], wall: float) -> None:
+    def _send_periodic(self, cluster: Cluster, status: Optional[Mapping[str, Any]], wall: float) -> None:
         """Set the lights and send the pings, unless a node ahead does."""
         now = self._clock.now()
         is_settled = status is not None and self._duty.is_settled(now)
         is_unanswered = status is None and now >= self._answered_at + UNANSWERED_S
-        for beacon in self._beacons.values():
+        for beacon in self._periodic_alerts.values():
             may_send = is_settled or (is_unanswered and not beacon.alert.ping_s)
-            message = self._signal_of(beacon.alert, cluster, status or {}, wall) if may_send else None
+            message = self._periodic_message(beacon.alert, cluster, status or {}, wall) if may_send else None
             beacon.update(message, now, is_unanswered)
-        due = [beacon for beacon in self._beacons.values() if beacon.is_due(now)]
+        due = [beacon for beacon in self._periodic_alerts.values() if beacon.is_due(now)]
         if due:
-            self._compare(self._duty.ahead())
+            self._sync_with_peers(self._duty.ahead())
         for beacon in due:
             beacon.take_turn(self._duty.is_first_able(beacon.alert.name), now)
 
-    def _signal_of(self, config: Alert, cluster: Cluster, status: Mapping[str, Any], wall: float) -> Optional[Message]:
+    def _periodic_message(
+        self, config: Alert, cluster: Cluster, status: Mapping[str, Any], wall: float
+    ) -> Optional[Message]:
         if not config.ping_s:
-            return state(cluster.name, self._notes.unresolved, status, config.groups)
+            return build_state_message(cluster.name, self._notes.unresolved, status, config.groups)
         failing = [channel.report(self._clock.now())["failing"] for channel in self._channels.values()]
         if self._error or (failing and all(failing)):
             return None  # This node could not send an alert.
@@ -215,7 +221,7 @@ class Teller:
             channel.claim(self._duty, self._clock.now())
         self._report()
         if any(channel.has_claim for channel in self._channels.values()):
-            self._compare(self._duty.others())
+            self._sync_with_peers(self._duty.others())
             for channel in self._channels.values():
                 channel.send(self._duty, self._clock.now())
 

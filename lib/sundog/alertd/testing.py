@@ -8,8 +8,8 @@ from typing import Any, Mapping, Optional
 
 from sundog import alert
 from sundog.alertd import report
-from sundog.alertd.outlet import describe
-from sundog.alertd.state import state
+from sundog.alertd.outlet import describe_error
+from sundog.alertd.state import build_state_message
 from sundog.config.fields import quoted
 from sundog.config.load import examine_file, required
 from sundog.config.model import Alert, Cluster
@@ -36,12 +36,12 @@ def send_tests(file: str, wanted: str, folder: str, control: str) -> dict[str, A
         error = ""
         hint = ALERTS.hook(one.type, "hint")
         try:
-            alert.send(one.type, one.params, trial(cluster.name, one.name, time.time()))
+            alert.send(one.type, one.params, build_test_message(cluster.name, one.name, time.time()))
             if alert.shows_state(one.type):
                 time.sleep(SHOWN_S)
-                alert.send(one.type, one.params, _present(cluster, one, folder, control))
+                alert.send(one.type, one.params, _current_state_message(cluster, one, folder, control))
         except SundogError as failure:
-            error = describe(failure, one)
+            error = describe_error(failure, one)
         return {
             "alert": one.name,
             "type": one.type,
@@ -50,13 +50,13 @@ def send_tests(file: str, wanted: str, folder: str, control: str) -> dict[str, A
             "hint": hint(one.params, cluster.name) if hint else "",
         }
 
-    selected = _meant(cluster, wanted, file)
+    selected = _select_alerts(cluster, wanted, file)
     with ThreadPoolExecutor(16) as pool:
-        senders = pool.submit(_senders, control)
+        senders = pool.submit(_fetch_alertd_states, control)
         return with_senders(list(pool.map(send_test, selected)), senders.result())
 
 
-def _senders(control: str) -> Optional[Mapping[str, str]]:
+def _fetch_alertd_states(control: str) -> Optional[Mapping[str, str]]:
     """Return the state of each node's alertd, or None if no coordinator responds."""
     try:
         return dict(Control(control).ask(op="alerts", fresh=True).get("senders", {}))
@@ -80,7 +80,7 @@ def with_senders(results: list[dict[str, Any]], senders: Optional[Mapping[str, s
     return {"alerts": results, "warnings": warnings}
 
 
-def trial(cluster: str, name: str, now: float) -> alert.Message:
+def build_test_message(cluster: str, name: str, now: float) -> alert.Message:
     at = instant(now)
     test = Incident(f"test-{int(now)}", at, at, at, True, "an operator tests the alerts", (), (), "", False, True, ())
     headline = f"this is a test of alert {name}, from {os.uname().nodename}"
@@ -96,16 +96,16 @@ def trial(cluster: str, name: str, now: float) -> alert.Message:
     )
 
 
-def _present(cluster: Cluster, config: Alert, folder: str, control: str) -> alert.Message:
+def _current_state_message(cluster: Cluster, config: Alert, folder: str, control: str) -> alert.Message:
     all_incidents = []
     status = {}
     with contextlib.suppress(SundogError):  # An alert may be tested before the cluster runs.
         all_incidents = incidents(read.entries(folder), time.time())
         status = Control(control).status()
-    return state(cluster.name, all_incidents, status, config.groups)
+    return build_state_message(cluster.name, all_incidents, status, config.groups)
 
 
-def _meant(cluster: Cluster, wanted: str, file: str) -> list[Alert]:
+def _select_alerts(cluster: Cluster, wanted: str, file: str) -> list[Alert]:
     if not cluster.alerts:
         raise ConfigProblem(f"{file} has no alerts", "docs/reference/alerts.md shows how to write one")
     if wanted and wanted not in cluster.alerts:

@@ -125,8 +125,8 @@ def _warn(session: Session, warnings: list[str]) -> None:
 
 def _from_files() -> list[dict[str, Any]]:
     """Return the alerts and this node's queue from their files, for use while the coordinator is down."""
-    from sundog.alertd.queue import PLACE, summary
+    from sundog.alertd.queue import QUEUE_DIRECTORY, summarize_queue
     from sundog.config.load import load
     from sundog.resource import parameters
 
-    return summary(os.path.join(DIRECTORY, PLACE), load(IN_FORCE, parameters()).alerts)
+    return summarize_queue(os.path.join(DIRECTORY, QUEUE_DIRECTORY), load(IN_FORCE, parameters()).alerts)

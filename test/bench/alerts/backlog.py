@@ -7,28 +7,28 @@ import tempfile
 import time
 
 from sundog.alert import Message
-from sundog.alertd.channel import Channel
+from sundog.alertd.channel import AlertChannel
 from sundog.alertd.deliveries import Deliveries
-from sundog.alertd.outlet import Outlet
-from sundog.alertd.queue import Queue
-from sundog.alertd.repeats import Repeats
+from sundog.alertd.outlet import SenderThread
+from sundog.alertd.queue import AlertQueue
+from sundog.alertd.repeats import RepeatLimiter
 from sundog.config.model import Alert
 
 
 def measure(folder, count):
-    queue = Queue(folder, 0.0)
+    queue = AlertQueue(folder, 0.0)
     began = time.process_time()
     for number in range(count):
         facts = {"groups": [{"group": f"g{number}"}], "nodes": []}
         queue.put("ops", Message("shop", str(number), 0, ("down",), "error", "down", "x" * 500, facts), 0.0, 0.0)
         queue.save()
     queued = time.process_time()
-    channel = Channel(
+    channel = AlertChannel(
         Alert("ops", "syslog", None),
         queue,
         Deliveries(folder),
-        Repeats(folder, "ops", 0.0),
-        Outlet(time.monotonic, lambda: None),
+        RepeatLimiter(folder, "ops", 0.0),
+        SenderThread(time.monotonic, lambda: None),
         0.0,
     )
     channel.update(1.0)

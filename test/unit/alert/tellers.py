@@ -6,7 +6,7 @@ import os
 from sundog import alert
 from sundog.alertd import receipts
 from sundog.alertd.report import LatestReport
-from sundog.alertd.teller import Teller
+from sundog.alertd.teller import AlertDispatcher
 from sundog.config.load import examine
 from sundog.errors import SundogError
 from sundog.health.problem import Problem
@@ -45,7 +45,7 @@ class Node:
 
     def restart(self):
         site = self.site
-        self.teller = Teller(
+        self.teller = AlertDispatcher(
             str(self.folder),
             lambda: site.cluster,
             self,
@@ -71,13 +71,13 @@ class Node:
             else [self]
         )
         return {
-            "receipts": {one.name: receipts.read(str(one.folder / "alerts")) for one in asked},
+            "receipts": {one.name: receipts.read_receipts(str(one.folder / "alerts")) for one in asked},
             "reports": {one.name: one.report.for_peer(keys) for one in asked if not one.is_older},
         }
 
     def look(self):
         self.site.looking = self.name
-        self.teller.look()
+        self.teller.run_once()
         if self.site.waits_for_sends:
             self.teller.finish(120)
 

@@ -7,8 +7,8 @@ import pytest
 
 from sundog.alert import Refused, RetryLater
 from sundog.alertd import files
-from sundog.alertd.notes import OLD_S, Present
-from sundog.alertd.repeats import AGAIN_S
+from sundog.alertd.notes import OLD_S, CurrentTime
+from sundog.alertd.repeats import REPEAT_INTERVAL_S
 from sundog.errors import SundogError
 from sundog.incident.read import FILE
 from sundog.incident.story import incidents
@@ -110,9 +110,9 @@ def test_a_repetition_is_sent_once_an_hour_whatever_the_clock_does(site, clock_e
     site.clock_error = clock_error
     site.until(3000)
     site["n2"].reboot()
-    site.until(AGAIN_S, step=100)
+    site.until(REPEAT_INTERVAL_S, step=100)
     assert len(site.sent) == 1 and site["n2"].channel()["held"] == 1
-    site.until(AGAIN_S + 400, step=100)
+    site.until(REPEAT_INTERVAL_S + 400, step=100)
     assert site.subjects()[1:] == ["OK: [shop] db recovered on n2 (8 more times since the last alert)"]
 
 
@@ -142,7 +142,7 @@ def test_an_incident_is_sent_though_the_clock_jumps_before_alertd_sees_it(site):
 @pytest.mark.parametrize(("age_s", "is_old"), [(5, False), (OLD_S, True)])
 def test_the_age_of_an_incident_from_a_node_with_a_wrong_clock_is_that_of_the_clusters_clock(age_s, is_old):
     (incident,) = incidents([{**one, "clock": ["c", 100.0]} for one in (fails(0), serves(1))], BEGAN)
-    assert Present(Reading("c", 100.0 + age_s), (BEGAN if is_old else BEGAN + HOURS,)).is_old(incident) == is_old
+    assert CurrentTime(Reading("c", 100.0 + age_s), (BEGAN if is_old else BEGAN + HOURS,)).is_old(incident) == is_old
 
 
 def test_a_move_to_another_node_is_no_repetition(site):

@@ -8,7 +8,7 @@ from http.client import HTTPConnection
 import pytest
 
 from sundog.alert import Refused
-from sundog.alertd.testing import trial
+from sundog.alertd.testing import build_test_message
 from unit.alert.tellers import BACK, FALLS, SERVES, Site
 from unit.alert.test_types import DOWN, Hook, tell
 from unit.ports import free_port
@@ -147,7 +147,7 @@ def test_a_node_whose_clock_is_ahead_resolves_only_its_own_alert(alertmanager, m
         tell("webhook", lost._replace(number=1, kinds=("well",), severity="notice"), **keys)
     assert alertmanager.severities() == ["critical"]
 
-    tell("webhook", trial("shop", "am", time.time()), **keys)
+    tell("webhook", build_test_message("shop", "am", time.time()), **keys)
     alertmanager.wait_for_notification("firing", "info")
     with pytest.raises(Refused, match="status 400.*check that format fits"):
         tell("webhook", url=keys["url"])

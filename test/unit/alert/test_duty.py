@@ -6,7 +6,7 @@ import threading
 import pytest
 
 from sundog.alertd import receipts
-from sundog.alertd.duty import BLIND_TURN_S, TURN_S
+from sundog.alertd.duty import TURN_S, UNREPORTED_TURN_S
 from sundog.errors import SundogError
 from sundog.incident import words
 from sundog.incident.story import incidents
@@ -205,7 +205,7 @@ def test_a_leader_of_an_earlier_version_gets_time_to_send(site, waiting, senders
         )
     )
     site.happens(*FALLS, SERVES)
-    site.until(BLIND_TURN_S)
+    site.until(UNREPORTED_TURN_S)
     assert not site.sent
     site.until(200)
     assert [node for node, _ in site.sent] == senders
@@ -213,7 +213,7 @@ def test_a_leader_of_an_earlier_version_gets_time_to_send(site, waiting, senders
 
 def test_a_node_of_an_earlier_version_is_shown_as_sent_only_what_is_delivered(site):
     def receipt():
-        (one,) = receipts.read(str(site["n2"].folder / "alerts")).values()
+        (one,) = receipts.read_receipts(str(site["n2"].folder / "alerts")).values()
         return one["alerts"], one["waiting"]
 
     site.refuse = away

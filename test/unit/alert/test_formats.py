@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from sundog.alertd.testing import trial
+from sundog.alertd.testing import build_test_message
 from unit.alert.test_types import DOWN, Hook, secret, tell
 from unit.talkers import server
 
@@ -72,7 +72,7 @@ def test_pagerduty_resolves_what_it_has_triggered(post):
 
 
 def test_a_test_leaves_nothing_open_at_pagerduty(post):
-    trigger, resolve = post("pagerduty", trial("shop", "ops", 1.0))
+    trigger, resolve = post("pagerduty", build_test_message("shop", "ops", 1.0))
     assert (trigger["payload"]["severity"], resolve["event_action"]) == ("info", "resolve")
 
 

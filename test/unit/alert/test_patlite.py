@@ -6,7 +6,7 @@ import socket
 import pytest
 
 from sundog.alertd import testing
-from sundog.alertd.beacon import LIGHT_EACH_S
+from sundog.alertd.beacon import LIGHT_REFRESH_S
 from sundog.errors import SundogError
 from unit.alert.tellers import BACK, FALLS, SERVES, Site
 from unit.alert.test_types import tell
@@ -50,10 +50,10 @@ def test_the_light_is_set_again_and_again_by_one_node_that_works(tmp_path):
     with server(tower) as port:
         site = Site(tmp_path, names=("n2", "n3"), alerts=LIGHT.format(port))
         site.happens(*FALLS)
-        site.until(3 * LIGHT_EACH_S)
+        site.until(3 * LIGHT_REFRESH_S)
         assert tower.heard == [RED] * 3
         site["n2"].is_hung = True
-        site.until(6 * LIGHT_EACH_S)
+        site.until(6 * LIGHT_REFRESH_S)
     assert tower.heard == [RED] * 5
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.alertd.problems import MOST_OF_A_CODE
+from sundog.alertd.problems import MAX_PER_CODE
 from sundog.health.catalogue import PROBLEM_TYPES
 from unit.alert.tellers import BACK, FALLS, SERVES, Site, away, fails, serves
 
@@ -140,7 +140,7 @@ def test_hundreds_of_one_problem_are_summed_up(site):
     for number in range(500):
         site.begin("stale-mirror", f"tank{number}")
     site.until(40, step=5)
-    assert len(site.sent) == MOST_OF_A_CODE + 1 and site.sent[-1][1].headline.startswith("490 more")
+    assert len(site.sent) == MAX_PER_CODE + 1 and site.sent[-1][1].headline.startswith("490 more")
     site.problems.clear()
     site.until(120, step=5)
     assert sorted(one.key for _, one in site.sent if one.resolved) == sorted(

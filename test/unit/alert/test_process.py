@@ -7,7 +7,7 @@ import signal
 import pytest
 
 from sundog.alertd import main
-from sundog.alertd.main import InForce, go_on
+from sundog.alertd.main import ActiveConfigReader, run_alertd
 from sundog.alertd.report import FIRST_REPORT_S, SILENT_S, LatestReport
 from sundog.alertd.testing import with_senders
 from sundog.errors import ConfigProblem
@@ -79,10 +79,10 @@ def test_it_runs_until_no_alert_is_configured(tmp_path, monkeypatch):
     file = tmp_path / "cluster.yaml"
     looks = []
     file.write_text(TWO + OPS)
-    assert list(InForce(str(file))().alerts) == ["ops"]
+    assert list(ActiveConfigReader(str(file))().alerts) == ["ops"]
     monkeypatch.setattr(main, "IDLE_S", 0)
-    monkeypatch.setattr(main, "_give_sign", lambda: looks.append(1) or len(looks) < 3 or file.write_text(TWO))
-    go_on(str(tmp_path), str(file), str(tmp_path / "control"), gives_signs=True)
+    monkeypatch.setattr(main, "_send_keepalive", lambda: looks.append(1) or len(looks) < 3 or file.write_text(TWO))
+    run_alertd(str(tmp_path), str(file), str(tmp_path / "control"), gives_signs=True)
     assert len(looks) == 3
 
 
@@ -92,7 +92,7 @@ def test_it_ends_with_an_error_if_another_runs(tmp_path, monkeypatch):
 
     monkeypatch.setattr(main, "OnlyOne", held)
     with pytest.raises(SystemExit, match="1"):
-        go_on(str(tmp_path))
+        run_alertd(str(tmp_path))
 
 
 def test_the_coordinator_counts_a_missing_or_old_report_as_silence():

@@ -6,7 +6,7 @@ import os
 import pytest
 
 from sundog.alertd import queue
-from sundog.alertd.queue import MOST, Queue, summary
+from sundog.alertd.queue import MAX_MESSAGES, AlertQueue, summarize_queue
 from sundog.incident import words
 from sundog.incident.story import incidents
 from unit.alert.tellers import FALLS, SERVES, Site, away, fails, serves
@@ -32,18 +32,21 @@ def test_a_repetition_is_counted_as_held_back(tmp_path, monkeypatch):
         site.happens(fails(at), serves(at + 1))
         site.until(at + 10)
     monkeypatch.setattr(queue.SteadyClock, "now", lambda _: 300.0)
-    (row,) = summary(str(site["n2"].folder / "alerts"), site.cluster.alerts)
+    (row,) = summarize_queue(str(site["n2"].folder / "alerts"), site.cluster.alerts)
     assert (row["waiting"], row["held"], row["trouble"], row["keys"]) == (1, 1, "", ["300"])
 
 
 def test_a_full_queue_keeps_the_newest_and_what_closes_an_alert_and_reads_no_file_again(tmp_path, monkeypatch):
-    waiting = Queue(str(tmp_path), 0.0)
+    waiting = AlertQueue(str(tmp_path), 0.0)
     monkeypatch.setattr(os, "listdir", None)
     monkeypatch.setattr(queue, "read_object", None)
     waiting.put("ops", DOWN._replace(incident="end", kinds=("well",), number=1), 0.0, 0.0)
-    for number in range(3 * MOST):
+    for number in range(3 * MAX_MESSAGES):
         waiting.put("ops", DOWN._replace(incident=str(number)), 0.0, 0.0)
-    assert [item.message.key for item in waiting.items()] == ["end", *map(str, range(2 * MOST + 1, 3 * MOST))]
+    assert [item.message.key for item in waiting.items()] == [
+        "end",
+        *map(str, range(2 * MAX_MESSAGES + 1, 3 * MAX_MESSAGES)),
+    ]
 
 
 @pytest.mark.parametrize("damage", DAMAGE, ids=range(len(DAMAGE)))
@@ -65,7 +68,7 @@ def test_damaged_files_stop_nothing(tmp_path, monkeypatch, capfd, damage):
         "sent-ops",
     ):
         (folder / name).write_bytes(damage)
-    assert summary(str(folder), site.cluster.alerts)[0]["waiting"] == 1
+    assert summarize_queue(str(folder), site.cluster.alerts)[0]["waiting"] == 1
     site.refuse = lambda *_: None
     site["n2"].reboot()
     site.until(100)

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from sundog.alert import Message, Partly, Refused, send
-from sundog.alertd.testing import trial
+from sundog.alertd.testing import build_test_message
 from sundog.errors import SundogError
 from sundog.kinds import ALERTS
 from sundog.link.tcp.certificate import certificate
@@ -203,7 +203,7 @@ def test_syslog_gets_a_line_for_the_facility(monkeypatch: pytest.MonkeyPatch) ->
 
 
 def test_a_trial_says_that_it_is_one() -> None:
-    assert "No action is needed" in trial("shop", "ops", 1.0).text
+    assert "No action is needed" in build_test_message("shop", "ops", 1.0).text
 
 
 def test_a_mail_that_was_taken_is_not_sent_again_for_what_follows() -> None:

@@ -27,7 +27,7 @@ async def alerts(call: Call, here: bool, fresh: bool) -> Answer:
             _ASK_S + (STALE_S if fresh else 0.0),
         ),
     )
-    rows = await in_thread(daemon.loop, partial(queue.summary, _place(call), daemon.cluster.alerts))
+    rows = await in_thread(daemon.loop, partial(queue.summarize_queue, _place(call), daemon.cluster.alerts))
     by_name = {row["alert"]: row for row in rows}
     local = daemon.alerting.summary()
     # The files hold nothing about lights or pings, and no messages if the disk is full.
@@ -94,7 +94,7 @@ async def alert_test(call: Call, alert: str, by: str) -> Answer:
 async def alert_receipts(call: Call, nodes: list[str], keys: list[str]) -> Answer:
     daemon = call.daemon
     if not nodes:
-        local = await in_thread(daemon.loop, partial(receipts.read, _place(call)))
+        local = await in_thread(daemon.loop, partial(receipts.read_receipts, _place(call)))
         wanted = set(keys)
         return {
             "ok": True,
@@ -124,7 +124,7 @@ async def alert_report(call: Call, report: str) -> Answer:
 
 
 def _place(call: Call) -> str:
-    return os.path.join(os.path.dirname(call.daemon.journal.path), queue.PLACE)
+    return os.path.join(os.path.dirname(call.daemon.journal.path), queue.QUEUE_DIRECTORY)
 
 
 HANDLERS = {"alerts": alerts, "alert-test": alert_test, "alert-receipts": alert_receipts, "alert-report": alert_report}
