@@ -36,7 +36,7 @@ class UserRights:
 
 
 @dataclass(frozen=True)
-class Contents:
+class BackupContents:
     """The contents of a backup.
 
     `source` and `files` are the configuration. `pools` maps each pool to its GUID, or to "" if that is unknown.
@@ -81,15 +81,15 @@ class Contents:
         }
 
 
-def to_json(contents: Contents) -> str:
+def to_json(contents: BackupContents) -> str:
     return json.dumps(asdict(contents), default=lambda data: base64.b64encode(data).decode())
 
 
-def from_json(text: str, path: str) -> Contents:
+def from_json(text: str, path: str) -> BackupContents:
     """Parse the contents, and ignore fields that a later release has added. Raises BadBackup."""
     try:
         plain = json.loads(text)
-        return Contents(
+        return BackupContents(
             cluster=_text(plain["cluster"]),
             host=_text(plain["host"]),
             time=_text(plain["time"]),

@@ -10,7 +10,7 @@ import time
 from typing import Optional
 
 from sundog.backup import envelope, paths, rights, state
-from sundog.backup.contents import CONSOLE, CREDENTIAL, KEY, SCRIPT, Contents, HostFile
+from sundog.backup.contents import CONSOLE, CREDENTIAL, KEY, SCRIPT, BackupContents, HostFile
 from sundog.config.install import DIRECTORY, sync_directory, to_look_at
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
@@ -27,7 +27,7 @@ class Omitted(Exception):
     """A file cannot be included in the backup. The message is the reason."""
 
 
-def gather(cluster: Cluster, author: str, host: Host) -> Contents:
+def gather_contents(cluster: Cluster, author: str, host: Host) -> BackupContents:
     """Collect the contents of a backup.
 
     Raises SundogError if the cluster key, which a restore needs, cannot be included.
@@ -49,7 +49,7 @@ def gather(cluster: Cluster, author: str, host: Host) -> Contents:
         )
     pools = _pools(cluster, omitted)
     _note_other_software(cluster, omitted)
-    return Contents(
+    return BackupContents(
         cluster=cluster.name,
         host=os.uname().nodename.split(".")[0],
         author=author,
@@ -59,7 +59,7 @@ def gather(cluster: Cluster, author: str, host: Host) -> Contents:
         files=dict(cluster.files),
         host_files=tuple(files),
         secrets=secrets,
-        rights=rights.of_this_host(),
+        rights=rights.read_rights(),
         pools=pools,
         omitted=omitted,
     )
@@ -69,8 +69,8 @@ def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[H
     console = ""
     with contextlib.suppress(Omitted):
         console = _read(paths.CONSOLE_SETTINGS, CONSOLE).data.decode("utf-8-sig", "replace")
-    named = paths.named(cluster, console)
-    is_run = paths.in_commands(cluster)
+    named = paths.referenced_files(cluster, console)
+    is_run = paths.command_paths(cluster)
     optional = {paths.CONSOLE_SETTINGS, *paths.CONSOLE_CERTIFICATE, os.path.normpath(cluster.key_file)}
     # Check this before opening any file, because a file on a suspended pool or a dead server would block forever.
     local = set(zoneneeds.own(host, list(named)))

@@ -32,7 +32,7 @@ _MAX_ROUNDS = 20_000_000
 HEADER = struct.Struct(f">{len(MAGIC)}sHI16s16sQ")
 _DIGEST = 32
 _BLOCK = 16
-_WITHIN_S = 300.0
+_OPENSSL_TIMEOUT_S = 300.0
 _OTHER_COPY = "use another copy of the backup"
 
 
@@ -151,7 +151,7 @@ def _openssl_enc(direction: str, key: bytes, text: str) -> str:
                     f"file:{key_file}",
                 ],
                 input=text,
-                timeout_s=_WITHIN_S,
+                timeout_s=_OPENSSL_TIMEOUT_S,
             )
     except OSError as error:
         raise SundogError(f"a temporary file cannot be written: {error.strerror}", "check 'df -h /tmp'") from None

@@ -63,7 +63,7 @@ def is_system(path: str) -> bool:
     return f"/{path.lstrip('/')}/".startswith(_SYSTEM)
 
 
-def in_commands(cluster: Cluster) -> dict[str, bool]:
+def command_paths(cluster: Cluster) -> dict[str, bool]:
     """Return the absolute paths in the configuration's commands, each with whether the command certainly runs that
     file.
     """
@@ -85,7 +85,7 @@ def _paths_of_command(command: str) -> Iterator[tuple[str, bool]]:
         yield os.path.normpath(match[0]), is_run
 
 
-def of_console(text: str) -> list[str]:
+def console_files(text: str) -> list[str]:
     """Return the files that a console.yaml references."""
     try:
         pending = [yaml.compose(text, yaml.SafeLoader)]
@@ -105,11 +105,11 @@ def of_console(text: str) -> list[str]:
     return files
 
 
-def named(cluster: Cluster, console_settings: str) -> dict[str, str]:
+def referenced_files(cluster: Cluster, console_settings: str) -> dict[str, str]:
     """Return the kind of every file that the configuration or the console's settings reference, by path."""
     return {
-        **dict.fromkeys(in_commands(cluster), SCRIPT),
-        **dict.fromkeys((CONSOLE_SETTINGS, *of_console(console_settings), *CONSOLE_CERTIFICATE), CONSOLE),
+        **dict.fromkeys(command_paths(cluster), SCRIPT),
+        **dict.fromkeys((CONSOLE_SETTINGS, *console_files(console_settings), *CONSOLE_CERTIFICATE), CONSOLE),
         **dict.fromkeys(map(os.path.normpath, credential_files(cluster)), CREDENTIAL),
         os.path.normpath(cluster.key_file): KEY,
     }

@@ -12,7 +12,7 @@ from sundog.config.install import sync_directory, to_look_at
 from sundog.errors import SundogError
 
 #: A replaced file is kept with this suffix.
-KEPT = ".before-restore"
+REPLACED_SUFFIX = ".before-restore"
 
 
 def current_data(path: str) -> Optional[bytes]:
@@ -31,7 +31,7 @@ def current_data(path: str) -> Optional[bytes]:
         raise SundogError(f"{path}: {error.strerror}", to_look_at(os.path.dirname(path))) from None
 
 
-def ids_of(file: HostFile) -> Optional[tuple[int, int]]:
+def owner_ids(file: HostFile) -> Optional[tuple[int, int]]:
     """Return the file's user and group IDs, or None if this host lacks the user or the group."""
     try:
         return (
@@ -73,20 +73,20 @@ class Staging:
                 raise SundogError(f"{file.path}: {error.strerror}", to_look_at(os.path.dirname(file.path))) from None
 
     def _stage(self, file: HostFile) -> None:
-        self._make_folder(os.path.dirname(file.path))
+        self._make_directory(os.path.dirname(file.path))
         descriptor, self._temporary[file] = tempfile.mkstemp(prefix=".sundog-restore.", dir=os.path.dirname(file.path))
         with open(descriptor, "wb") as stream:
             stream.write(file.data)
             stream.flush()
-            ids = ids_of(file)
+            ids = owner_ids(file)
             if ids is not None:
                 os.fchown(descriptor, *ids)
             os.fchmod(descriptor, file.mode)
             os.fsync(descriptor)
 
-    def _make_folder(self, folder: str) -> None:
+    def _make_directory(self, folder: str) -> None:
         if not os.path.isdir(folder):
-            self._make_folder(os.path.dirname(folder))
+            self._make_directory(os.path.dirname(folder))
             os.mkdir(folder)
             self._folders.append(folder)
             os.chmod(folder, 0o755)
@@ -96,7 +96,7 @@ class Staging:
         for file, temporary in list(self._temporary.items()):
             try:
                 if current_data(file.path) not in (None, file.data):
-                    os.replace(file.path, file.path + KEPT)
+                    os.replace(file.path, file.path + REPLACED_SUFFIX)
                 os.replace(temporary, file.path)
                 del self._temporary[file]
                 sync_directory(os.path.dirname(file.path))

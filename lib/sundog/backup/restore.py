@@ -9,7 +9,7 @@ from typing import Callable, Collection, Optional
 from sundog.backup import paths, placing, rights, state, verify, votes
 from sundog.backup.contents import CONSOLE, KEY, HostFile
 from sundog.backup.verify import Backup
-from sundog.backup.votes import StaleHolder
+from sundog.backup.votes import StaleQuorumDevice
 from sundog.config import install
 from sundog.config.load import parse
 from sundog.config.model import Cluster
@@ -27,7 +27,7 @@ REJOIN = "rejoin"
 
 
 @dataclass(frozen=True)
-class Options:
+class RestoreOptions:
     """The operator's choices. `votes` is RESET, KEEP, or "" to decide from the state that is found."""
 
     votes: str = ""
@@ -35,7 +35,7 @@ class Options:
 
 
 @dataclass
-class Plan:
+class RestorePlan:
     """The changes that a restore will make.
 
     `cluster` is the backup's configuration, or the active one on `survivor`. `files` are the files that are not in
@@ -50,19 +50,19 @@ class Plan:
     discards_own_votes: bool = False
     files: list[HostFile] = field(default_factory=list)
     replaced: list[str] = field(default_factory=list)
-    holders: list[StaleHolder] = field(default_factory=list)
+    holders: list[StaleQuorumDevice] = field(default_factory=list)
     holders_snapshot: tuple[object, ...] = ()
     warnings: list[str] = field(default_factory=list)
 
 
 def make_plan(
     backup: Backup,
-    options: Options,
+    options: RestoreOptions,
     coordinator_runs: bool,
     run: Run,
     cleanup: contextlib.ExitStack,
     step: Callable[[str], None],
-) -> Plan:
+) -> RestorePlan:
     """Plan the restore. `cleanup` closes the connections to quorum devices, and `step` shows progress.
 
     Raises SundogError.
@@ -74,17 +74,17 @@ def make_plan(
         placing.current_data(cluster.key_file),
     )
     verify.require_inactive(coordinator_runs, run)
-    plan = Plan(backup, verify.node_name(cluster, options.force), cluster)
+    plan = RestorePlan(backup, verify.node_name(cluster, options.force), cluster)
     step("asking the other nodes")
     _decide_on_votes(plan, options.votes)
     _plan_files(plan, has_key)
     if plan.votes == RESET and backup.key is not None:
         step("checking that no cluster uses the quorum devices")
-        survey = votes.Survey(cluster, plan.node, backup.key, backup.data_by_path(), options.force, cleanup)
+        survey = votes.QuorumDeviceSurvey(cluster, plan.node, backup.key, backup.data_by_path(), options.force, cleanup)
         survey.inspect_all()
         plan.holders = survey.stale
         plan.holders_snapshot = votes.require_idle(survey.stale)
-        plan.warnings += survey.warnings + _signs_of_age(plan)
+        plan.warnings += survey.warnings + _outdated_backup_warnings(plan)
     plan.warnings += [
         rights.describe_missing(user_rights)
         for user_rights in backup.contents.rights
@@ -93,7 +93,7 @@ def make_plan(
     return plan
 
 
-def _decide_on_votes(plan: Plan, wanted: str) -> None:
+def _decide_on_votes(plan: RestorePlan, wanted: str) -> None:
     try:
         has_own_votes = state.stored_ledger() is not None
     except SundogError:
@@ -121,7 +121,7 @@ def _decide_on_votes(plan: Plan, wanted: str) -> None:
     plan.discards_own_votes = has_own_votes and plan.votes == RESET
 
 
-async def _find_survivor(plan: Plan) -> Optional[tuple[str, Cluster]]:
+async def _find_survivor(plan: RestorePlan) -> Optional[tuple[str, Cluster]]:
     """Return a node whose coordinator has a ledger, with its configuration, or None.
 
     Restored nodes that are waiting for this one have no ledger yet.
@@ -142,7 +142,7 @@ async def _find_survivor(plan: Plan) -> Optional[tuple[str, Cluster]]:
     return None
 
 
-def _plan_files(plan: Plan, has_key: bool) -> None:
+def _plan_files(plan: RestorePlan, has_key: bool) -> None:
     contents = plan.backup.contents
     same_host = contents.host == os.uname().nodename.split(".")[0]
     files = [
@@ -167,11 +167,11 @@ def _plan_files(plan: Plan, has_key: bool) -> None:
     plan.warnings += [
         f"{entry.path} belongs to root, because this host lacks its owner {entry.owner}:{entry.group}"
         for entry in plan.files
-        if placing.ids_of(entry) is None
+        if placing.owner_ids(entry) is None
     ]
 
 
-def _signs_of_age(plan: Plan) -> list[str]:
+def _outdated_backup_warnings(plan: RestorePlan) -> list[str]:
     """Return warnings about changes since the backup that the old ledger reveals."""
     ledger = state.newest_ledger((), *(holder.ledger for holder in plan.holders if holder.ledger is not None))
     if ledger is None:
@@ -187,7 +187,7 @@ def _signs_of_age(plan: Plan) -> list[str]:
     return signs
 
 
-def carry_out(plan: Plan, run: Run, record_change: Callable[[bool], None]) -> None:
+def execute_plan(plan: RestorePlan, run: Run, record_change: Callable[[bool], None]) -> None:
     """Carry out the plan. Failures that leave the rest usable are added to the plan's warnings. Raises SundogError."""
     contents = plan.backup.contents
     with placing.Staging() as staging:
@@ -200,7 +200,7 @@ def carry_out(plan: Plan, run: Run, record_change: Callable[[bool], None]) -> No
             record_change(restored.pending() != dict(contents.pools))
             restored.record(contents.pools)
             if plan.votes == RESET:
-                record_change(state.set_aside())
+                record_change(state.move_votes_aside())
         except OSError as error:
             raise SundogError(f"{error.filename}: {error.strerror}", "correct that, then repeat the restore") from None
         record_change(bool(SecretStore().apply(contents.secrets)))

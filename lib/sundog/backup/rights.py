@@ -21,7 +21,7 @@ def is_valid(rights: UserRights) -> bool:
     )
 
 
-def of_this_host(path: str = rbac.USER_ATTR) -> tuple[UserRights, ...]:
+def read_rights(path: str = rbac.USER_ATTR) -> tuple[UserRights, ...]:
     """Return the Sundog rights of all users of this host. Raises SundogError."""
     users = []
     for user, attributes in rbac.all_attributes(path).items():

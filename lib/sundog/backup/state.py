@@ -13,10 +13,10 @@ from sundog.folders import RUN
 from sundog.secret.store import VAR
 
 #: The votes, and the files whose numbering depends on the old ledger.
-_OF_THE_LEDGER = ("ledger", "ledger.count", "incarnation", "holders", "bundles", "configurations")
+_LEDGER_FILES = ("ledger", "ledger.count", "incarnation", "holders", "bundles", "configurations")
 #: Files of the current boot. If `incarnation` stayed, the next vote file would count as the replacement of a lost one,
 #: which cannot start a new cluster.
-_OF_THIS_BOOT = ("incarnation", "key", "name")
+_BOOT_FILES = ("incarnation", "key", "name")
 
 
 def newest_ledger(blocks: Iterable[Block], *more: Ledger) -> Optional[Ledger]:
@@ -35,18 +35,18 @@ def stored_ledger(var: str = VAR) -> Optional[Ledger]:
     return newest_ledger(stored.blocks.values(), stored.ledger)
 
 
-def set_aside(var: str = VAR, run: str = RUN) -> bool:
+def move_votes_aside(var: str = VAR, run: str = RUN) -> bool:
     """Move the stored state aside, so that the next start begins a new cluster.
 
     Return whether there was any. Raises OSError.
     """
-    names = [name for name in _OF_THE_LEDGER if os.path.lexists(os.path.join(var, name))]
+    names = [name for name in _LEDGER_FILES if os.path.lexists(os.path.join(var, name))]
     if names:
         directory = tempfile.mkdtemp(prefix="before-restore.", dir=var)
         for name in names:
             os.rename(os.path.join(var, name), os.path.join(directory, name))
         sync_directory(var)
-    for name in _OF_THIS_BOOT:
+    for name in _BOOT_FILES:
         with contextlib.suppress(FileNotFoundError):
             os.unlink(os.path.join(run, name))
     return bool(names)

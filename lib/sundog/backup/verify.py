@@ -6,7 +6,7 @@ import socket
 from typing import Collection, NamedTuple, Optional
 
 from sundog.backup import envelope, paths, rights
-from sundog.backup.contents import KEY, Contents, from_json
+from sundog.backup.contents import KEY, BackupContents, from_json
 from sundog.backup.envelope import BadBackup
 from sundog.config.install import DIRECTORY, FILE, place
 from sundog.config.load import parse
@@ -36,7 +36,7 @@ class HostActive(SundogError):
 class Backup(NamedTuple):
     """An opened backup. `key` is None for a host in single mode that has never been started."""
 
-    contents: Contents
+    contents: BackupContents
     cluster: Cluster
     key: Optional[Key]
 
@@ -68,10 +68,10 @@ def open_backup(raw: bytes, passphrase: str, path: str) -> Backup:
     return Backup(contents, cluster, keys[0] if keys else None)
 
 
-def _check_entries(contents: Contents, cluster: Cluster, path: str) -> None:
+def _check_entries(contents: BackupContents, cluster: Cluster, path: str) -> None:
     """Check that the backup has only files that its own configuration references, and only Sundog's rights."""
     console = next((file.data for file in contents.host_files if file.path == paths.CONSOLE_SETTINGS), b"")
-    allowed = paths.named(cluster, console.decode("utf-8-sig", "replace"))
+    allowed = paths.referenced_files(cluster, console.decode("utf-8-sig", "replace"))
     pools = {pool for group in cluster.groups.values() for pool in group.pools}
     strays = [
         file.path
@@ -97,7 +97,7 @@ def node_name(cluster: Cluster, force: Collection[str]) -> str:
             "use this cluster's backup, or give the host the name of the node that it replaces",
         )
     addresses = cluster.nodes[host].addresses
-    if addresses and ADDRESSES not in force and not any(map(_is_own, addresses)):
+    if addresses and ADDRESSES not in force and not any(map(_is_local_address, addresses)):
         raise OtherCluster(
             f"the backup may be of another cluster: node {host} of {cluster.name} has the addresses "
             f"{', '.join(addresses)}, and this host has none of them",
@@ -106,7 +106,7 @@ def node_name(cluster: Cluster, force: Collection[str]) -> str:
     return host
 
 
-def _is_own(address: str) -> bool:
+def _is_local_address(address: str) -> bool:
     try:
         with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as probe:
             probe.bind((address, 0))

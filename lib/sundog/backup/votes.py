@@ -27,7 +27,7 @@ from sundog.link.partition.disk import DiskUnusable
 from sundog.link.witness import Witness
 from sundog.link.zookeeper import PathGone, ZooKeeper
 
-_WITHIN_S = 10.0
+_TIMEOUT_S = 10.0
 
 
 class ForeignPath(SundogError):
@@ -35,7 +35,7 @@ class ForeignPath(SundogError):
 
 
 @dataclass(frozen=True)
-class StaleHolder:
+class StaleQuorumDevice:
     """A quorum device to clear. The result of `activity` changes whenever the device is written to."""
 
     name: str
@@ -46,7 +46,7 @@ class StaleHolder:
 
 
 @dataclass
-class Survey:
+class QuorumDeviceSurvey:
     """Inspects the quorum devices from `node`, without changing them.
 
     `files` are the backup's files, by path. `force` lists the kinds of content that may be overwritten on a quorum
@@ -59,7 +59,7 @@ class Survey:
     files: Mapping[str, bytes] = field(repr=False)
     force: Collection[str]
     cleanup: contextlib.ExitStack
-    stale: list[StaleHolder] = field(default_factory=list)
+    stale: list[StaleQuorumDevice] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
 
     def inspect_all(self) -> None:
@@ -101,14 +101,14 @@ class Survey:
         # The restore has already watched the disk for writes.
         relabel = partial(initdisk.initialise, device, name, nodes, self.key, found.kind, idle_s=0.0)
         self.stale.append(
-            StaleHolder(
+            StaleQuorumDevice(
                 holder.name, f"relabel the quorum disk {device}", ledger, partial(initdisk.fingerprint, device), relabel
             )
         )
 
     def _inspect_witness(self, holder: WitnessHolder) -> None:
         witness = Witness(
-            holder.address, holder.port, self.cluster.name, "sundog-restore", self.key, _WITHIN_S, holder.name
+            holder.address, holder.port, self.cluster.name, "sundog-restore", self.key, _TIMEOUT_S, holder.name
         )
         self.cleanup.callback(witness.close)
         ledger = newest_ledger(witness.exchange(None))
@@ -120,13 +120,13 @@ class Survey:
 
         if ledger is not None:
             self.stale.append(
-                StaleHolder(
+                StaleQuorumDevice(
                     holder.name, f"clear the old votes on witness {holder.name}", ledger, activity, witness.clear
                 )
             )
 
     def _inspect_zookeeper(self, holder: ZooKeeperHolder) -> None:
-        ensemble = ZooKeeper(self._with_credentials(holder), self.cluster.name, self.key, _WITHIN_S, anew=False)
+        ensemble = ZooKeeper(self._with_credentials(holder), self.cluster.name, self.key, _TIMEOUT_S, anew=False)
         self.cleanup.callback(ensemble.close)
         try:
             ledger = newest_ledger(ensemble.exchange(None))
@@ -139,7 +139,7 @@ class Survey:
             ) from None
         if ledger is not None:
             self.stale.append(
-                StaleHolder(
+                StaleQuorumDevice(
                     holder.name,
                     f"delete the old ledger in ZooKeeper at {holder.path}",
                     ledger,
@@ -172,11 +172,11 @@ class Survey:
         )
 
 
-def snapshot(holders: list[StaleHolder]) -> tuple[object, ...]:
+def snapshot(holders: list[StaleQuorumDevice]) -> tuple[object, ...]:
     return tuple(holder.activity() for holder in holders)
 
 
-def require_unchanged(holders: list[StaleHolder], before: tuple[object, ...]) -> None:
+def require_unchanged(holders: list[StaleQuorumDevice], before: tuple[object, ...]) -> None:
     """Raise SundogError if a device has been written to since the snapshot."""
     for holder, then, now in zip(holders, before, snapshot(holders)):
         if then != now:
@@ -187,7 +187,7 @@ def require_unchanged(holders: list[StaleHolder], before: tuple[object, ...]) ->
             )
 
 
-def require_idle(holders: list[StaleHolder]) -> tuple[object, ...]:
+def require_idle(holders: list[StaleQuorumDevice]) -> tuple[object, ...]:
     """Watch the devices for longer than a live cluster is ever silent, and return their snapshot.
 
     Raises SundogError.

@@ -42,7 +42,7 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
         raise click.UsageError("a backup is not written to standard output; name a file")
     create.check_target(file)
     warnings: list[str] = []
-    gathered = create.gather(_configuration(session, warnings), asker(), Host())
+    gathered = create.gather_contents(_configuration(session, warnings), asker(), Host())
     size = None
     if not dry_run:
         passphrase = read_hidden(passphrase_file, "passphrase", twice=True)

@@ -12,7 +12,7 @@ from sundog.control.asker import asker
 from sundog.solaris.log import harmless
 
 if TYPE_CHECKING:
-    from sundog.backup.restore import Plan
+    from sundog.backup.restore import RestorePlan
 
 
 @click.command(epilog=EXITS)
@@ -85,7 +85,7 @@ def command(
         votes = restore.KEEP
     elif reset_votes:
         votes = restore.RESET
-    options = restore.Options(votes, force)
+    options = restore.RestoreOptions(votes, force)
     with contextlib.ExitStack() as cleanup:
         plan = restore.make_plan(backup, options, session.control.running() is not None, run, cleanup, session.step)
         session.close()
@@ -93,7 +93,7 @@ def command(
             if not yes:
                 _confirm(session, plan)
             verify.require_inactive(session.control.running() is not None, run)
-            restore.carry_out(plan, run, session.record_change)
+            restore.execute_plan(plan, run, session.record_change)
             audit.record("RESTORED", "; ".join([f"{asker()} has restored this host from {origin}", *_actions(plan)]))
             plan.warnings += _lacks(plan)
     next_steps = _next_steps(plan)
@@ -122,17 +122,17 @@ def command(
     )
 
 
-def _losses(plan: "Plan") -> list[str]:
+def _losses(plan: "RestorePlan") -> list[str]:
     """Describe the files and votes of this node that the restore replaces."""
-    from sundog.backup.placing import KEPT
+    from sundog.backup.placing import REPLACED_SUFFIX
 
-    losses = [f"replace {path}, and keep the old file as {path}{KEPT}" for path in plan.replaced]
+    losses = [f"replace {path}, and keep the old file as {path}{REPLACED_SUFFIX}" for path in plan.replaced]
     if plan.discards_own_votes:
         losses.append("discard this host's votes")
     return losses
 
 
-def _actions(plan: "Plan") -> list[str]:
+def _actions(plan: "RestorePlan") -> list[str]:
     from sundog.backup.restore import KEEP
 
     actions = [*_losses(plan), *(holder.action for holder in plan.holders)]
@@ -143,7 +143,7 @@ def _actions(plan: "Plan") -> list[str]:
     return actions
 
 
-def _confirm(session: Session, plan: "Plan") -> None:
+def _confirm(session: Session, plan: "RestorePlan") -> None:
     """Ask before existing files or votes are replaced. A freshly installed host has none, so no question is needed."""
     losses = _losses(plan)
     if not losses:
@@ -155,13 +155,13 @@ def _confirm(session: Session, plan: "Plan") -> None:
         raise Failed("nothing was restored")
 
 
-def _lacks(plan: "Plan") -> list[str]:
+def _lacks(plan: "RestorePlan") -> list[str]:
     from sundog.support.host.lacks import objections
 
     return [f"this host is not ready yet: {text}" for text in objections(plan.cluster)]
 
 
-def _next_steps(plan: "Plan") -> list[str]:
+def _next_steps(plan: "RestorePlan") -> list[str]:
     from sundog.backup.contents import CONSOLE
     from sundog.backup.restore import RESET
     from sundog.cli.init import starts

@@ -59,8 +59,10 @@ def gathered(tmp_path, monkeypatch):
         (tmp_path / name).touch(0o600)
         (tmp_path / name).write_bytes(data)
     monkeypatch.setattr(create.zoneneeds, "own", lambda _, places: [one for one in places if one[:6] != "/tank/"])
-    monkeypatch.setattr(create.rights, "of_this_host", tuple)
-    return create.gather(parse(SOURCE.format(top=tmp_path), name="x", types=parameters(), files={}), "ann", None)
+    monkeypatch.setattr(create.rights, "read_rights", tuple)
+    return create.gather_contents(
+        parse(SOURCE.format(top=tmp_path), name="x", types=parameters(), files={}), "ann", None
+    )
 
 
 def reopen(tmp_path, raw, passphrase="pässe"):
@@ -175,8 +177,8 @@ def test_a_backup_of_another_cluster_is_refused(gathered, tmp_path, monkeypatch)
 
 def test_the_files_of_the_console_are_found():
     text = "tls: {certificate_file: /c.pem, key_file: /k.pem}\ntokens: {a: {file: /t, access: metrics}}\nlisten: x\n"
-    assert sorted(paths.of_console(text)) == ["/c.pem", "/k.pem", "/t"]
-    assert paths.of_console("a: [") == paths.of_console("&a {b: *a}") == []
+    assert sorted(paths.console_files(text)) == ["/c.pem", "/k.pem", "/t"]
+    assert paths.console_files("a: [") == paths.console_files("&a {b: *a}") == []
 
 
 def test_a_backup_replaces_only_a_backup_and_only_whole(tmp_path, monkeypatch):

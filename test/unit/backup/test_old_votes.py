@@ -28,7 +28,7 @@ def cleanup():
 
 def survey(cleanup, holder, force=()):
     cluster = Cluster("shop", "", dict.fromkeys(NODES), {}, {}, holders={holder.name: holder})
-    found = votes.Survey(cluster, "n1", KEY, {}, force, cleanup)
+    found = votes.QuorumDeviceSurvey(cluster, "n1", KEY, {}, force, cleanup)
     found.inspect_all()
     return found
 

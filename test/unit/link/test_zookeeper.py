@@ -312,8 +312,8 @@ def test_only_the_ledger_that_the_next_ballot_carries_on_is_kept() -> None:
 
 
 def test_a_restore_deletes_the_old_ledger_unless_it_is_written_to(nodes: Nodes) -> None:
-    def stale(cleanup: ExitStack) -> list[votes.StaleHolder]:
-        survey = votes.Survey(
+    def stale(cleanup: ExitStack) -> list[votes.StaleQuorumDevice]:
+        survey = votes.QuorumDeviceSurvey(
             Cluster("shop", "", {}, {}, {}, holders={"zookeeper": nodes.holder}), "n1", KEY, {}, (), cleanup
         )
         survey.inspect_all()
