@@ -12,8 +12,8 @@ from sundog.control.client import TEST_S, Control, NoDaemon
 from sundog.incident.read import DIRECTORY
 from sundog.terminal import show
 
-IN_FORCE = "/etc/sundog/cluster.yaml"
-HEAD = ("ALERT", "TYPE", "TELLS OF", "WAITING", "TROUBLE")
+ACTIVE_CONFIG = "/etc/sundog/cluster.yaml"
+COLUMNS = ("ALERT", "TYPE", "TELLS OF", "WAITING", "TROUBLE")
 
 
 @click.group(epilog=EXITS)
@@ -45,23 +45,23 @@ def list_alerts(session: Session) -> None:
     try:
         answer = session.control.ask(op="alerts")
     except NoDaemon:
-        answer = {"ok": True, "alerts": _from_files()}
+        answer = {"ok": True, "alerts": _read_queue_summary()}
     alerts = answer["alerts"]
     rows = [
         (
             alert["alert"],
             alert["type"],
-            _topics(alert),
+            _format_topics(alert),
             str(alert["waiting"]),
             alert["trouble"] or (f"none; {alert['held']} suppressed as duplicates" if alert.get("held") else "-"),
         )
         for alert in alerts
     ]
-    session.say(
-        show.table(HEAD, rows) if rows else "no alerts are configured; see docs/reference/alerts.md for examples",
+    session.print_result(
+        show.table(COLUMNS, rows) if rows else "no alerts are configured; see docs/reference/alerts.md for examples",
         answer,
     )
-    _warn(
+    _print_warnings(
         session,
         [
             f"alertd is not working on {node}; see 'sundog health'"
@@ -76,10 +76,10 @@ def list_alerts(session: Session) -> None:
 @click.option(
     "--file",
     "-f",
-    default=IN_FORCE,
+    default=ACTIVE_CONFIG,
     show_default=True,
     type=click.Path(),
-    callback=names.exported_file,
+    callback=names.resolve_config_path,
     help="The configuration file that defines the alert. It need not be applied yet.",
 )
 @json_option
@@ -95,7 +95,7 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
       sundog alert test
       sundog alert test ops --file cluster.yaml --json
     """
-    if file == IN_FORCE and os.geteuid() != 0:
+    if file == ACTIVE_CONFIG and os.geteuid() != 0:
         answer = Control(session.path, TEST_S).ask(op="alert-test", alert=alert or "")
     else:
         from sundog.alertd.testing import send_tests
@@ -109,24 +109,24 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
         + (f" ({result['hint']})" if result["hint"] else "")
         for result in results
     ]
-    session.say("\n".join(lines), {"ok": ok, "alerts": results, "warnings": warnings})
-    _warn(session, warnings)
+    session.print_result("\n".join(lines), {"ok": ok, "alerts": results, "warnings": warnings})
+    _print_warnings(session, warnings)
     return 0 if ok else FAILED
 
 
-def _topics(row: dict[str, Any]) -> str:
+def _format_topics(row: dict[str, Any]) -> str:
     return f"ping every {row['ping_s']:g} s" if row.get("ping_s") else " ".join(row["when"] + row["groups"]) or "all"
 
 
-def _warn(session: Session, warnings: list[str]) -> None:
+def _print_warnings(session: Session, warnings: list[str]) -> None:
     for warning in () if session.json else warnings:
         click.echo(f"warning: {warning}", err=True)
 
 
-def _from_files() -> list[dict[str, Any]]:
+def _read_queue_summary() -> list[dict[str, Any]]:
     """Return the alerts and this node's queue from their files, for use while the coordinator is down."""
     from sundog.alertd.queue import QUEUE_DIRECTORY, summarize_queue
     from sundog.config.load import load
     from sundog.resource import parameters
 
-    return summarize_queue(os.path.join(DIRECTORY, QUEUE_DIRECTORY), load(IN_FORCE, parameters()).alerts)
+    return summarize_queue(os.path.join(DIRECTORY, QUEUE_DIRECTORY), load(ACTIVE_CONFIG, parameters()).alerts)

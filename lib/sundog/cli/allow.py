@@ -11,7 +11,7 @@ from sundog.control.asker import asker
 
 @click.command(epilog=EXITS)
 @click.argument("user", required=False)
-@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.groups)
+@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.complete_groups)
 @click.option("--read", is_flag=True, help="Allow viewing the whole cluster.")
 @click.option(
     "--manage", is_flag=True, help="Allow starting, stopping, moving and suspending all groups, and draining nodes."
@@ -42,7 +42,7 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
         raise click.UsageError("name a USER, and a GROUP, --read, --manage or --configure")
     if not user:
         answer = session.control.ask(op="rights")
-        session.say(f"{answer['user']} {described(answer['rights'])}", answer)
+        session.print_result(f"{answer['user']} {format_rights(answer['rights'])}", answer)
         return
     answer = session.control.ask(
         op="allow", user=user, groups=groups, rights=rights, remove=remove, here=here, by=asker()
@@ -52,9 +52,9 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
         session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
     failed = [node for node, result in hosts.items() if result["error"]]
     if not (failed and session.json):
-        session.say(
+        session.print_result(
             "\n".join(
-                f"{node}: " + (result["error"] or f"{user} {described(result['rights'])}")
+                f"{node}: " + (result["error"] or f"{user} {format_rights(result['rights'])}")
                 for node, result in hosts.items()
             ),
             answer,
@@ -76,7 +76,7 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
         )
 
 
-def described(rights: Mapping[str, Any]) -> str:
+def format_rights(rights: Mapping[str, Any]) -> str:
     if rights["manage"]:
         return "may configure the cluster" if rights["configure"] else "may manage all groups"
     may = ["see the whole cluster"] if rights["read"] else []

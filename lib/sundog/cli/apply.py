@@ -9,7 +9,7 @@ from typing import Optional
 import click
 
 from sundog.cli.parts import changes, names, stamp
-from sundog.cli.parts.causes import is_older
+from sundog.cli.parts.causes import is_unknown_operation
 from sundog.cli.parts.comment import comment_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.config.install import DIRECTORY, install, places
@@ -22,7 +22,7 @@ from sundog.solaris.log import harmless
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), callback=names.exported_file)
+@click.argument("file", type=click.Path(), callback=names.resolve_config_path)
 @click.option(
     "--into",
     default=DIRECTORY,
@@ -41,8 +41,8 @@ from sundog.solaris.log import harmless
     default=None,
     help="Undo the change if it makes a healthy group unhealthy. Default: on at a terminal, otherwise off.",
 )
-@changes.confirming
-@changes.checking
+@changes.yes_option
+@changes.check_option
 @comment_option
 @json_option
 @pass_session
@@ -78,17 +78,17 @@ def command(
       sundog apply cluster.yaml
       sundog apply new/cluster.yaml --yes --rollback
     """
-    cluster, exported = changes.from_file(session, file)
+    cluster, exported = changes.load_file(session, file)
     try:
-        change = foretold(session, cluster, base or exported, check)
+        change = preview_change(session, cluster, base or exported, check)
     except NoDaemon as error:
         if not error.absent:
             raise
         session.record_change(not is_installed(cluster, into))
         path = install(cluster.source, cluster.files, into)
-        key_problem = "" if cluster.single else without_key(cluster.key_file)
-        missing_secrets = without_secrets(cluster)
-        session.say(
+        key_problem = "" if cluster.single else find_key_problem(cluster.key_file)
+        missing_secrets = find_missing_secrets(cluster)
+        session.print_result(
             f"{key_problem or f'installed {path}'}; no coordinator runs here, so {path if key_problem else 'it'} takes "
             f"effect when the coordinator starts: {START}" + "".join(f"\nwarning: {text}" for text in missing_secrets),
             {
@@ -99,12 +99,12 @@ def command(
             },
         )
         return
-    stop = changes.agreed(session, change, file, yes)
+    stop = changes.confirm_change(session, change, file, yes)
     should_verify = changes.is_interactive(session) if rollback is None else rollback
-    answer = changes.carry_out(
+    answer = changes.submit_change(
         session,
         op="apply",
-        **changes.texts(cluster),
+        **changes.source_texts(cluster),
         base_version=change["version"] or None,
         stop=stop,
         comment=comment,
@@ -117,7 +117,7 @@ def command(
             stamp.renew(file, answer["version"], cluster.name)
         except OSError as error:
             click.echo(harmless(f"sundog: warning: {file} still names version {exported}: {error.strerror}"), err=True)
-    changes.report(session, answer)
+    changes.report_result(session, answer)
 
 
 def is_installed(cluster: Cluster, directory: str) -> bool:
@@ -131,15 +131,15 @@ def is_installed(cluster: Cluster, directory: str) -> bool:
         return False
 
 
-def foretold(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> Plain:
+def preview_change(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> Plain:
     """Return the effects of applying `cluster`.
 
     During an upgrade the coordinator may be too old to compute them. They are then estimated from its status.
     """
     try:
-        return changes.foretold(session, **changes.texts(cluster), base_version=base, check=check)
+        return changes.request_preview(session, **changes.source_texts(cluster), base_version=base, check=check)
     except Refused as refused:
-        if not is_older(refused):
+        if not is_unknown_operation(refused):
             raise
     status = session.control.status()
     outdated = f"configuration {base} is no longer active" if base not in (None, status["config_version"]) else None
@@ -153,16 +153,20 @@ def foretold(session: Session, cluster: Cluster, base: Optional[int], check: boo
     }
 
 
-def put_in_force(session: Session, cluster: Cluster, comment: str = "", base: Optional[int] = None) -> tuple[str, int]:
+def apply_configuration(
+    session: Session, cluster: Cluster, comment: str = "", base: Optional[int] = None
+) -> tuple[str, int]:
     """Apply `cluster` without a preview or confirmation.
 
     Return the reply's text and the new version. Raises SundogError.
     """
-    answer = changes.carry_out(session, op="apply", **changes.texts(cluster), comment=comment, base_version=base)
+    answer = changes.submit_change(
+        session, op="apply", **changes.source_texts(cluster), comment=comment, base_version=base
+    )
     return str(answer.get("text", "")), int(answer.get("version", 0))
 
 
-def without_key(path: str) -> str:
+def find_key_problem(path: str) -> str:
     """Return the problem with this host's cluster key and its remedy, or "". The coordinator needs the key to start."""
     try:
         load_key(path)
@@ -171,7 +175,7 @@ def without_key(path: str) -> str:
     return ""
 
 
-def without_secrets(cluster: Cluster) -> list[str]:
+def find_missing_secrets(cluster: Cluster) -> list[str]:
     """Return the passwords, keys and packages that monitors, alerts and remote clusters need and this host
     is missing.
     """

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Optional
 
 import click
 
-from sundog.cli.parts.backups import describe, passphrase_option, require_root
+from sundog.cli.parts.backups import describe_backup, passphrase_option, require_root
 from sundog.cli.parts.prompts import read_hidden
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.asker import asker
@@ -14,7 +14,7 @@ from sundog.control.client import NOWHERE, NoDaemon, Refused
 if TYPE_CHECKING:
     from sundog.config.model import Cluster
 
-_SHORT_PASSPHRASE = 12
+_MIN_PASSPHRASE_LENGTH = 12
 
 
 @click.command(epilog=EXITS)
@@ -42,28 +42,28 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
         raise click.UsageError("a backup is not written to standard output; name a file")
     create.check_target(file)
     warnings: list[str] = []
-    gathered = create.gather_contents(_configuration(session, warnings), asker(), Host())
+    gathered = create.gather_contents(_load_configuration(session, warnings), asker(), Host())
     size = None
     if not dry_run:
         passphrase = read_hidden(passphrase_file, "passphrase", twice=True)
-        if len(passphrase) < _SHORT_PASSPHRASE:
-            warnings.append(f"a passphrase of fewer than {_SHORT_PASSPHRASE} characters is easy to guess")
+        if len(passphrase) < _MIN_PASSPHRASE_LENGTH:
+            warnings.append(f"a passphrase of fewer than {_MIN_PASSPHRASE_LENGTH} characters is easy to guess")
         text = contents.to_json(gathered)
         raw = envelope.seal(text, passphrase)
         if envelope.unseal(raw, passphrase, file) != text:
             raise Failed("the host's openssl does not decrypt what it has encrypted", "check 'openssl version'")
         create.write_file(file, raw)
         size = len(raw)
-        _audit(session, os.path.abspath(file))
+        _record_in_audit_log(session, os.path.abspath(file))
     summary = gathered.summary()
     headline = f"{file} {'would hold' if dry_run else 'holds'} a backup of cluster {gathered.cluster}:"
-    session.say(
-        "\n".join([headline, *describe(summary), *(f"warning: {text}" for text in warnings)]),
+    session.print_result(
+        "\n".join([headline, *describe_backup(summary), *(f"warning: {text}" for text in warnings)]),
         {"ok": True, "file": file, "bytes": size, "dry_run": dry_run, **summary, "warnings": warnings},
     )
 
 
-def _configuration(session: Session, warnings: list[str]) -> "Cluster":
+def _load_configuration(session: Session, warnings: list[str]) -> "Cluster":
     """Return the active configuration, or this node's cluster.yaml if the coordinator does not supply it."""
     from sundog.cli.here import configuration
     from sundog.config.load import parse
@@ -77,11 +77,11 @@ def _configuration(session: Session, warnings: list[str]) -> "Cluster":
         warnings.append(
             f"the backup has {configuration.path()}, which may not be the active configuration: {error.what}"
         )
-        return configuration.on_disk()
+        return configuration.load_from_disk()
     return parse(export["source"], name="cluster.yaml", types=parameters(), files=export["files"])
 
 
-def _audit(session: Session, path: str) -> None:
+def _record_in_audit_log(session: Session, path: str) -> None:
     from sundog.backup.audit import record
 
     try:

@@ -6,16 +6,16 @@ from typing import Any, Mapping
 
 import click
 
-from sundog.cli.group import goes_on, wait_for
-from sundog.cli.parts.durations import seconds
-from sundog.cli.parts.loads import load
-from sundog.cli.parts.previews import warn
+from sundog.cli.group import continues_after_interrupt, wait_for
+from sundog.cli.parts.durations import parse_seconds
+from sundog.cli.parts.loads import format_load
+from sundog.cli.parts.previews import warn_of_unverified_monitors
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
-from sundog.cli.parts.wait import Aim
+from sundog.cli.parts.wait import GroupGoal
 from sundog.terminal import show
 from sundog.terminal.overview import set_aside
 
-_AGAIN = "no further switchover was started; 'sundog balance' shows the remaining ones"
+_RETRY_HINT = "no further switchover was started; 'sundog balance' shows the remaining ones"
 
 
 @click.command(epilog=EXITS)
@@ -25,7 +25,7 @@ _AGAIN = "no further switchover was started; 'sundog balance' shows the remainin
     "--timeout",
     default="5m",
     metavar="DURATION",
-    callback=seconds,
+    callback=parse_seconds,
     show_default=True,
     help="How long to wait for each switchover.",
 )
@@ -49,8 +49,8 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
     session.record_change(False)
     session.facts["done"] = done
     if not session.json:
-        session.say(text(planned), None)
-    warn(session, [name for move in planned["moves"] for name in party(move)])
+        session.print_result(format_plan(planned), None)
+    warn_of_unverified_monitors(session, [name for move in planned["moves"] for name in moved_groups(move)])
     is_interactive = not session.json and sys.stdin.isatty()
     if not planned["moves"]:
         notes = [f"note: {line}" for line in set_aside(session.control.status())]
@@ -59,28 +59,32 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
         summary = "Nothing was moved; to run these switchovers, use 'sundog balance --yes'."
     else:
         for move in planned["moves"]:
-            took_s = carry_out(session, move, timeout)
+            took_s = run_switchover(session, move, timeout)
             done.append({**move, "elapsed_s": round(took_s, 3)})
             if not session.json:
-                session.say(f"{', '.join(party(move))}: online on {move['to']}, after {took_s:.1f} s", None)
+                session.print_result(
+                    f"{', '.join(moved_groups(move))}: online on {move['to']}, after {took_s:.1f} s", None
+                )
         summary = "All moves are done."
-    session.say(summary, {"ok": True, **planned, "done": done})
+    session.print_result(summary, {"ok": True, **planned, "done": done})
 
 
-def party(move: Mapping[str, Any]) -> list[str]:
+def moved_groups(move: Mapping[str, Any]) -> list[str]:
     """Return the group of a move, and the groups that move with it."""
     return [move["group"], *move["with"]]
 
 
-def text(planned: Mapping[str, Any]) -> str:
+def format_plan(planned: Mapping[str, Any]) -> str:
     if not planned["moves"]:
-        return show.table(("NODE", "LOAD"), [(name, load(usage)) for name, usage in planned["before"].items()])
-    moves = [(", ".join(party(move)), move["from"], move["to"], move["why"]) for move in planned["moves"]]
-    nodes = [(name, load(usage), load(planned["after"][name])) for name, usage in planned["before"].items()]
+        return show.table(("NODE", "LOAD"), [(name, format_load(usage)) for name, usage in planned["before"].items()])
+    moves = [(", ".join(moved_groups(move)), move["from"], move["to"], move["why"]) for move in planned["moves"]]
+    nodes = [
+        (name, format_load(usage), format_load(planned["after"][name])) for name, usage in planned["before"].items()
+    ]
     return f"{show.table(('GROUP', 'FROM', 'TO', 'WHY'), moves)}\n\n{show.table(('NODE', 'NOW', 'AFTER'), nodes)}"
 
 
-def carry_out(session: Session, move: Mapping[str, Any], timeout: float) -> float:
+def run_switchover(session: Session, move: Mapping[str, Any], timeout: float) -> float:
     """Run one switchover and wait until its groups are online.
 
     Return its duration in seconds. Raises Failed, TimedOut.
@@ -88,13 +92,13 @@ def carry_out(session: Session, move: Mapping[str, Any], timeout: float) -> floa
     begin = time.monotonic()
     with session.control.open(op="watch") as lines:
         before = session.control.status()["groups"]
-        if not before.keys() >= set(party(move)) or before[move["group"]]["owner"] != move["from"]:
-            raise Failed(f"{move['group']} has changed since the moves were planned", _AGAIN)
+        if not before.keys() >= set(moved_groups(move)) or before[move["group"]]["owner"] != move["from"]:
+            raise Failed(f"{move['group']} has changed since the moves were planned", _RETRY_HINT)
         session.control.request("move", move["group"], move["to"])
         session.record_change()
-        for name in party(move):
-            with goes_on(f"the switchover of {name} (but no later one)"):
-                end = wait_for(session, Aim("move", name, move["to"], before[name]), lines, begin + timeout)
+        for name in moved_groups(move):
+            with continues_after_interrupt(f"the switchover of {name} (but no later one)"):
+                end = wait_for(session, GroupGoal("move", name, move["to"], before[name]), lines, begin + timeout)
             if not end.ok:
-                raise Failed(end.text, _AGAIN)
+                raise Failed(end.text, _RETRY_HINT)
     return time.monotonic() - begin

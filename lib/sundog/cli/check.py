@@ -18,7 +18,7 @@ from sundog.support.host_check import IN_FORCE, Host, looked_at, read
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), required=False, callback=names.exported_file)
+@click.argument("file", type=click.Path(), required=False, callback=names.resolve_config_path)
 @click.option(
     "--here", is_flag=True, help="Also check this host: its operating system, cluster key, name, links and devices."
 )
@@ -48,12 +48,12 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
       sundog check cluster.yaml --json | jq -r '.problems[].text, .votes.does_not_protect_from[]'
     """
     if here and file is None and not os.path.exists(IN_FORCE):
-        return say_host(session, looked_at(None))
+        return report_host_check(session, looked_at(None))
     file = file or IN_FORCE
     reading = read(file)
     host = looked_at(reading.cluster) if here else Host()
     refusals, unchecked = (
-        ask_hosts(session, reading.cluster) if reading.cluster and file != IN_FORCE and not offline else ([], [])
+        check_on_nodes(session, reading.cluster) if reading.cluster and file != IN_FORCE and not offline else ([], [])
     )
     voting = reading.cluster if reading.cluster and not reading.cluster.single else None
     fencing = protection(voting) if voting else []
@@ -66,12 +66,12 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
         *host.lines,
         *refusals,
         *unchecked,
-        f"{file}: the nodes refuse it; it cannot be applied" if refusals else summary(file, reading),
+        f"{file}: the nodes refuse it; it cannot be applied" if refusals else format_summary(file, reading),
     ]
     if here:
         lines.append(f"the file is valid; this host {host.lacking}" if reading.cluster and host.lacks else host.verdict)
     ok = reading.cluster is not None and not host.lacks and not refusals
-    session.say(
+    session.print_result(
         "\n".join(lines),
         {
             "ok": ok,
@@ -88,7 +88,7 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
     return 0 if ok else BAD
 
 
-def ask_hosts(session: Session, cluster: Cluster) -> tuple[list[str], list[str]]:
+def check_on_nodes(session: Session, cluster: Cluster) -> tuple[list[str], list[str]]:
     """Ask the nodes to check a change. Return their errors, and a warning for each check that could not be made.
 
     Both lists are empty if no coordinator of that cluster runs on this host.
@@ -99,7 +99,7 @@ def ask_hosts(session: Session, cluster: Cluster) -> tuple[list[str], list[str]]
         if session.control.status()["cluster"] != cluster.name:
             return [], []
         source, _ = stamp.split(cluster.source, cluster.name)
-        hosts = changes.foretold(session, source=source, files=dict(cluster.files))["hosts"]
+        hosts = changes.request_preview(session, source=source, files=dict(cluster.files))["hosts"]
     except SundogError as error:
         if isinstance(error, NoDaemon) and error.absent:
             return [], []
@@ -114,9 +114,9 @@ def ask_hosts(session: Session, cluster: Cluster) -> tuple[list[str], list[str]]
     )
 
 
-def say_host(session: Session, host: Host) -> int:
+def report_host_check(session: Session, host: Host) -> int:
     """Print the result of the host check when there is no configuration. Return the exit status."""
-    session.say(
+    session.print_result(
         "\n".join([*host.lines, f"{host.verdict}; there is no {IN_FORCE} yet"]),
         {
             "ok": not host.lacks,
@@ -133,7 +133,7 @@ def say_host(session: Session, host: Host) -> int:
     return BAD if host.lacks else 0
 
 
-def summary(file: str, reading: Reading) -> str:
+def format_summary(file: str, reading: Reading) -> str:
     severities = [problem.severity for problem in reading.problems]
     counts = ", ".join(
         f"{severities.count(severity)} {severity}{'s' if severities.count(severity) > 1 else ''}"
@@ -143,18 +143,21 @@ def summary(file: str, reading: Reading) -> str:
     if reading.cluster is None:
         return f"{file}: {counts}; it cannot be used"
     cluster = reading.cluster
-    groups = counted(cluster.groups, "group")
-    size = f"{counted(cluster.nodes, 'node')}, {counted(cluster.links, 'link')}, {groups}; {votes(cluster)}"
+    groups = format_count(cluster.groups, "group")
+    size = (
+        f"{format_count(cluster.nodes, 'node')}, {format_count(cluster.links, 'link')}, {groups}; "
+        f"{describe_votes(cluster)}"
+    )
     if cluster.single:
-        size = f"a single host, {groups}, {counted(cluster.monitors, 'monitor')} of its own"
+        size = f"a single host, {groups}, {format_count(cluster.monitors, 'monitor')} of its own"
     return f"{file}: cluster {cluster.name} is valid: {size}" + (f"; {counts}" if counts else "")
 
 
-def counted(things: Sized, noun: str) -> str:
+def format_count(things: Sized, noun: str) -> str:
     return f"{len(things)} {noun}{'' if len(things) == 1 else 's'}"
 
 
-def votes(cluster: Cluster) -> str:
+def describe_votes(cluster: Cluster) -> str:
     """Describe the voters, and the failures that the quorum survives."""
     if any(isinstance(holder, ZooKeeperHolder) for holder in cluster.holders.values()):
         return (

@@ -6,15 +6,15 @@ from typing import Any, Mapping
 
 import click
 
-from sundog.cli.group import anyway, goes_on, wait_for, waiting
+from sundog.cli.group import continues_after_interrupt, force_option, wait_for, wait_options
 from sundog.cli.parts.causes import has_older_leader
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut
-from sundog.cli.parts.wait import Aim, Entry, is_restarting
+from sundog.cli.parts.wait import Entry, GroupGoal, is_restarting
 from sundog.control.client import START, Refused
 from sundog.terminal import show
 
-OUTLASTS = "nothing starts until 'sundog cluster start', also after a reboot"
-_ANYWAY = "end the blocking processes, or force the stop: sundog cluster stop --force"
+STOP_NOTICE = "nothing starts until 'sundog cluster start', also after a reboot"
+_FORCE_HINT = "end the blocking processes, or force the stop: sundog cluster stop --force"
 Groups = Mapping[str, Entry]
 
 
@@ -33,8 +33,8 @@ def command() -> None:
 
 @command.command(epilog=EXITS)
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
-@anyway
-@waiting
+@force_option
+@wait_options
 def stop(session: Session, yes: bool, wait: bool, timeout: float, anyway: bool) -> None:
     """Stop all groups until 'sundog cluster start'.
 
@@ -55,7 +55,10 @@ def stop(session: Session, yes: bool, wait: bool, timeout: float, anyway: bool) 
     """
     status = session.control.status()
     running = {name: entry for name, entry in status["groups"].items() if entry["state"] != "offline"}
-    tell(session, f"cluster {status['cluster']}: {where(running) if running else 'no group runs'}; {OUTLASTS}")
+    print_progress(
+        session,
+        f"cluster {status['cluster']}: {describe_stops(running) if running else 'no group runs'}; {STOP_NOTICE}",
+    )
     if not yes and sys.stdin.isatty() and not click.confirm("Stop it?", err=True):
         raise Failed("cancelled; nothing was changed")
     # Nothing changes for a group that an operator took offline, or that an earlier cluster stop has reached.
@@ -63,11 +66,13 @@ def stop(session: Session, yes: bool, wait: bool, timeout: float, anyway: bool) 
         entry.get("wanted") == "online" or is_restarting(entry) or anyway and entry["state"] == "stopping"
         for entry in status["groups"].values()
     )
-    carry_out(session, "stop-cluster-anyway" if anyway else "stop-cluster", running, timeout if wait else None, changed)
+    run_request(
+        session, "stop-cluster-anyway" if anyway else "stop-cluster", running, timeout if wait else None, changed
+    )
 
 
 @command.command(epilog=EXITS)
-@waiting
+@wait_options
 def start(session: Session, wait: bool, timeout: float) -> None:
     """Start the groups that 'sundog cluster stop' stopped.
 
@@ -80,20 +85,22 @@ def start(session: Session, wait: bool, timeout: float) -> None:
     """
     status = session.control.status()
     stopped = {name: entry for name, entry in status["groups"].items() if entry.get("wanted") == "stopped"}
-    tell(session, f"cluster {status['cluster']}: {'starts ' + ', '.join(stopped) if stopped else 'it is not stopped'}")
+    print_progress(
+        session, f"cluster {status['cluster']}: {'starts ' + ', '.join(stopped) if stopped else 'it is not stopped'}"
+    )
     away = [name for name, node in status["nodes"].items() if node["state"] != "up"]
     if away:
-        tell(session, f"not in the cluster: {', '.join(away)}; if the host is up: {START}")
-    carry_out(session, "start-cluster", stopped, timeout if wait else None, bool(stopped))
+        print_progress(session, f"not in the cluster: {', '.join(away)}; if the host is up: {START}")
+    run_request(session, "start-cluster", stopped, timeout if wait else None, bool(stopped))
 
 
-def tell(session: Session, text: str) -> None:
+def print_progress(session: Session, text: str) -> None:
     """Print a progress message. With --json nothing is printed until the end."""
     if not session.json:
         click.echo(show.printable(text))
 
 
-def where(groups: Groups) -> str:
+def describe_stops(groups: Groups) -> str:
     """Return a phrase such as "stops web, db on n1, mail on n2"."""
     nodes: dict[str, list[str]] = {}
     for name, entry in groups.items():
@@ -101,15 +108,15 @@ def where(groups: Groups) -> str:
     return "stops " + ", ".join(f"{', '.join(names)} on {node}" for node, names in nodes.items())
 
 
-def carry_out(session: Session, request: str, groups: Groups, timeout: "float | None", changed: bool) -> None:
+def run_request(session: Session, request: str, groups: Groups, timeout: "float | None", changed: bool) -> None:
     """Send the request and, unless `timeout` (seconds) is None, wait for each group. Raises Failed, TimedOut."""
     begin = time.monotonic()
     stops = request != "start-cluster"
     with session.control.open(op="watch") as lines:
-        text = ask(session, request)
+        text = send_request(session, request)
         session.record_change(changed)
         if timeout is None:
-            session.say(text, {"ok": True, "text": text})
+            session.print_result(text, {"ok": True, "text": text})
             return
         outcomes: dict[str, Any] = {}
         errors: list[tuple[str, str]] = []
@@ -117,12 +124,12 @@ def carry_out(session: Session, request: str, groups: Groups, timeout: "float | 
         timed_out = False
         for name, before in groups.items():
             try:
-                goal = Aim("offline" if stops else "online", name, "", before)
-                with goes_on(f"the {'stop' if stops else 'start'} of the cluster"):
+                goal = GroupGoal("offline" if stops else "online", name, "", before)
+                with continues_after_interrupt(f"the {'stop' if stops else 'start'} of the cluster"):
                     outcome = wait_for(session, goal, lines, begin + timeout)
                 ok = outcome.ok
                 message = outcome.text
-                remedy = outcome.remedy and _ANYWAY
+                remedy = outcome.remedy and _FORCE_HINT
             except TimedOut as error:
                 ok = False
                 message = error.what
@@ -131,19 +138,19 @@ def carry_out(session: Session, request: str, groups: Groups, timeout: "float | 
             took = round(time.monotonic() - begin, 3)
             outcomes[name] = {"ok": ok, "text": message, "elapsed_s": took}
             errors += [] if ok else [(message, remedy)]
-            tell(session, f"{message}, after {took:.1f} s")
+            print_progress(session, f"{message}, after {took:.1f} s")
     if errors:
         remedy = "; ".join(dict.fromkeys(remedy for _, remedy in errors if remedy)) or "see 'sundog status'"
         raise (TimedOut if timed_out else Failed)("; ".join(message for message, _ in errors), remedy)
     took = time.monotonic() - begin
     state = "stopped" if stops else "started"
-    session.say(
+    session.print_result(
         f"the cluster is {state}, after {took:.1f} s",
         {"ok": True, "state": state, "groups": outcomes, "elapsed_s": round(took, 3)},
     )
 
 
-def ask(session: Session, request: str) -> str:
+def send_request(session: Session, request: str) -> str:
     """Send the request to the leader. Raises Failed if the leader's version does not support it."""
     try:
         return session.control.request(request, "", "")

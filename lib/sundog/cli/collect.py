@@ -35,7 +35,7 @@ def command(session: Session, output: str, anonymous: bool) -> None:
     path = output or f"{name}.tar.gz"
     write(path, name, texts)
     lines = [f"{part} is not available: {reason}" for part, reason in missing.items()]
-    session.say(
+    session.print_result(
         "\n".join(
             [
                 *lines,

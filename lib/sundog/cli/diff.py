@@ -7,9 +7,9 @@ from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), callback=names.exported_file)
+@click.argument("file", type=click.Path(), callback=names.resolve_config_path)
 @click.option("-u", "--unified", is_flag=True, help="Also show the lines that differ.")
-@changes.checking
+@changes.check_option
 @json_option
 @pass_session
 def command(session: Session, file: str, unified: bool, check: bool) -> int:
@@ -23,6 +23,6 @@ def command(session: Session, file: str, unified: bool, check: bool) -> int:
       sundog diff new/cluster.yaml -u
       sundog diff new/cluster.yaml --json | jq .interrupts
     """
-    cluster, base = changes.from_file(session, file)
-    change = changes.foretold(session, **changes.texts(cluster), base_version=base, check=check)
-    return changes.show_only(session, change, unified)
+    cluster, base = changes.load_file(session, file)
+    change = changes.request_preview(session, **changes.source_texts(cluster), base_version=base, check=check)
+    return changes.print_preview(session, change, unified)

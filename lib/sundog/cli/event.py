@@ -10,8 +10,8 @@ from sundog.control.asker import asker
 from sundog.terminal import show
 from sundog.terminal.overview import when
 
-HEAD = ("WHEN", "CLUSTER", "EVENT", "STATE", "RESULT")
-GOES_ON = "delivery is retried for a day; follow it with 'sundog event list'"
+COLUMNS = ("WHEN", "CLUSTER", "EVENT", "STATE", "RESULT")
+RETRY_NOTICE = "delivery is retried for a day; follow it with 'sundog event list'"
 _POLL_S = 0.2
 
 
@@ -55,7 +55,7 @@ def list_events(session: Session, lines: int) -> None:
         )
         for event in answer["events"]
     ]
-    session.say(show.table(HEAD, rows) if rows else "no events are recorded", answer)
+    session.print_result(show.table(COLUMNS, rows) if rows else "no events are recorded", answer)
 
 
 @command.command("send", epilog=EXITS)
@@ -91,13 +91,13 @@ def send(session: Session, cluster: str, event: str, name: str, timeout: float, 
     name = session.facts["id"] = answer["id"]
     session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
     try:
-        text = "queued" if no_wait else _result(session, cluster, event, name, time.monotonic() + timeout)
+        text = "queued" if no_wait else _wait_for_result(session, cluster, event, name, time.monotonic() + timeout)
     except KeyboardInterrupt:
-        raise Failed("interrupted", GOES_ON) from None
-    session.say(f"{cluster}: {text}", {"ok": True, "id": name, "text": text})
+        raise Failed("interrupted", RETRY_NOTICE) from None
+    session.print_result(f"{cluster}: {text}", {"ok": True, "id": name, "text": text})
 
 
-def _result(session: Session, cluster: str, event: str, name: str, until: float) -> str:
+def _wait_for_result(session: Session, cluster: str, event: str, name: str, until: float) -> str:
     """Wait until the remote cluster has executed the event, and return its result. Raises Failed, TimedOut."""
     with Progress() as progress:
         while True:
@@ -113,14 +113,14 @@ def _result(session: Session, cluster: str, event: str, name: str, until: float)
                 raise Failed(f"{cluster}: {row['text'] if row else 'this node no longer has a record of the event'}")
             if row["state"] == "done":
                 return str(row["text"])
-            step = f"event {event} waits: {row['text'] or _hindrance(session, cluster)}"
+            step = f"event {event} waits: {row['text'] or _find_delay_reason(session, cluster)}"
             if time.monotonic() >= until:
-                raise TimedOut(step, GOES_ON)
+                raise TimedOut(step, RETRY_NOTICE)
             progress.step(step)
             time.sleep(_POLL_S)
 
 
-def _hindrance(session: Session, cluster: str) -> str:
+def _find_delay_reason(session: Session, cluster: str) -> str:
     """Return why an event is waiting. Events are sent in order, so only the first one in the queue has been tried."""
     for entry in session.control.ask(op="events", lines=1000)["events"]:
         if (entry["direction"], entry["link"], entry["state"]) == ("to", cluster, "waiting") and entry["text"]:

@@ -8,7 +8,7 @@ from sundog.terminal import show
 
 
 @click.command(epilog=EXITS)
-@click.argument("group", shell_complete=names.groups)
+@click.argument("group", shell_complete=names.complete_groups)
 @json_option
 @pass_session
 def command(session: Session, group: str) -> None:
@@ -35,4 +35,4 @@ def command(session: Session, group: str) -> None:
     rows = [(candidate["node"], candidate["verdict"]) for candidate in explanation["candidates"]]
     if explanation["seen_by"] is None:
         text += "\nNo leader is known; this node's copy of the ledger may be out of date:"
-    session.say(f"{text}\n\n{show.table(('NODE', 'VERDICT'), rows)}", explanation)
+    session.print_result(f"{text}\n\n{show.table(('NODE', 'VERDICT'), rows)}", explanation)

@@ -26,7 +26,7 @@ from sundog.terminal import show
     "origin",
     type=click.Path(),
     metavar="FILE",
-    callback=names.exported_file,
+    callback=names.resolve_config_path,
     help="Read the configuration from this file; no cluster is needed.",
 )
 @click.option("--force", is_flag=True, help="Overwrite files in DIRECTORY.")
@@ -59,25 +59,25 @@ def command(
     if origin and version:
         raise click.UsageError("--from and --version exclude each other")
     exported = (
-        changes.texts(changes.from_file(session, origin)[0])
+        changes.source_texts(changes.load_file(session, origin)[0])
         if origin
         else session.control.ask(op="export", version=version)
     )
     source = exported["source"]
     files = exported["files"]
     if overlay:
-        source, files = overlaid(overlay, source, files)
+        source, files = apply_overlay(overlay, source, files)
     elif not origin:
         status = session.control.status()
         base = status["config_version"] if version else exported["version"]
         name = status["cluster"]
-        source = f"{stamp.line(base, name)}\n{stamp.split(source, name)[0]}"
+        source = f"{stamp.format_stamp(base, name)}\n{stamp.split(source, name)[0]}"
     answer = {"ok": True, "version": exported.get("version"), "source": source, "files": files}
     if directory:
-        written = write(directory, {**files, FILE: source}, force)
-        session.say(f"wrote {', '.join(written)}", {**answer, "written": written})
+        written = write_files(directory, {**files, FILE: source}, force)
+        session.print_result(f"wrote {', '.join(written)}", {**answer, "written": written})
     elif session.json:
-        session.say("", answer)
+        session.print_result("", answer)
     else:
         session.close()
         click.echo(source.encode(), nl=False)
@@ -85,7 +85,7 @@ def command(
             click.echo(show.fit(f"sundog: name a directory to get {', '.join(files)} as well"), err=True)
 
 
-def overlaid(overlay: str, source: str, files: Mapping[str, str]) -> tuple[str, dict[str, str]]:
+def apply_overlay(overlay: str, source: str, files: Mapping[str, str]) -> tuple[str, dict[str, str]]:
     """Apply the overlay file to a configuration. Raises ConfigProblem if the overlay or the result is invalid."""
     try:
         result = Overlay(text_of(Path(overlay)), overlay).over(source, files)
@@ -97,7 +97,7 @@ def overlaid(overlay: str, source: str, files: Mapping[str, str]) -> tuple[str, 
     return result.source, result.files
 
 
-def write(directory: str, texts: Mapping[str, str], force: bool) -> list[str]:
+def write_files(directory: str, texts: Mapping[str, str], force: bool) -> list[str]:
     """Write the files into `directory`, and return their paths. Raises Failed."""
     paths = {place(directory, name): text for name, text in texts.items()}
     existing = [path for path in paths if os.path.lexists(path)]

@@ -8,10 +8,10 @@ from sundog.cli.parts import names
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.terminal import show
 
-HEAD = ("NODE", "LEVEL", "DEVICE", "POWER", "TESTED", "TROUBLE")
+COLUMNS = ("NODE", "LEVEL", "DEVICE", "POWER", "TESTED", "TROUBLE")
 
 
-class NodeOrCommand(click.Group):
+class FenceCommandGroup(click.Group):
     """Treats an unknown subcommand as a node name: `sundog fence n1` means `sundog fence off n1`."""
 
     def resolve_command(
@@ -22,7 +22,7 @@ class NodeOrCommand(click.Group):
         return super().resolve_command(ctx, args)
 
 
-@click.group(cls=NodeOrCommand, epilog=EXITS)
+@click.group(cls=FenceCommandGroup, epilog=EXITS)
 def command() -> None:
     """Fence a node (STONITH), or list and test fence devices.
 
@@ -36,7 +36,7 @@ def command() -> None:
 
 
 @command.command("off", epilog=EXITS)
-@click.argument("node", shell_complete=names.nodes)
+@click.argument("node", shell_complete=names.complete_nodes)
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation. Everything that runs on NODE is killed.")
 @click.option("--force", is_flag=True, help="Fence NODE even if the cluster loses quorum without it.")
 @json_option
@@ -55,14 +55,16 @@ def off(session: Session, node: str, yes: bool, force: bool) -> None:
       sundog fence n1 --yes
       sundog fence off n1 --yes --force
     """
-    agree(session, f"Fence {node}? Everything that runs on it will be killed.", yes)
+    require_confirmation(session, f"Fence {node}? Everything that runs on it will be killed.", yes)
     text = session.control.fence("fence-forced" if force else "fence", node)
     session.record_change()
-    session.say(f"{text}; 'sundog log --follow' shows when it is off", {"ok": True, "node": node, "text": text})
+    session.print_result(
+        f"{text}; 'sundog log --follow' shows when it is off", {"ok": True, "node": node, "text": text}
+    )
 
 
 @command.command(epilog=EXITS)
-@click.argument("node", shell_complete=names.nodes)
+@click.argument("node", shell_complete=names.complete_nodes)
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation. You have verified that NODE is powered off.")
 @json_option
 @pass_session
@@ -78,10 +80,12 @@ def confirm(session: Session, node: str, yes: bool) -> None:
     Example:
       sundog fence confirm n1
     """
-    agree(session, f"Have you verified that {node} is powered off? If it is not, its pools may be destroyed.", yes)
+    require_confirmation(
+        session, f"Have you verified that {node} is powered off? If it is not, its pools may be destroyed.", yes
+    )
     text = session.control.fence("fence-confirm", node)
     session.record_change()
-    session.say(text, {"ok": True, "node": node, "text": text})
+    session.print_result(text, {"ok": True, "node": node, "text": text})
 
 
 @command.command("list", epilog=EXITS)
@@ -98,11 +102,13 @@ def list_devices(session: Session) -> None:
       sundog fence list --json | jq '.n1[].state'
     """
     levels = session.control.status().get("fence", {})
-    session.say(show.table(HEAD, rows(levels)) if levels else "no fence devices are configured", levels)
+    session.print_result(
+        show.table(COLUMNS, device_rows(levels)) if levels else "no fence devices are configured", levels
+    )
 
 
 @command.command(epilog=EXITS)
-@click.argument("node", required=False, default="", shell_complete=names.nodes)
+@click.argument("node", required=False, default="", shell_complete=names.complete_nodes)
 @json_option
 @pass_session
 def test(session: Session, node: str) -> int:
@@ -117,11 +123,13 @@ def test(session: Session, node: str) -> int:
       sundog fence test n2 --json
     """
     levels = session.control.fence_test(node)
-    session.say(show.table(HEAD, rows(levels)) if levels else "no fence devices are configured", levels)
+    session.print_result(
+        show.table(COLUMNS, device_rows(levels)) if levels else "no fence devices are configured", levels
+    )
     return 1 if any(level["error"] for node_levels in levels.values() for level in node_levels) else 0
 
 
-def agree(session: Session, question: str, yes: bool) -> None:
+def require_confirmation(session: Session, question: str, yes: bool) -> None:
     """Ask for confirmation unless `yes` is set. Raises Failed if it is not given."""
     import sys
 
@@ -133,7 +141,7 @@ def agree(session: Session, question: str, yes: bool) -> None:
         raise Failed("cancelled; nothing was changed")
 
 
-def rows(levels: Mapping[str, Any]) -> list[tuple[str, ...]]:
+def device_rows(levels: Mapping[str, Any]) -> list[tuple[str, ...]]:
     return [
         (node, str(number), level["device"], level["state"], level["tested"] or "-", level["error"] or "-")
         for node, node_levels in levels.items()

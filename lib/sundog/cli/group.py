@@ -8,19 +8,29 @@ import click
 
 from sundog.cli.parts import causes, losses, maintenance, names
 from sundog.cli.parts.causes import code_of, has_older_leader
-from sundog.cli.parts.durations import extension_s, seconds
-from sundog.cli.parts.patterns import is_pattern, matching
-from sundog.cli.parts.previews import show_previews, warn
+from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
+from sundog.cli.parts.patterns import is_pattern, match_groups
+from sundog.cli.parts.previews import show_previews, warn_of_unverified_monitors
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.cli.parts.wait import Aim, End, Entry, has_lost_owner, hopeless, is_change, judge, unmoved, with_owner
+from sundog.cli.parts.wait import (
+    Entry,
+    GoalOutcome,
+    GroupGoal,
+    aborted_stop,
+    find_outcome,
+    has_lost_owner,
+    is_change,
+    placement_failure,
+    with_owner,
+)
 from sundog.control.asker import asker
 from sundog.control.client import Lines, Refused
 from sundog.terminal import show
 from sundog.terminal.show import under_way
 
 QUIET_S = 1.0  # after this long without a change, check whether the request can still succeed
-KNOWN_AFTER_S = 3.0  # within this time, an accepted request shows on every node that reaches the leader
+PROPAGATION_S = 3.0  # within this time, an accepted request shows on every node that reaches the leader
 
 
 @click.group(epilog=EXITS)
@@ -36,14 +46,14 @@ def command() -> None:
     """
 
 
-def waiting(handler: Callable[..., Any]) -> Callable[..., Any]:
+def wait_options(handler: Callable[..., Any]) -> Callable[..., Any]:
     """Add the options of commands that wait for their result: --wait, --timeout and --json."""
     for option in (
         click.option(
             "--timeout",
             default="5m",
             metavar="DURATION",
-            callback=seconds,
+            callback=parse_seconds,
             show_default=True,
             help="How long to wait. The default is extended by the timeouts of the resources.",
         ),
@@ -58,7 +68,7 @@ def waiting(handler: Callable[..., Any]) -> Callable[..., Any]:
     return json_option(pass_session(handler))
 
 
-def several(handler: Callable[..., Any]) -> Callable[..., Any]:
+def group_arguments(handler: Callable[..., Any]) -> Callable[..., Any]:
     """Add the GROUP arguments, which are names or patterns, and the option --dry-run."""
     handler = click.option(
         "-n",
@@ -66,10 +76,12 @@ def several(handler: Callable[..., Any]) -> Callable[..., Any]:
         is_flag=True,
         help="Only show what would stop and start, how long that took before, and what could block it.",
     )(handler)
-    return click.argument("groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=names.groups)(handler)
+    return click.argument("groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=names.complete_groups)(
+        handler
+    )
 
 
-def anyway(handler: Callable[..., Any]) -> Callable[..., Any]:
+def force_option(handler: Callable[..., Any]) -> Callable[..., Any]:
     """Add the option --force, and its older spelling --anyway, to a command that stops groups."""
     return click.option(
         "--force",
@@ -81,7 +93,7 @@ def anyway(handler: Callable[..., Any]) -> Callable[..., Any]:
 
 
 @command.command("list", epilog=EXITS)
-@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.groups)
+@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.complete_groups)
 @json_option
 @pass_session
 def list_groups(session: Session, groups: Sequence[str]) -> None:
@@ -96,18 +108,18 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
       sundog group list --json | jq -r 'to_entries[] | select(.value.state != "online") | .key'
     """
     known = session.control.status()["groups"]
-    shown = {name: known[name] for name in matching(groups, known)} if groups else known
+    shown = {name: known[name] for name in match_groups(groups, known)} if groups else known
     rows = show.group_rows({"groups": shown})
-    session.say(show.table(show.GROUP_HEAD, rows) if rows else "no groups are configured", shown)
+    session.print_result(show.table(show.GROUP_HEAD, rows) if rows else "no groups are configured", shown)
 
 
 @command.command(epilog=EXITS)
-@several
+@group_arguments
 @click.option(
     "--node",
     default="",
     metavar="NODE",
-    shell_complete=names.nodes,
+    shell_complete=names.complete_nodes,
     help="Start the group on this node, instead of the node that the cluster would choose.",
 )
 @click.option(
@@ -115,7 +127,7 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
     is_flag=True,
     help="Start one group although only stale devices of its pool are left. All newer data is lost.",
 )
-@waiting
+@wait_options
 def online(
     session: Session, groups: Sequence[str], dry_run: bool, node: str, accept_loss: bool, wait: bool, timeout: float
 ) -> None:
@@ -137,7 +149,7 @@ def online(
             raise click.UsageError("--accept-loss takes the name of one group")
         if start_with_loss(session, groups[0], node, dry_run, timeout if wait else None):
             return
-    operate(session, "online", groups, dry_run, node, timeout if wait else None)
+    run_for_patterns(session, "online", groups, dry_run, node, timeout if wait else None)
 
 
 def start_with_loss(session: Session, group: str, node: str, dry_run: bool, timeout: Optional[float]) -> bool:
@@ -153,21 +165,21 @@ def start_with_loss(session: Session, group: str, node: str, dry_run: bool, time
     session.facts.update(group=group, node=loss.node, stale=loss.stale)
     lines = losses.describe(group, loss, dry_run)
     if timeout is not None and not dry_run:
-        goal = Aim("online", group, loss.node, before)
-        with session.control.open(op="watch") as changes, goes_on(f"{group}: online"):
+        goal = GroupGoal("online", group, loss.node, before)
+        with session.control.open(op="watch") as changes, continues_after_interrupt(f"{group}: online"):
             outcome = wait_for(session, goal, changes, time.monotonic() + timeout)
         if not outcome.ok:
             raise Failed(outcome.text, outcome.remedy or f"see 'sundog explain {group}' and 'sundog log'")
         session.facts.update(state="online", owner=loss.node)
         lines.append(outcome.text)
-    session.say("\n".join(lines), {"ok": True, **session.facts})
+    session.print_result("\n".join(lines), {"ok": True, **session.facts})
     return True
 
 
 @command.command(epilog=EXITS)
-@several
-@anyway
-@waiting
+@group_arguments
+@force_option
+@wait_options
 def offline(session: Session, groups: Sequence[str], dry_run: bool, wait: bool, timeout: float, anyway: bool) -> None:
     """Take each GROUP offline, and keep it offline.
 
@@ -180,20 +192,20 @@ def offline(session: Session, groups: Sequence[str], dry_run: bool, wait: bool, 
       sundog group offline web --force
       sundog group offline 'test-*' reports
     """
-    operate(session, "offline", groups, dry_run, "", timeout if wait else None, anyway)
+    run_for_patterns(session, "offline", groups, dry_run, "", timeout if wait else None, anyway)
 
 
 @command.command(epilog=EXITS)
-@several
+@group_arguments
 @click.option(
     "--node",
     default="",
     metavar="NODE",
-    shell_complete=names.nodes,
+    shell_complete=names.complete_nodes,
     help="The target node. Default: the next best node.",
 )
-@anyway
-@waiting
+@force_option
+@wait_options
 def move(
     session: Session, groups: Sequence[str], dry_run: bool, node: str, wait: bool, timeout: float, anyway: bool
 ) -> None:
@@ -209,13 +221,17 @@ def move(
       sundog group move web --node n2 --force
       sundog group move db 'web*' --dry-run
     """
-    operate(session, "move", groups, dry_run, node, timeout if wait else None, anyway)
+    run_for_patterns(session, "move", groups, dry_run, node, timeout if wait else None, anyway)
 
 
 @command.command(epilog=EXITS)
-@click.argument("groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=names.groups)
+@click.argument("groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=names.complete_groups)
 @click.option(
-    "--node", default="", metavar="NODE", shell_complete=names.nodes, help="Clear only the failures on this node."
+    "--node",
+    default="",
+    metavar="NODE",
+    shell_complete=names.complete_nodes,
+    help="Clear only the failures on this node.",
 )
 @json_option
 @pass_session
@@ -238,7 +254,7 @@ def clear(session: Session, groups: Sequence[str], node: str) -> None:
     before = session.control.status()["groups"].get(group) if session.json else None
     text = session.control.request("clear", group, node)
     session.record_change(before is not None and has_failures(before, node))
-    session.say(text or f"{group}: failures cleared", {"ok": True, "group": group, "text": text})
+    session.print_result(text or f"{group}: failures cleared", {"ok": True, "group": group, "text": text})
 
 
 def require_node(status: Entry, node: str) -> None:
@@ -254,12 +270,12 @@ def clear_all(session: Session, patterns: Sequence[str], node: str) -> None:
     Nothing is cleared unless every pattern matches a group. A refusal for one group does not affect the others.
     """
     status = session.control.status()
-    outcomes: dict[str, End] = {}
-    for name in matching(patterns, status["groups"], status["nodes"]):
+    outcomes: dict[str, GoalOutcome] = {}
+    for name in match_groups(patterns, status["groups"], status["nodes"]):
         try:
-            outcomes[name] = End(True, session.control.request("clear", name, node))
+            outcomes[name] = GoalOutcome(True, session.control.request("clear", name, node))
         except Refused as refused:
-            outcomes[name] = End(False, refused.what, refused.remedy, code_of(refused))
+            outcomes[name] = GoalOutcome(False, refused.what, refused.remedy, code_of(refused))
         session.record_change(outcomes[name].ok and has_failures(status["groups"][name], node))
     report_all(session, "clear", outcomes)
 
@@ -272,7 +288,7 @@ def has_failures(group: Entry, node: str) -> bool:
 
 
 @command.command(epilog=EXITS)
-@click.argument("group", shell_complete=names.groups)
+@click.argument("group", shell_complete=names.complete_groups)
 @json_option
 @pass_session
 def accept(session: Session, group: str) -> None:
@@ -289,12 +305,12 @@ def accept(session: Session, group: str) -> None:
     answer = session.control.ask(op="request", request="accept", group=group, node="", by=asker())
     text = answer.get("text", "")
     session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
-    session.say(text or f"{group}: resource identities cleared", {"ok": True, "group": group, "text": text})
+    session.print_result(text or f"{group}: resource identities cleared", {"ok": True, "group": group, "text": text})
 
 
 @command.command(epilog=EXITS)
-@click.argument("group", shell_complete=names.groups)
-@waiting
+@click.argument("group", shell_complete=names.complete_groups)
+@wait_options
 def restart(session: Session, group: str, wait: bool, timeout: float) -> None:
     """Restart GROUP, on the same node if possible.
 
@@ -305,12 +321,12 @@ def restart(session: Session, group: str, wait: bool, timeout: float) -> None:
     Example:
       sundog group restart web
     """
-    carry_out(session, "restart", group, "", timeout if wait else None)
+    run_request(session, "restart", group, "", timeout if wait else None)
 
 
 @command.command(epilog=EXITS)
-@click.argument("group", shell_complete=names.groups)
-@maintenance.suspending
+@click.argument("group", shell_complete=names.complete_groups)
+@maintenance.suspend_options
 def suspend(session: Session, group: str, reason: str, for_s: int, fail_over: bool) -> None:
     """Put GROUP into maintenance for a limited time.
 
@@ -321,11 +337,11 @@ def suspend(session: Session, group: str, reason: str, for_s: int, fail_over: bo
     Example:
       sundog group suspend web --for 2h --reason "database upgrade"
     """
-    maintenance.ask(session, "suspend", group=group, reason=reason, for_s=for_s, fail_over=fail_over)
+    maintenance.run_request(session, "suspend", group=group, reason=reason, for_s=for_s, fail_over=fail_over)
 
 
 @command.command(epilog=EXITS)
-@click.argument("group", shell_complete=names.groups)
+@click.argument("group", shell_complete=names.complete_groups)
 @json_option
 @pass_session
 def resume(session: Session, group: str) -> None:
@@ -337,10 +353,10 @@ def resume(session: Session, group: str) -> None:
     Example:
       sundog group resume web
     """
-    maintenance.ask(session, "resume", group=group)
+    maintenance.run_request(session, "resume", group=group)
 
 
-def ask(session: Session, request: str, group: str, node: str, anyway: bool) -> str:
+def send_request(session: Session, request: str, group: str, node: str, anyway: bool) -> str:
     """Send the request to the leader, and return the text of its reply.
 
     A leader of an earlier version always forces a stop, and has no separate request for that. It gets the plain one.
@@ -349,7 +365,7 @@ def ask(session: Session, request: str, group: str, node: str, anyway: bool) -> 
         return session.control.request(f"{request}-anyway" if anyway else request, group, node)
     except Refused as refused:
         if code_of(refused) == causes.IN_MAINTENANCE:
-            remedy = maintenance.resuming(session.control.status(), [group], node)
+            remedy = maintenance.resume_remedy(session.control.status(), [group], node)
             raise Refused(
                 refused.what, remedy or refused.remedy, code=causes.IN_MAINTENANCE, fields=refused.fields
             ) from refused
@@ -358,7 +374,7 @@ def ask(session: Session, request: str, group: str, node: str, anyway: bool) -> 
     return session.control.request(request, group, node)
 
 
-def operate(
+def run_for_patterns(
     session: Session,
     request: str,
     patterns: Sequence[str],
@@ -372,14 +388,14 @@ def operate(
     Nothing is requested unless each of them matches a group. In a move, a pattern selects only running groups.
     """
     if len(patterns) == 1 and not is_pattern(patterns[0]) and not dry_run:
-        carry_out(session, request, patterns[0], node, timeout, anyway)
+        run_request(session, request, patterns[0], node, timeout, anyway)
         return
     status = session.control.status()
     before = status["groups"]
     hosts = () if request == "offline" else status["nodes"]
     goals = [
-        Aim(request, name, node, before[name])
-        for name in matching(patterns, before, hosts)
+        GroupGoal(request, name, node, before[name])
+        for name in match_groups(patterns, before, hosts)
         if request != "move" or name in patterns or before[name]["state"] != "offline"
     ]
     if not goals:
@@ -389,23 +405,23 @@ def operate(
         show_previews(session, goals)
     else:
         if request != "online":
-            warn(session, [goal.group for goal in goals], request, node)
-        with goes_on(f"the {request} request"):
-            carry_out_all(session, goals, timeout, anyway)
+            warn_of_unverified_monitors(session, [goal.group for goal in goals], request, node)
+        with continues_after_interrupt(f"the {request} request"):
+            run_requests(session, goals, timeout, anyway)
 
 
-def carry_out_all(session: Session, goals: Sequence[Aim], timeout: Optional[float], anyway: bool) -> None:
+def run_requests(session: Session, goals: Sequence[GroupGoal], timeout: Optional[float], anyway: bool) -> None:
     """Run the requests in parallel; a failure of one does not stop the others.
 
     Raises TimedOut if timeouts are the only failures, and otherwise Failed.
     """
     deadline = time.monotonic() + (timeout or 0.0)
     late = []
-    outcomes = all_begun(session, goals, anyway)
+    outcomes = submit_all(session, goals, anyway)
     status: Mapping[str, Any] = {}
     for goal in (goal for goal in goals if timeout is not None and outcomes[goal.group].ok):
         status = status or session.control.status()
-        outcome = judge(goal, group_of(status, goal))
+        outcome = find_outcome(goal, find_group(status, goal))
         if outcome is not None and outcome.ok:  # waiting would fetch the whole status twice for each group
             outcomes[goal.group] = outcome
             continue
@@ -414,12 +430,12 @@ def carry_out_all(session: Session, goals: Sequence[Aim], timeout: Optional[floa
             with session.control.open(op="watch") as lines:
                 outcomes[goal.group] = wait_for(session, goal, lines, deadline)
         except TimedOut as error:
-            outcomes[goal.group] = End(False, error.what, code=error.code)
+            outcomes[goal.group] = GoalOutcome(False, error.what, code=error.code)
             late.append(goal.group)
     report_all(session, goals[0].request, outcomes, late)
 
 
-def report_all(session: Session, request: str, outcomes: Mapping[str, End], late: Sequence[str] = ()) -> None:
+def report_all(session: Session, request: str, outcomes: Mapping[str, GoalOutcome], late: Sequence[str] = ()) -> None:
     """Print the outcome for each group. Raises Failed, or TimedOut if only the groups in `late` are unfinished."""
     failed = [name for name, outcome in outcomes.items() if not outcome.ok]
     session.facts["groups"] = [
@@ -433,7 +449,7 @@ def report_all(session: Session, request: str, outcomes: Mapping[str, End], late
         for name, outcome in outcomes.items()
     ]
     if not (failed and session.json):
-        session.say(
+        session.print_result(
             "\n".join("; ".join(filter(None, (outcome.text, outcome.remedy))) for outcome in outcomes.values()),
             {"ok": True, **session.facts},
         )
@@ -443,12 +459,12 @@ def report_all(session: Session, request: str, outcomes: Mapping[str, End], late
         )
 
 
-def all_begun(session: Session, goals: Sequence[Aim], anyway: bool) -> dict[str, End]:
+def submit_all(session: Session, goals: Sequence[GroupGoal], anyway: bool) -> dict[str, GoalOutcome]:
     """Submit each request. On Ctrl-C, raise Failed with the groups that were not requested."""
-    outcomes: dict[str, End] = {}
+    outcomes: dict[str, GoalOutcome] = {}
     try:
         for goal in goals:
-            outcomes[goal.group] = begun(session, goal, anyway)
+            outcomes[goal.group] = submit_request(session, goal, anyway)
     except KeyboardInterrupt:
         left = ", ".join(goal.group for goal in goals if goal.group not in outcomes)
         raise Failed(
@@ -460,51 +476,51 @@ def all_begun(session: Session, goals: Sequence[Aim], anyway: bool) -> dict[str,
     return {
         **outcomes,
         **{
-            goal.group: begun(session, goal, anyway)
+            goal.group: submit_request(session, goal, anyway)
             for goal in reversed(goals)
             if goal.request == "online" and goal.node and not outcomes[goal.group].ok
         },
     }
 
 
-def begun(session: Session, goal: Aim, anyway: bool) -> End:
+def submit_request(session: Session, goal: GroupGoal, anyway: bool) -> GoalOutcome:
     """Submit the request for one group. Return whether it was accepted, as an outcome."""
     if goal.request == "move" and not goal.node:
         # A group that moved together with an earlier one must not move a second time.
-        now = group_of(session.control.status(), goal)
+        now = find_group(session.control.status(), goal)
         if now is not None and now["owner"] != goal.before["owner"]:
-            return End(True, f"{goal.group} has moved to {now['owner']}")
+            return GoalOutcome(True, f"{goal.group} has moved to {now['owner']}")
     try:
-        text = ask(session, goal.request, goal.group, goal.node, anyway)
+        text = send_request(session, goal.request, goal.group, goal.node, anyway)
     except Refused as refused:
-        return End(False, refused.what, refused.remedy, code_of(refused))
+        return GoalOutcome(False, refused.what, refused.remedy, code_of(refused))
     session.record_change(is_change(goal, anyway))
-    return End(True, text)
+    return GoalOutcome(True, text)
 
 
-def carry_out(
+def run_request(
     session: Session, request: str, group: str, node: str, timeout: Optional[float], anyway: bool = False
 ) -> None:
     """Send the request and, unless `timeout` (seconds) is None, wait for its outcome. Raises Failed, TimedOut."""
     if request != "online":
-        warn(session, [group], request, node)
+        warn_of_unverified_monitors(session, [group], request, node)
     begin = time.monotonic()
     session.facts["group"] = group
     if timeout is None:
         before = session.control.status()["groups"].get(group) if session.json else None
-        text = ask(session, request, group, node, anyway)
-        session.record_change(before is None or is_change(Aim(request, group, node, before), anyway))
-        session.say(text or f"{group}: {request} accepted", {"ok": True, "group": group, "text": text})
+        text = send_request(session, request, group, node, anyway)
+        session.record_change(before is None or is_change(GroupGoal(request, group, node, before), anyway))
+        session.print_result(text or f"{group}: {request} accepted", {"ok": True, "group": group, "text": text})
         return
     with session.control.open(op="watch") as lines:
         earlier = session.control.status()["groups"]
         before = earlier.get(group)
         if before is None:
             raise Failed(f"there is no group {group}", "see 'sundog status'", code=causes.UNKNOWN_GROUP)
-        goal = Aim(request, group, node, before)
-        ask(session, request, group, node, anyway)
+        goal = GroupGoal(request, group, node, before)
+        send_request(session, request, group, node, anyway)
         session.record_change(is_change(goal, anyway))
-        with goes_on(f"{group}: {request}"):
+        with continues_after_interrupt(f"{group}: {request}"):
             outcome = wait_for(session, goal, lines, begin + timeout)
     took = time.monotonic() - begin
     if not outcome.ok:
@@ -521,14 +537,14 @@ def carry_out(
         and entry["state"] == "offline"
         and earlier.get(name, {}).get("state") == "online"
     ]
-    session.say(
+    session.print_result(
         "\n".join([f"{outcome.text}, after {took:.1f} s", *others]),
         {"ok": True, "group": group, "state": now.get("state"), "owner": now.get("owner"), "elapsed_s": round(took, 3)},
     )
 
 
 @contextmanager
-def goes_on(operation: str) -> Iterator[None]:
+def continues_after_interrupt(operation: str) -> Iterator[None]:
     """Turn Ctrl-C into Failed, with the notice that the operation continues in the cluster."""
     try:
         yield
@@ -536,21 +552,21 @@ def goes_on(operation: str) -> Iterator[None]:
         raise Failed(f"{operation} continues in the background", "follow it with 'sundog status --watch'") from None
 
 
-def wait_for(session: Session, goal: Aim, lines: Lines, deadline: float) -> End:
+def wait_for(session: Session, goal: GroupGoal, lines: Lines, deadline: float) -> GoalOutcome:
     """Follow the status until the request has an outcome. Raises TimedOut at `deadline` (time.monotonic)."""
     with Progress() as progress:
-        return follow(session, goal, lines, deadline + extension_s([goal.before]), progress)
+        return follow_status(session, goal, lines, deadline + timeout_extension_s([goal.before]), progress)
 
 
-def follow(session: Session, goal: Aim, lines: Lines, deadline: float, progress: Progress) -> End:
-    now = group_of(session.control.status(), goal)
+def follow_status(session: Session, goal: GroupGoal, lines: Lines, deadline: float, progress: Progress) -> GoalOutcome:
+    now = find_group(session.control.status(), goal)
     recheck_at = time.monotonic() + QUIET_S
-    visible_at = time.monotonic() + KNOWN_AFTER_S
+    visible_at = time.monotonic() + PROPAGATION_S
     while True:
-        outcome = judge(goal, now)
+        outcome = find_outcome(goal, now)
         if outcome is not None:
             return outcome
-        progress.step(present(goal, now))
+        progress.step(describe_step(goal, now))
         if time.monotonic() >= deadline:
             if now is None:
                 state = "unknown"
@@ -565,23 +581,23 @@ def follow(session: Session, goal: Aim, lines: Lines, deadline: float, progress:
         if time.monotonic() >= recheck_at:
             # The group has not changed for a while. Check whether the request can still succeed, and reread the status
             # in case an update crossed with the request.
-            if waits_for_a_node(goal, now):
-                outcome = hopeless(session.control.explain(goal.group))
+            if is_waiting_for_node(goal, now):
+                outcome = placement_failure(session.control.explain(goal.group))
             elif time.monotonic() >= visible_at:
-                outcome = unmoved(goal, now)
+                outcome = aborted_stop(goal, now)
             if outcome is not None:
                 return outcome
-            latest = group_of(session.control.status(), goal)
+            latest = find_group(session.control.status(), goal)
             recheck_at = time.monotonic() + QUIET_S
         else:
             answer = lines.next(max(min(deadline, recheck_at) - time.monotonic(), 0.001))
-            latest = group_of(answer["status"], goal) if answer and "status" in answer else now
+            latest = find_group(answer["status"], goal) if answer and "status" in answer else now
         if latest != now:
             now = latest
             recheck_at = time.monotonic() + QUIET_S
 
 
-def present(goal: Aim, now: Optional[Entry]) -> str:
+def describe_step(goal: GroupGoal, now: Optional[Entry]) -> str:
     """Describe the current step, for the progress line."""
     if now is None:
         return goal.group
@@ -590,10 +606,10 @@ def present(goal: Aim, now: Optional[Entry]) -> str:
     return under_way(goal.group, now) or f"{goal.group} is {now['state']}: {now['why']}"
 
 
-def group_of(status: Mapping[str, Any], goal: Aim) -> Optional[Entry]:
+def find_group(status: Mapping[str, Any], goal: GroupGoal) -> Optional[Entry]:
     entry = status["groups"].get(goal.group)
     return None if entry is None else with_owner(status, entry)
 
 
-def waits_for_a_node(goal: Aim, now: Optional[Entry]) -> bool:
+def is_waiting_for_node(goal: GroupGoal, now: Optional[Entry]) -> bool:
     return goal.request != "offline" and now is not None and now["state"] == "offline"

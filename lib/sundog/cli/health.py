@@ -5,7 +5,7 @@ from typing import Any, Mapping
 
 import click
 
-from sundog.cli.parts.durations import seconds
+from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.session import Session, json_option, pass_session
 from sundog.control.client import Control
 from sundog.errors import SundogError
@@ -18,7 +18,7 @@ Status = Mapping[str, Any]
 #: The states of the Monitoring Plugins guidelines. The index of each is its exit status.
 PLUGIN_STATES = ("OK", "WARNING", "CRITICAL", "UNKNOWN")
 EXIT_STATUSES = {OK: 0, DEGRADED: 1, STOPPED: 1, CRITICAL: 2}
-NO_VERDICT = 3
+EXIT_UNKNOWN = 3
 EXITS = """\b
 Exit status: 0 ok; 1 degraded, or stopped by an operator; 2 critical;
 3 unknown: the coordinator does not answer, or the usage is wrong."""
@@ -27,7 +27,7 @@ Exit status: 0 ok; 1 degraded, or stopped by an operator; 2 critical;
 class PluginUsageError(click.UsageError):
     """A monitoring system would read the usual status 2 of a usage error as critical."""
 
-    exit_code = NO_VERDICT
+    exit_code = EXIT_UNKNOWN
 
 
 class PluginCommand(click.Command):
@@ -36,13 +36,13 @@ class PluginCommand(click.Command):
             return super().parse_args(ctx, args)
         except click.UsageError as error:
             if not ctx.ensure_object(Session).json:
-                click.echo(plugin_line(NO_VERDICT, error.format_message()))  # only standard output is shown there
+                click.echo(plugin_line(EXIT_UNKNOWN, error.format_message()))  # only standard output is shown there
             raise PluginUsageError(error.format_message(), ctx) from error
 
 
-def plugin_seconds(context: click.Context, option: click.Parameter, value: str) -> float:
+def parse_plugin_timeout(context: click.Context, option: click.Parameter, value: str) -> float:
     """Plugins take their timeout as a plain number of seconds."""
-    return seconds(context, option, f"{value}s" if value.isdecimal() else value)
+    return parse_seconds(context, option, f"{value}s" if value.isdecimal() else value)
 
 
 @click.command(cls=PluginCommand, epilog=EXITS)
@@ -52,7 +52,7 @@ def plugin_seconds(context: click.Context, option: click.Parameter, value: str) 
     "--timeout",
     default="10s",
     metavar="DURATION",
-    callback=plugin_seconds,
+    callback=parse_plugin_timeout,
     show_default=True,
     help="How long to wait for the coordinator; a plain number is in seconds.",
 )
@@ -71,21 +71,23 @@ def command(session: Session, every: bool, timeout: float) -> int:
       sundog health --json | jq -r '.problems[].code'
     """
     try:
-        status = ask_status(session.path, timeout)
+        status = fetch_status(session.path, timeout)
     except SundogError as error:
-        session.say(plugin_line(NO_VERDICT, str(error)), {**error.answer(), "health": "unknown", "problems": []})
-        return NO_VERDICT
-    exit_status = EXIT_STATUSES.get(status["health"], NO_VERDICT)
+        session.print_result(
+            plugin_line(EXIT_UNKNOWN, str(error)), {**error.answer(), "health": "unknown", "problems": []}
+        )
+        return EXIT_UNKNOWN
+    exit_status = EXIT_STATUSES.get(status["health"], EXIT_UNKNOWN)
     details = problems.lines(status["problems"], every, lambda problem: f"[{problem['severity']}] {problem['code']}: ")
-    first = f"{plugin_line(exit_status, summary(status))} | {performance_data(status)}"
-    session.say(
+    first = f"{plugin_line(exit_status, format_summary(status))} | {performance_data(status)}"
+    session.print_result(
         "\n".join([first, *map(without_separator, details)]),
         {"ok": True, **{key: status.get(key) for key in ("cluster", "node", "health", "problems", "reports")}},
     )
     return exit_status
 
 
-def ask_status(path: str, timeout: float) -> Status:
+def fetch_status(path: str, timeout: float) -> Status:
     """Return a status that includes the health. Raises SundogError."""
     status: Status = Control(path, timeout).status()
     if "health" not in status:
@@ -106,7 +108,7 @@ def without_separator(text: str) -> str:
     return text.replace("|", "/")
 
 
-def summary(status: Status) -> str:
+def format_summary(status: Status) -> str:
     """Return the first line. A pager shows only this line, so it includes the worst problem."""
     counts = _counts(status)
     current = status["problems"]

@@ -17,8 +17,8 @@ from sundog.terminal import show
 
 #: If the coordinator has not updated the history files within this time, they are read as they are.
 _FETCH_S = 6.0
-HEAD = ("ID", "BEGAN", "LASTED", "WHAT", "CAUSE")
-from_directory = click.option(
+COLUMNS = ("ID", "BEGAN", "LASTED", "WHAT", "CAUSE")
+directory_option = click.option(
     "--directory",
     default=DIRECTORY,
     show_default=True,
@@ -51,7 +51,7 @@ def command() -> None:
     help="Number of most recent incidents to show.",
 )
 @click.option("--planned", is_flag=True, help="Also list planned work: switchovers, drains and orderly shutdowns.")
-@from_directory
+@directory_option
 @json_option
 @pass_session
 def list_incidents(session: Session, lines: int, planned: bool, directory: str) -> None:
@@ -63,18 +63,18 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
       sundog incident list --planned
       sundog incident list --json | jq '.incidents[] | select(.ended | not) | .headline'
     """
-    answer = _found(session, directory, lines, planned=planned)
+    answer = _load_incidents(session, directory, lines, planned=planned)
     incidents = answer["incidents"]
     rows = [
         (incident["id"], show.clock(incident["began"]), incident["lasted"], incident["headline"], incident["cause"])
         for incident in incidents
     ]
-    session.say(show.table(HEAD, rows) if rows else "no incidents are recorded", {"ok": True, **answer})
+    session.print_result(show.table(COLUMNS, rows) if rows else "no incidents are recorded", {"ok": True, **answer})
 
 
 @command.command("show", epilog=EXITS)
 @click.argument("incident", required=False)
-@from_directory
+@directory_option
 @json_option
 @pass_session
 def show_incident(session: Session, incident: str, directory: str) -> None:
@@ -87,17 +87,19 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
       sundog incident show
       sundog incident show 417 --json
     """
-    answer = _found(session, directory, 1, incident or "")
+    answer = _load_incidents(session, directory, 1, incident or "")
     if not answer["incidents"]:
         raise ConfigProblem("no incidents are recorded", "see 'sundog log' for the journal")
     details = answer["incidents"][0]
-    session.say(
+    session.print_result(
         f"{details['headline']}\n\n{words.told(details, local)}".rstrip(),
         {"ok": True, "incident": details, "skipped": answer["skipped"]},
     )
 
 
-def _found(session: Session, directory: str, lines: int, wanted: str = "", planned: bool = False) -> dict[str, Any]:
+def _load_incidents(
+    session: Session, directory: str, lines: int, wanted: str = "", planned: bool = False
+) -> dict[str, Any]:
     """Return the incidents. The coordinator reads the files on behalf of a user who is not root."""
     if directory == DIRECTORY and os.geteuid() != 0:
         answer = session.control.ask(op="incidents", lines=lines, id=wanted, planned=planned)

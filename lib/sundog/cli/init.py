@@ -18,27 +18,27 @@ from sundog.solaris.globalzone import require_global_zone
 from sundog.solaris.run import run
 
 PLACES = Places()
-AGAIN = "svcadm clear sundog/coordinator"
+CLEAR_COMMAND = "svcadm clear sundog/coordinator"
 
 
-def at_a_terminal() -> bool:
+def is_terminal() -> bool:
     return sys.stdin is not None and sys.stdin.isatty()
 
 
-def starts() -> str:
+def start_command() -> str:
     """Return the command that starts Sundog on this host."""
-    return AGAIN if here.gave_up(run) else START
+    return CLEAR_COMMAND if here.gave_up(run) else START
 
 
-def a_name(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:
-    return value if value is None else named(value)
+def parse_name_option(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:
+    return value if value is None else parse_cluster_name(value)
 
 
-def a_partition(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:
-    return value if value is None else partition(value)
+def parse_partition_option(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:
+    return value if value is None else parse_partition(value)
 
 
-def named(value: str) -> str:
+def parse_cluster_name(value: str) -> str:
     try:
         return str(Name.parse(value.strip()))
     except BadValue as error:
@@ -46,7 +46,7 @@ def named(value: str) -> str:
 
 
 @click.command(epilog=EXITS)
-@click.option("--name", callback=a_name, metavar="NAME", help="The cluster's name.")
+@click.option("--name", callback=parse_name_option, metavar="NAME", help="The cluster's name.")
 @click.option(
     "--link",
     "links",
@@ -56,7 +56,7 @@ def named(value: str) -> str:
 )
 @click.option(
     "--vote-disk",
-    callback=a_partition,
+    callback=parse_partition_option,
     metavar="DEVICE",
     help="A blank raw partition that all nodes can reach, to use as the quorum disk.",
 )
@@ -76,7 +76,7 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
     """
     require_global_zone()
     PLACES.must_be_free(session.control)
-    is_interactive = not session.json and at_a_terminal()
+    is_interactive = not session.json and is_terminal()
     if name is None and not is_interactive:
         raise click.UsageError("the cluster needs a name: --name NAME")
     node = here.own_name()
@@ -86,8 +86,8 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
             "this host has no address at which other nodes could reach it",
             "create one with 'ipadm create-addr'; 'ipadm show-addr' lists the existing addresses",
         )
-    cluster = name or click.prompt("Name of the cluster", value_proc=named)
-    selected = chosen(available, links, is_interactive)
+    cluster = name or click.prompt("Name of the cluster", value_proc=parse_cluster_name)
+    selected = choose_networks(available, links, is_interactive)
     controller = here.controller(run)  # must run first: on illumos no command starts while a thread waits for a disk
     candidates = here.vote_candidates()
     disk = (
@@ -99,13 +99,13 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
     reading, new_key = begin(draft, PLACES)
     session.record_change()
     addresses = [candidate.address for candidate in selected]
-    session.say(
+    session.print_result(
         "\n".join(
             (
                 f"{PLACES.key}: {'created' if new_key else 'already exists, and is used as the cluster key'}",
                 f"{PLACES.file}: cluster {cluster}, node {node} at {', '.join(addresses)}",
                 *(str(problem) for problem in reading.problems if problem.severity == RISK),
-                f"next: '{starts()}' starts it here,\n      'sundog invite' adds another node",
+                f"next: '{start_command()}' starts it here,\n      'sundog invite' adds another node",
             )
         ),
         {
@@ -124,7 +124,9 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
     )
 
 
-def chosen(available: Sequence[here.Seat], links: Sequence[str], is_interactive: bool) -> tuple[here.Seat, ...]:
+def choose_networks(
+    available: Sequence[here.Seat], links: Sequence[str], is_interactive: bool
+) -> tuple[here.Seat, ...]:
     """Return the addresses whose networks will carry heartbeats."""
     unknown = [link for link in links if link not in [candidate.network for candidate in available]]
     if unknown:
@@ -149,11 +151,13 @@ def chosen(available: Sequence[here.Seat], links: Sequence[str], is_interactive:
 def ask_for_disk(candidates: list[str]) -> str:
     """Ask which of the blank partitions, if any, becomes the quorum disk."""
     click.echo(f"A two-node cluster needs a tie-breaker. Blank partitions here: {', '.join(candidates)}")
-    answer = click.prompt("Quorum disk that all nodes can reach, or '-' for none", default="-", value_proc=partition)
+    answer = click.prompt(
+        "Quorum disk that all nodes can reach, or '-' for none", default="-", value_proc=parse_partition
+    )
     return "" if answer == "-" else str(answer)
 
 
-def partition(value: str) -> str:
+def parse_partition(value: str) -> str:
     if value.strip() == "-":
         return "-"
     try:

@@ -4,7 +4,7 @@ import time
 
 import click
 
-from sundog.cli.here.configuration import brought
+from sundog.cli.here.configuration import new_warnings
 from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
@@ -20,9 +20,9 @@ from sundog.solaris.host import Host
 from sundog.solaris.log import harmless
 
 PLACES = Places()
-LASTS_S = 600.0
-_LOOK_S = 0.2
-_TOLD_WITHIN_S = 2.0
+CODE_LIFETIME_S = 600.0
+_POLL_S = 0.2
+_NOTIFY_TIMEOUT_S = 2.0
 
 
 @click.command(epilog=EXITS)
@@ -54,11 +54,11 @@ def command(session: Session, port: int, hosts: int) -> None:
     """
     home = Home(session.control, PLACES, Host())
     cluster = home.cluster()
-    guests = receive(session, home, cluster, port, hosts)
+    guests = accept_joiners(session, home, cluster, port, hosts)
     new = home.cluster()
     joined = {guest.name: list(new.nodes[guest.name].addresses) for guest in guests}
-    warnings = brought(cluster, new)
-    session.say(
+    warnings = new_warnings(cluster, new)
+    session.print_result(
         "\n".join(
             (
                 *(
@@ -72,7 +72,7 @@ def command(session: Session, port: int, hosts: int) -> None:
     )
 
 
-def receive(
+def accept_joiners(
     session: Session, home: Home, cluster: Cluster, port: int, hosts: int, retry_command: str = "sundog invite"
 ) -> list[Guest]:
     """Show a join code, and return the hosts that joined with it. `retry_command` is the command that shows a
@@ -105,13 +105,20 @@ def receive(
         addresses = [address for address, _ in listening]
         join_command = f"sundog join {addresses[0]}" + (f" --port {port}" if port != PORT else "")
         session.record_change(False)
-        session.say(
-            f"On {who(hosts)} to join cluster {cluster.name}, type within {LASTS_S / 60:.0f} minutes:\n\n"
+        session.print_result(
+            f"On {describe_joiners(hosts)} to join cluster {cluster.name}, type within {CODE_LIFETIME_S / 60:.0f} "
+            "minutes:\n\n"
             f"    {join_command}\n\nand enter this code when it asks:\n\n    {join_code}\n\n"
             f"Waiting on TCP port {port} of {', '.join(addresses)}; Ctrl-C cancels.",
-            {"ok": True, "code": join_code, "addresses": addresses, "port": listening[0][1], "seconds": LASTS_S},
+            {
+                "ok": True,
+                "code": join_code,
+                "addresses": addresses,
+                "port": listening[0][1],
+                "seconds": CODE_LIFETIME_S,
+            },
         )
-        wait(reception, LASTS_S)
+        wait_for_joiners(reception, CODE_LIFETIME_S)
     finally:
         listener.close()
     session.record_change(bool(reception.joined))
@@ -123,13 +130,13 @@ def receive(
     return reception.joined
 
 
-def who(hosts: int) -> str:
+def describe_joiners(hosts: int) -> str:
     return "the host that is" if hosts == 1 else f"the {hosts} hosts that are"
 
 
-def wait(reception: Reception, lasts_s: float) -> None:
+def wait_for_joiners(reception: Reception, lasts_s: float) -> None:
     """Wait until the hosts have joined or the code expires. A join that is in progress at the deadline may finish."""
     until = time.monotonic() + lasts_s
-    while not reception.over.wait(_LOOK_S) and (time.monotonic() < until or reception.busy):
+    while not reception.over.wait(_POLL_S) and (time.monotonic() < until or reception.busy):
         continue
-    reception.give_up(_TOLD_WITHIN_S)
+    reception.give_up(_NOTIFY_TIMEOUT_S)

@@ -4,7 +4,7 @@ from typing import Optional, TextIO
 
 import click
 
-from sundog.cli.init import at_a_terminal, starts
+from sundog.cli.init import is_terminal, start_command
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.joining import here
 from sundog.joining.code import BadCode, read
@@ -52,12 +52,12 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
       sundog join n1 --code-file - --yes --json
     """
     require_global_zone()
-    is_interactive = at_a_terminal() and not session.json
+    is_interactive = is_terminal() and not session.json
     if not is_interactive and (code_file is None or not yes):
         raise click.UsageError("there is no terminal to prompt on; use --code-file FILE and --yes")
     PLACES.must_be_free(session.control)
     guest = Guest(here.own_name(), here.addresses(run), Host().hostid(), 0.0, here.controller(run))
-    code = read(code_file.read(4096)) if code_file is not None else asked()
+    code = read(code_file.read(4096)) if code_file is not None else prompt_for_code()
 
     def confirm_join(offer: Offer) -> bool:
         return yes or click.confirm(
@@ -75,19 +75,19 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
 
     missing = objections(cluster)
     addresses = list(cluster.nodes[guest.name].addresses)
-    session.say(
+    session.print_result(
         "\n".join(
             (
                 f"this host is {guest.name} of cluster {cluster.name}, at {', '.join(addresses)}",
                 *(f"missing prerequisite: {text}" for text in missing),
-                f"next: {starts()}",
+                f"next: {start_command()}",
             )
         ),
         {"ok": True, "cluster": cluster.name, "node": guest.name, "addresses": addresses, "host": missing},
     )
 
 
-def asked() -> str:
+def prompt_for_code() -> str:
     """Prompt for the code until it is well formed, so that a mistyped code is never sent."""
     while True:
         try:

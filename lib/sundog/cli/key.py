@@ -20,15 +20,15 @@ from sundog.link.key import Key, accepted, load_key, witness_key, written
 from sundog.link.tcp import rekey
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
-STEPS = {
+STEP_MESSAGES = {
     "accepts": "accepts the new key as well as the old one; repeat this on every other node, then here again",
     "speaks": "sends with the new key, and still accepts the old one; repeat this on every other node, then here again",
     "over": "uses only the new key; repeat this on every other node, and remove {file}",
 }
-_BACK_WITHIN_S = 60.0
-_LOOK_S = 0.2
+_RESTART_TIMEOUT_S = 60.0
+_POLL_S = 0.2
 
-Seats = Sequence[tuple[str, int]]
+Endpoints = Sequence[tuple[str, int]]
 
 
 @click.group(epilog=EXITS)
@@ -65,7 +65,7 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
       (umask 077; openssl rand -base64 32 > /root/new-key)     # once, then copied to every node
       sundog key change /root/new-key
     """
-    cluster = configuration()
+    cluster = load_configuration()
     here = os.uname().nodename.split(".")[0]
     if here not in cluster.nodes:
         raise ConfigProblem(
@@ -89,12 +89,12 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
         )
     step = rekey.next_step(own, new)
     if accepted(step) != accepted(own):
-        blockers = hindrances(cluster, here, own, new, away) if new in accepted(own) else []
+        blockers = find_blockers(cluster, here, own, new, away) if new in accepted(own) else []
         if blockers:
             raise Failed("; ".join(blockers), f"then repeat here: sundog key change {file}")
         write_whole(cluster.key_file, written(step), 0o600)
         session.record_change()
-        restart(session, list(paths.seats(cluster, here).values()), own, step, new)
+        restart_coordinator(session, list(paths.seats(cluster, here).values()), own, step, new)
     session.record_change(False)
     if step != new:
         name = "accepts"
@@ -102,15 +102,15 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
         name = "speaks"
     else:
         name = "over"
-    session.say(f"{here} {STEPS[name].format(file=file)}", {"ok": True, "step": name})
+    session.print_result(f"{here} {STEP_MESSAGES[name].format(file=file)}", {"ok": True, "step": name})
 
 
-def configuration() -> Cluster:
+def load_configuration() -> Cluster:
     path = Path(DIRECTORY) / "cluster.yaml"
     return read(text_of(path), str(path))
 
 
-def hindrances(cluster: Cluster, here: str, own: Key, new: Key, away: tuple[str, ...]) -> list[str]:
+def find_blockers(cluster: Cluster, here: str, own: Key, new: Key, away: tuple[str, ...]) -> list[str]:
     """Return a message, with its remedy, for each node or quorum device that this node's next step would cut off."""
     wanted = (rekey.SPEAKS,) if own == new else (rekey.SPEAKS, rekey.ACCEPTS)
     blockers = []
@@ -129,10 +129,10 @@ def hindrances(cluster: Cluster, here: str, own: Key, new: Key, away: tuple[str,
                 f"{node} has not done the previous step: "
                 + (f"svcadm restart {COORDINATOR}" if node == here else "run the same command there first")
             )
-    return blockers + (unchanged(cluster, here, new) if own == new else [])
+    return blockers + (find_devices_with_old_key(cluster, here, new) if own == new else [])
 
 
-def unchanged(cluster: Cluster, here: str, new: Key) -> list[str]:
+def find_devices_with_old_key(cluster: Cluster, here: str, new: Key) -> list[str]:
     """Return a message for each quorum disk, heartbeat disk and witness that still uses the old key."""
     from sundog.link.partition import initdisk
     from sundog.link.witness import Witness
@@ -161,7 +161,7 @@ def unchanged(cluster: Cluster, here: str, new: Key) -> list[str]:
     return blockers
 
 
-def restart(session: Session, endpoints: Seats, old: Key, key: Key, new: Key) -> None:
+def restart_coordinator(session: Session, endpoints: Endpoints, old: Key, key: Key, new: Key) -> None:
     """Restart this node's coordinator, if it runs, so that it reads the key file. Wait until it has a lease again."""
     from sundog.solaris import smf
     from sundog.solaris.run import run
@@ -175,18 +175,18 @@ def restart(session: Session, endpoints: Seats, old: Key, key: Key, new: Key) ->
     smf.act(run, "restart", [], [COORDINATOR])
     # Probe with a key to which the restarted coordinator responds differently than the old one.
     shown, wanted = (new, rekey.ACCEPTS if key != new else rekey.SPEAKS) if key.also else (old.also[0], rekey.REFUSES)
-    until = time.monotonic() + _BACK_WITHIN_S
-    while asyncio.run(rekey.standing(endpoints, key, shown)) != wanted or not leased(session):
+    until = time.monotonic() + _RESTART_TIMEOUT_S
+    while asyncio.run(rekey.standing(endpoints, key, shown)) != wanted or not has_lease(session):
         if time.monotonic() > until:
             raise TimedOut(
                 "the coordinator on this node has restarted, but has no lease yet",
                 "see 'sundog status' for the reason; continue with the next node when it has a lease",
             )
         session.step("waiting for the restarted coordinator to get a lease")
-        time.sleep(_LOOK_S)
+        time.sleep(_POLL_S)
 
 
-def leased(session: Session) -> bool:
+def has_lease(session: Session) -> bool:
     try:
         return session.control.status().get("lease_s") is not None
     except SundogError:
@@ -209,7 +209,7 @@ def witness(session: Session, name: str, file: str) -> None:
     Example:
       sundog key witness w1 /root/w1-key
     """
-    key = load_key(configuration().key_file)
+    key = load_key(load_configuration().key_file)
     if os.path.lexists(file):
         raise ConfigProblem(f"{file} already exists", "name a new file")
     try:
@@ -217,4 +217,6 @@ def witness(session: Session, name: str, file: str) -> None:
     except OSError as error:
         raise ConfigProblem(f"{file}: {error.strerror}", "name a file in a writable directory") from None
     session.record_change()
-    session.say(f"{file} has the key of witness {name}: copy it there, then remove it here", {"ok": True, "file": file})
+    session.print_result(
+        f"{file} has the key of witness {name}: copy it there, then remove it here", {"ok": True, "file": file}
+    )

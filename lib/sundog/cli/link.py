@@ -7,7 +7,7 @@ import click
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.terminal import show
 
-HEAD = ("TO", "FROM", "LINK", "STATE", "FOR")
+COLUMNS = ("TO", "FROM", "LINK", "STATE", "FOR")
 
 
 @click.group(epilog=EXITS)
@@ -48,10 +48,10 @@ def list_links(session: Session, lost: bool) -> None:
     answer = session.control.links()
     if lost:
         answer["links"] = [link for link in answer["links"] if link["state"] != "up"]
-    session.say(overview(answer), answer)
+    session.print_result(format_links(answer), answer)
 
 
-def overview(answer: dict[str, Any]) -> str:
+def format_links(answer: dict[str, Any]) -> str:
     rows = [
         (
             link["to"],
@@ -62,7 +62,7 @@ def overview(answer: dict[str, Any]) -> str:
         )
         for link in answer["links"]
     ]
-    text = show.table(HEAD, rows) if rows else "no link is lost"
+    text = show.table(COLUMNS, rows) if rows else "no link is lost"
     return (
         text
         if answer["leader"]

@@ -18,10 +18,10 @@ from sundog.language import local as local_words
 from sundog.support import journals
 from sundog.terminal import show
 
-_MOST_NAMES = 10000
+_MAX_NAMES = 10000
 
 
-def time_option(context: click.Context, option: click.Parameter, value: str) -> str:
+def parse_time_option(context: click.Context, option: click.Parameter, value: str) -> str:
     try:
         return entries.instant(value, datetime.now().astimezone()) if value else ""
     except BadValue as error:
@@ -42,11 +42,16 @@ def time_option(context: click.Context, option: click.Parameter, value: str) -> 
     "groups",
     multiple=True,
     metavar="GROUP",
-    shell_complete=names.groups,
+    shell_complete=names.complete_groups,
     help="Only entries about this group.",
 )
 @click.option(
-    "--node", "nodes", multiple=True, metavar="NODE", shell_complete=names.nodes, help="Only entries about this node."
+    "--node",
+    "nodes",
+    multiple=True,
+    metavar="NODE",
+    shell_complete=names.complete_nodes,
+    help="Only entries about this node.",
 )
 @click.option(
     "--code", "codes", multiple=True, metavar="CODE", help="Only entries with this code, such as TAKEOVER (a failover)."
@@ -58,16 +63,16 @@ def time_option(context: click.Context, option: click.Parameter, value: str) -> 
     "--since",
     default="",
     metavar="TIME",
-    callback=time_option,
+    callback=parse_time_option,
     help=f"Only entries from this time on: {entries.TIMES}.",
 )
-@click.option("--until", default="", metavar="TIME", callback=time_option, help="Only entries up to this time.")
+@click.option("--until", default="", metavar="TIME", callback=parse_time_option, help="Only entries up to this time.")
 @click.option(
     "--file",
     "files",
     multiple=True,
     metavar="FILE",
-    shell_complete=names.files,
+    shell_complete=names.complete_files,
     help="Read this journal file. May be repeated; the files are merged by time.",
 )
 @click.option(
@@ -75,7 +80,7 @@ def time_option(context: click.Context, option: click.Parameter, value: str) -> 
     "hosts",
     multiple=True,
     metavar="NODE",
-    shell_complete=names.nodes,
+    shell_complete=names.complete_nodes,
     help="Only entries written by this node.",
 )
 @click.option("--grep", default="", metavar="TEXT", help="Only entries that contain this text, ignoring case.")
@@ -125,7 +130,7 @@ def command(
             )
         written = session.control.note(say or text or "", (severity or SEVERITIES[0]).lower(), "".join(groups))
         session.record_change()
-        session.say(written if say else f"written into the journal: {written}", {"ok": True, "text": written})
+        session.print_result(written if say else f"written into the journal: {written}", {"ok": True, "text": written})
         return
     if files and follow:
         raise click.UsageError("--follow follows the coordinators, and --file reads a file")
@@ -152,10 +157,10 @@ def command(
             printed += 1
             remedy = entry["remedy"] if advice else ""
             to_do = f"\n  {local_words('to do')}: {local_words(remedy)}" if remedy else ""
-            session.say(show.entry(entry) + to_do, entry)
+            session.print_result(show.entry(entry) + to_do, entry)
         if not printed and choice and not session.json:
             click.echo("sundog: no journal entry matches", err=True)
-            for hint in mistyped(session, choice, files):
+            for hint in unknown_name_hints(session, choice, files):
                 click.echo(f"sundog: {show.printable(hint)}", err=True)
         if printed == lines and has_default_limit and choice and not session.json:
             click.echo(
@@ -164,22 +169,24 @@ def command(
             )
 
 
-def mistyped(session: Session, choice: Choice, files: Sequence[str]) -> Iterator[str]:
+def unknown_name_hints(session: Session, choice: Choice, files: Sequence[str]) -> Iterator[str]:
     """Yield a hint for each code, group or node in the filter that does not exist."""
     from sundog.codes import CODES
     from sundog.terminal.overview import named
 
-    yield from (f"there is no code {code!r}{meant(code, CODES)}" for code in choice.codes if code not in CODES)
+    yield from (f"there is no code {code!r}{suggest_name(code, CODES)}" for code in choice.codes if code not in CODES)
     requested = dict.fromkeys(
         [*(("group", name) for name in choice.groups), *(("node", name) for name in (*choice.nodes, *choice.hosts))]
     )
     prefix, known = known_names(session, files) if requested else ("", {})
     for kind, name in requested:
         if known.get(kind) and name not in known[kind]:
-            yield f"{prefix} {kind} {name!r}" + (meant(name, known[kind]) or f"; it has {named(sorted(known[kind]))}")
+            yield f"{prefix} {kind} {name!r}" + (
+                suggest_name(name, known[kind]) or f"; it has {named(sorted(known[kind]))}"
+            )
 
 
-def meant(word: str, known: Collection[str]) -> str:
+def suggest_name(word: str, known: Collection[str]) -> str:
     from difflib import get_close_matches
 
     return "".join(f"; did you mean {match}?" for match in get_close_matches(word, list(known), 1))
@@ -200,7 +207,7 @@ def known_names(session: Session, files: Sequence[str]) -> tuple[str, dict[str, 
     try:
         for entry in chain.from_iterable(sources):
             for kind, key in (("group", "group"), ("node", "node"), ("node", "host")):
-                if entry.get(key) and len(known[kind]) < _MOST_NAMES:
+                if entry.get(key) and len(known[kind]) < _MAX_NAMES:
                     known[kind].add(entry[key])
     except SundogError:
         return "", {}

@@ -44,7 +44,7 @@ HELP_SECTIONS: Mapping[str, str] = {
 OTHER_SECTION = "Other commands"
 
 
-class Lazy(click.Group):
+class LazyCommandGroup(click.Group):
     """A command group that imports a subcommand only when it is needed, and lists the subcommands by task."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
@@ -93,7 +93,7 @@ class Lazy(click.Group):
         return super().resolve_command(ctx, args)
 
 
-def version(context: click.Context, _: click.Parameter, value: bool) -> None:
+def print_version(context: click.Context, _: click.Parameter, value: bool) -> None:
     if value and not context.resilient_parsing:
         from sundog.version import VERSION
 
@@ -102,10 +102,14 @@ def version(context: click.Context, _: click.Parameter, value: bool) -> None:
 
 
 @click.command(
-    cls=Lazy, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100}, epilog=EXITS
+    cls=LazyCommandGroup,
+    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
+    epilog=EXITS,
 )
 @click.option("--control", default=CONTROL, show_default=True, metavar="PATH", help="The coordinator's control socket.")
-@click.option("--version", is_flag=True, is_eager=True, expose_value=False, callback=version, help="Print the version.")
+@click.option(
+    "--version", is_flag=True, is_eager=True, expose_value=False, callback=print_version, help="Print the version."
+)
 @click.pass_context
 def sundog(context: click.Context, control: str) -> None:
     """Operate a Sundog cluster from any of its nodes.
@@ -130,7 +134,7 @@ def exit_status(error: SundogError) -> int:
     return BAD if isinstance(error, ConfigProblem) else FAILED
 
 
-def help_on(error: click.ClickException) -> str:
+def help_command(error: click.ClickException) -> str:
     """Return the command line that shows the relevant help for a usage error."""
     context = error.ctx if isinstance(error, click.UsageError) else None
     return f"{context.command_path if context else 'sundog'} --help"
@@ -145,7 +149,7 @@ def run(args: Optional[Sequence[str]] = None) -> int:
             status: Any = sundog.main(args=arguments, prog_name="sundog", obj=session, standalone_mode=False)
     except click.ClickException as error:
         if session.json:
-            click.echo(as_json(SundogError(error.format_message(), help_on(error), code="usage").answer()))
+            click.echo(as_json(SundogError(error.format_message(), help_command(error), code="usage").answer()))
         else:
             error.show()
         return error.exit_code

@@ -8,17 +8,17 @@ from typing import Any, Optional
 import click
 
 from sundog.cli.parts import freezing, names
-from sundog.cli.parts.durations import seconds
-from sundog.cli.parts.maintenance import lasting
+from sundog.cli.parts.durations import parse_seconds
+from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.errors import SundogError
 from sundog.json_types import Plain
 from sundog.terminal import show
 
-HEAD = ("GROUP", "MONITOR", "TYPE", "RESOURCE", "NODE", "STATE", "FOR", "TOOK", "ANSWER")
-IN_FORCE = "/etc/sundog/cluster.yaml"
+COLUMNS = ("GROUP", "MONITOR", "TYPE", "RESOURCE", "NODE", "STATE", "FOR", "TOOK", "ANSWER")
+ACTIVE_CONFIG = "/etc/sundog/cluster.yaml"
 #: The coordinator limits the wait itself, by the monitor's `within`, which is at most ten minutes.
-ANSWER_S = 700.0
+REPLY_TIMEOUT_S = 700.0
 SHOWN_FAILURES = 20
 
 
@@ -38,7 +38,7 @@ def command() -> None:
 
 
 @command.command("list", epilog=EXITS)
-@click.argument("group", default="", shell_complete=names.groups)
+@click.argument("group", default="", shell_complete=names.complete_groups)
 @json_option
 @pass_session
 def list_monitors(session: Session, group: str) -> None:
@@ -70,16 +70,16 @@ def list_monitors(session: Session, group: str) -> None:
             monitor["node"] or "-",
             monitor["state"] + (", frozen" if monitor["frozen"] else ""),
             show.age(monitor["for_s"]),
-            _took(monitor["took_s"]),
+            _format_duration(monitor["took_s"]),
             show.printable(monitor["said"]) or "-",
         )
         for monitor in monitors
     ]
-    _say(
+    _print_result(
         session,
         answer,
         [
-            show.table(HEAD, rows)
+            show.table(COLUMNS, rows)
             if rows
             else "no monitors are configured; see docs/reference/monitors.md for examples",
             *(
@@ -93,18 +93,18 @@ def list_monitors(session: Session, group: str) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor", shell_complete=names.monitors)
+@click.argument("monitor", shell_complete=names.complete_monitors)
 @click.option(
     "--file",
     "-f",
     type=click.Path(),
-    callback=names.exported_file,
-    help=f"The configuration file that defines the monitor. It need not be applied yet.  [default: {IN_FORCE}]",
+    callback=names.resolve_config_path,
+    help=f"The configuration file that defines the monitor. It need not be applied yet.  [default: {ACTIVE_CONFIG}]",
 )
 @click.option(
     "--node",
     metavar="NODE",
-    shell_complete=names.nodes,
+    shell_complete=names.complete_nodes,
     help="Run the check on this node, with the active configuration.",
 )
 @json_option
@@ -122,15 +122,20 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
     """
     if file and node:
         raise click.UsageError("--file and --node exclude each other: a file is tested on this node")
-    target = node or (None if file or os.access(IN_FORCE, os.R_OK) else session.control.status()["node"])
-    answer = _ask(session, "monitor-test", monitor, node=target) if target else _tested(file or IN_FORCE, monitor)
+    target = node or (None if file or os.access(ACTIVE_CONFIG, os.R_OK) else session.control.status()["node"])
+    answer = (
+        _query(session, "monitor-test", monitor, node=target)
+        if target
+        else _test_from_file(file or ACTIVE_CONFIG, monitor)
+    )
     answer["ok"] = answer["state"] == "good"
     owner = "" if answer["ok"] or node or not answer["group"] else _other_owner(session, answer["group"])
-    _say(
+    _print_result(
         session,
         answer,
         [
-            f"{_name(answer)}: {answer['state']} after {answer['took_s']:.3f} s: {show.printable(answer['said'])}",
+            f"{_monitor_label(answer)}: {answer['state']} after {answer['took_s']:.3f} s: "
+            f"{show.printable(answer['said'])}",
             *([f"warning: {show.printable(answer['warning'])}"] if answer["warning"] else []),
             *(
                 [
@@ -155,7 +160,7 @@ def _other_owner(session: Session, group: str) -> str:
     return str(entry["owner"]) if entry.get("state") == "online" and entry["owner"] != status["node"] else ""
 
 
-def _tested(file: str, wanted: str) -> Plain:
+def _test_from_file(file: str, wanted: str) -> Plain:
     """Run the monitor `wanted` from a configuration file in this process. Raises ConfigProblem."""
     from sundog.config.load import examine_file, required
     from sundog.monitord import questions, trial
@@ -164,7 +169,7 @@ def _tested(file: str, wanted: str) -> Plain:
     cluster = required(examine_file(file, parameters()))
     monitors = {(name, member.name): member for name, group in cluster.groups.items() for member in group.monitors}
     monitors.update({("", member.name): member for member in cluster.monitors})
-    group, name = freezing.chosen(wanted, list(monitors), "monitor", file)
+    group, name = freezing.resolve_name(wanted, list(monitors), "monitor", file)
     members = [monitors[group, member] for member in monitors[group, name].members or (name,)]
     verified = questions.read_verified()
     results = {
@@ -181,14 +186,14 @@ def _tested(file: str, wanted: str) -> Plain:
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor", shell_complete=names.monitors)
+@click.argument("monitor", shell_complete=names.complete_monitors)
 @click.option(
     "--since",
     "since_s",
     default="6h",
     show_default=True,
     metavar="DURATION",
-    callback=lasting,
+    callback=parse_duration_option,
     help="How far back to look.",
 )
 @click.option(
@@ -205,39 +210,41 @@ def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
     Example:
       sundog monitor answers db.sql --since 7d
     """
-    answer = _ask(session, "monitor-answers", monitor, since_s=since_s, points=points)
+    answer = _query(session, "monitor-answers", monitor, since_s=since_s, points=points)
     rows = [
         (
-            _when(point["time"]),
+            _format_time(point["time"]),
             point["node"],
             str(point["count"]),
             point["state"],
-            _took(point["took_s"]),
+            _format_duration(point["took_s"]),
             f"{100 * point['took_s'] / answer['within_s']:.0f} %",
         )
         for point in answer["points"]
     ]
-    _say(
+    _print_result(
         session,
         answer,
         [
             show.table(("FROM", "NODE", "ANSWERS", "WORST", "SLOWEST", "OF LIMIT"), rows)
             if rows
-            else f"{_name(answer)} has no stored check results in that period"
+            else f"{_monitor_label(answer)} has no stored check results in that period"
         ],
     )
 
 
-def _limit(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[float]:
-    within_s = None if value is None else seconds(context, option, value)
+def _parse_check_timeout(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[float]:
+    within_s = None if value is None else parse_seconds(context, option, value)
     if within_s is not None and not 1 <= within_s <= 600:
         raise click.BadParameter("from 1s to 10m", context, option)
     return within_s
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor", shell_complete=names.monitors)
-@click.option("--within", "within_s", metavar="DURATION", callback=_limit, help="The timeout of one check to try.")
+@click.argument("monitor", shell_complete=names.complete_monitors)
+@click.option(
+    "--within", "within_s", metavar="DURATION", callback=_parse_check_timeout, help="The timeout of one check to try."
+)
 @click.option("--tries", type=click.IntRange(1, 20), help="The number of consecutive failed checks to try.")
 @click.option(
     "--since",
@@ -245,7 +252,7 @@ def _limit(context: click.Context, option: click.Parameter, value: Optional[str]
     default="28d",
     show_default=True,
     metavar="DURATION",
-    callback=lasting,
+    callback=parse_duration_option,
     help="How far back to look.",
 )
 @json_option
@@ -261,19 +268,20 @@ def replay(session: Session, monitor: str, within_s: Optional[float], tries: Opt
     Example:
       sundog monitor replay db.sql --within 20s --tries 2
     """
-    answer = _ask(session, "monitor-replay", monitor, within_s=within_s, tries=tries, since_s=since_s)
-    lines = [f"{_name(answer)} has no stored check results in that period"]
+    answer = _query(session, "monitor-replay", monitor, within_s=within_s, tries=tries, since_s=since_s)
+    lines = [f"{_monitor_label(answer)} has no stored check results in that period"]
     if answer["answers"]:
         lines = [
-            f"{_name(answer)}: {answer['answers']} check results since {_when(answer['first'])}; the slowest good one "
-            f"took {_took(answer['slowest_s'])}",
-            *_replayed("as configured", answer["present"]),
+            f"{_monitor_label(answer)}: {answer['answers']} check results since {_format_time(answer['first'])}; the "
+            "slowest good one "
+            f"took {_format_duration(answer['slowest_s'])}",
+            *_format_replay("as configured", answer["present"]),
         ]
-        lines += _replayed("as proposed", answer["proposed"]) if within_s or tries else []
-    _say(session, answer, lines)
+        lines += _format_replay("as proposed", answer["proposed"]) if within_s or tries else []
+    _print_result(session, answer, lines)
 
 
-def _replayed(title: str, setting: Plain) -> list[str]:
+def _format_replay(title: str, setting: Plain) -> list[str]:
     failures = setting["failures"]
     counts = ", ".join(
         f"{count} x {action}" for action, count in Counter(failure["action"] for failure in failures).items()
@@ -283,15 +291,15 @@ def _replayed(title: str, setting: Plain) -> list[str]:
         f"{title} (within {setting['within_s']:g}s, tries {setting['tries']}): {counts or 'no failure'}",
         *([f"  the last {SHOWN_FAILURES}; --json has more"] if len(failures) > SHOWN_FAILURES else []),
         *(
-            f"  {_when(failure['time'])}  {failure['node']}  {failure['action']}: {failure['why']}"
+            f"  {_format_time(failure['time'])}  {failure['node']}  {failure['action']}: {failure['why']}"
             for failure in failures[-SHOWN_FAILURES:]
         ),
     ]
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor", shell_complete=names.monitors)
-@freezing.options
+@click.argument("monitor", shell_complete=names.complete_monitors)
+@freezing.suspension_options
 def freeze(session: Session, monitor: str, reason: str, for_s: int) -> None:
     """Stop MONITOR from triggering recovery for a limited time.
 
@@ -302,11 +310,11 @@ def freeze(session: Session, monitor: str, reason: str, for_s: int) -> None:
     Example:
       sundog monitor freeze db.sql --for 2h --reason "bulk load"
     """
-    freezing.ask(session, "suspend", "monitor", monitor, reason=reason, for_s=for_s)
+    freezing.send_request(session, "suspend", "monitor", monitor, reason=reason, for_s=for_s)
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor", shell_complete=names.monitors)
+@click.argument("monitor", shell_complete=names.complete_monitors)
 @json_option
 @pass_session
 def thaw(session: Session, monitor: str) -> None:
@@ -318,32 +326,32 @@ def thaw(session: Session, monitor: str) -> None:
     Example:
       sundog monitor thaw db.sql
     """
-    freezing.ask(session, "resume", "monitor", monitor)
+    freezing.send_request(session, "resume", "monitor", monitor)
 
 
-def _ask(session: Session, op: str, wanted: str, **params: Any) -> Plain:
-    group, monitor = freezing.in_force(session, "monitor", wanted)
+def _query(session: Session, op: str, wanted: str, **params: Any) -> Plain:
+    group, monitor = freezing.resolve_active_name(session, "monitor", wanted)
     control = session.control
-    control.answer_s = ANSWER_S
+    control.answer_s = REPLY_TIMEOUT_S
     return {"group": group, "monitor": monitor, **control.ask(op=op, group=group, monitor=monitor, **params)}
 
 
-def _say(session: Session, answer: Plain, lines: list[str]) -> None:
+def _print_result(session: Session, answer: Plain, lines: list[str]) -> None:
     missing = [
         f"no results from {node}: {show.printable(reason)}" for node, reason in answer.get("unreached", {}).items()
     ]
-    session.say("\n".join(lines + missing), answer)
+    session.print_result("\n".join(lines + missing), answer)
 
 
-def _name(answer: Plain) -> str:
+def _monitor_label(answer: Plain) -> str:
     return freezing.label(answer["group"], answer["monitor"])
 
 
-def _took(took_s: Optional[float]) -> str:
+def _format_duration(took_s: Optional[float]) -> str:
     if took_s is None:
         return "-"
     return f"{took_s * 1000:.0f} ms" if took_s < 1 else f"{took_s:.1f} s"
 
 
-def _when(at: float) -> str:
+def _format_time(at: float) -> str:
     return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(at))

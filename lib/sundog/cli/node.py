@@ -4,7 +4,7 @@ from typing import Any, Callable, Optional
 
 import click
 
-from sundog.cli.group import goes_on, waiting
+from sundog.cli.group import continues_after_interrupt, wait_options
 from sundog.cli.parts import maintenance, names, previews
 from sundog.cli.parts.comment import comment_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
@@ -12,7 +12,7 @@ from sundog.control.asker import asker
 from sundog.control.client import END, START
 from sundog.terminal import show
 
-_REPLACES_WITHIN_S = 60.0
+_REPLACE_TIMEOUT_S = 60.0
 
 
 @click.group(epilog=EXITS)
@@ -43,7 +43,7 @@ def list_nodes(session: Session) -> None:
       sundog node list --json | jq -r 'to_entries[] | select(.value.state != "up") | .key'
     """
     status = session.control.status()
-    session.say(show.table(show.NODE_HEAD, show.node_rows(status)), status["nodes"])
+    session.print_result(show.table(show.NODE_HEAD, show.node_rows(status)), status["nodes"])
 
 
 @command.command(epilog=EXITS)
@@ -69,22 +69,22 @@ def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -
     Example:
       sundog node add n3 --address 10.0.0.3 --address 192.168.7.3
     """
-    from sundog.cli.apply import put_in_force
-    from sundog.cli.here.configuration import brought, in_force, of_nodes
+    from sundog.cli.apply import apply_configuration
+    from sundog.cli.here.configuration import load_active, new_warnings, parse_with_nodes
     from sundog.config.edit import CannotEdit, with_node
     from sundog.config.install import DIRECTORY
 
     base = session.control.status()["config_version"]
-    old = in_force(session)
+    old = load_active(session)
     if name in old.nodes:
         raise CannotEdit(f"{name} is already a node of the cluster", "sundog node list")
     quoted = ", ".join(f'"{address}"' if ":" in address else address for address in addresses)
-    new = of_nodes(with_node(old.source, name, f"{{addresses: [{quoted}]}}"), {*old.nodes, name})
-    text, version = put_in_force(session, new, comment, base)
+    new = parse_with_nodes(with_node(old.source, name, f"{{addresses: [{quoted}]}}"), {*old.nodes, name})
+    text, version = apply_configuration(session, new, comment, base)
     session.record_change()
-    warnings = brought(old, new)
+    warnings = new_warnings(old, new)
     report = "\n".join((text, *warnings))
-    session.say(
+    session.print_result(
         f"{report}\nnext: copy {DIRECTORY} and the key {new.key_file} from this node to {name}, and run '{START}' "
         f"there; add {name} to the nodes of each group that it may run",
         {"ok": True, "text": text, "version": version, "warnings": warnings},
@@ -92,7 +92,7 @@ def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -
 
 
 @command.command(epilog=EXITS)
-@click.argument("name", shell_complete=names.nodes)
+@click.argument("name", shell_complete=names.complete_nodes)
 @comment_option
 @json_option
 @pass_session
@@ -108,25 +108,25 @@ def remove(session: Session, name: str, comment: str) -> None:
     Example:
       sundog node remove n3
     """
-    from sundog.cli.apply import put_in_force
-    from sundog.cli.here.configuration import in_force, of_nodes, removal_warnings
+    from sundog.cli.apply import apply_configuration
+    from sundog.cli.here.configuration import load_active, parse_with_nodes, removal_warnings
     from sundog.config.edit import without_node
 
     base = session.control.status()["config_version"]
-    old = in_force(session)
-    new = of_nodes(without_node(old.source, name), {*old.nodes} - {name})
-    text, version = put_in_force(session, new, comment, base)
+    old = load_active(session)
+    new = parse_with_nodes(without_node(old.source, name), {*old.nodes} - {name})
+    text, version = apply_configuration(session, new, comment, base)
     session.record_change()
     warnings = removal_warnings(old, new)
     report = "\n".join((text, *warnings))
-    session.say(
+    session.print_result(
         f"{report}\nnext: on {name}, run '{END}'; if it is powered off, do so after it boots",
         {"ok": True, "text": text, "version": version, "warnings": warnings},
     )
 
 
 @command.command(epilog=EXITS)
-@click.argument("name", shell_complete=names.nodes)
+@click.argument("name", shell_complete=names.complete_nodes)
 @click.option("--port", type=click.IntRange(1, 65535), help="The TCP port to listen on, as for 'sundog invite'.")
 @click.option(
     "--invite/--no-invite",
@@ -157,12 +157,12 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
     """
 
     def ask(check: bool) -> dict[str, Any]:
-        return session.ask(_REPLACES_WITHIN_S, op="node-replace", node=name, dry_run=check, by=asker(), comment=comment)
+        return session.ask(_REPLACE_TIMEOUT_S, op="node-replace", node=name, dry_run=check, by=asker(), comment=comment)
 
     session.record_change(False)
     answer = ask(check=dry_run or invites)
     if dry_run:
-        session.say(answer["text"], {**answer, "node": name})
+        session.print_result(answer["text"], {**answer, "node": name})
         return
     if invites:
         version = invite_replacement(session, name, port, lambda: int(ask(check=False)["version"]))
@@ -172,7 +172,7 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
         next_step = f"copy /etc/sundog and the cluster key from this node to {name}, and run '{START}' there"
     session.record_change()
     text = f"node {name} is replaced, by configuration {version}"
-    session.say(f"{text}\nnext: {next_step}", {"ok": True, "node": name, "text": text, "version": version})
+    session.print_result(f"{text}\nnext: {next_step}", {"ok": True, "node": name, "text": text, "version": version})
 
 
 def invite_replacement(session: Session, name: str, port: Optional[int], revoke: Callable[[], int]) -> Optional[int]:
@@ -184,18 +184,18 @@ def invite_replacement(session: Session, name: str, port: Optional[int], revoke:
 
     home = ReplacingHome(session.control, invite.PLACES, Host(), name, revoke)
     try:
-        invite.receive(session, home, home.cluster(), port or PORT, 1, f"sundog node replace {name}")
+        invite.accept_joiners(session, home, home.cluster(), port or PORT, 1, f"sundog node replace {name}")
     finally:
         session.record_change(home.version is not None)
     return home.version
 
 
 @command.command(epilog=EXITS)
-@click.argument("name", shell_complete=names.nodes)
+@click.argument("name", shell_complete=names.complete_nodes)
 @click.option(
     "--reason",
     metavar="TEXT",
-    callback=maintenance.said,
+    callback=maintenance.parse_reason,
     help="The reason, which 'sundog status' shows until the drain ends. Required, except with --dry-run.",
 )
 @click.option(
@@ -203,11 +203,11 @@ def invite_replacement(session: Session, name: str, port: Optional[int], revoke:
     "for_s",
     default="",
     metavar="DURATION",
-    callback=maintenance.lasting,
+    callback=maintenance.parse_duration_option,
     help="End the drain automatically after this time. Default: at 'sundog node resume'.",
 )
 @click.option("-n", "--dry-run", is_flag=True, help="Only show where each group would go, and which groups would stay.")
-@waiting
+@wait_options
 def drain(session: Session, name: str, reason: str, for_s: int, dry_run: bool, wait: bool, timeout: float) -> None:
     """Switch all groups away from the node NAME, for maintenance.
 
@@ -228,12 +228,12 @@ def drain(session: Session, name: str, reason: str, for_s: int, dry_run: bool, w
         return
     if not reason:
         raise click.UsageError("Missing option '--reason'.")
-    with goes_on(f"the drain of {name}"):
+    with continues_after_interrupt(f"the drain of {name}"):
         maintenance.drain(session, name, reason, for_s, timeout if wait else None)
 
 
 @command.command(epilog=EXITS)
-@click.argument("name", shell_complete=names.nodes)
+@click.argument("name", shell_complete=names.complete_nodes)
 @json_option
 @pass_session
 def resume(session: Session, name: str) -> None:
@@ -245,4 +245,4 @@ def resume(session: Session, name: str) -> None:
     Example:
       sundog node resume n1
     """
-    maintenance.ask(session, "resume", node=name)
+    maintenance.run_request(session, "resume", node=name)

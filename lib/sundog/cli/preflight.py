@@ -5,8 +5,8 @@ from typing import Sequence
 import click
 
 from sundog.cli.parts import names
-from sundog.cli.parts.patterns import matching
-from sundog.cli.parts.previews import warn
+from sundog.cli.parts.patterns import match_groups
+from sundog.cli.parts.previews import warn_of_unverified_monitors
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import TEST_S
 from sundog.terminal import show
@@ -14,8 +14,8 @@ from sundog.terminal.overview import set_aside
 
 
 @click.command(epilog=EXITS)
-@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.groups)
-@click.option("--node", default="", metavar="NODE", shell_complete=names.nodes, help="Check only this node.")
+@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.complete_groups)
+@click.option("--node", default="", metavar="NODE", shell_complete=names.complete_nodes, help="Check only this node.")
 @json_option
 @pass_session
 def command(session: Session, groups: Sequence[str], node: str) -> int:
@@ -33,9 +33,9 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
       sundog preflight 'web*' --node n2
     """
     status = session.control.status()
-    selected = matching(groups, status["groups"], status["nodes"])
+    selected = match_groups(groups, status["groups"], status["nodes"])
     rows = session.ask(TEST_S, op="preflight", groups=selected, node=node)["preflight"]
-    warn(session, selected or status["groups"])
+    warn_of_unverified_monitors(session, selected or status["groups"])
     standbys = [row for row in rows if row["state"] != "active"]
     ready = sum(row["state"] == "ready" for row in standbys)
     table = show.table(
@@ -47,5 +47,5 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
     )
     summary = f"{ready} of {len(standbys)} standbys are ready" if standbys else "there is no standby"
     notes = [f"note: {line}" for line in set_aside(status)]
-    session.say("\n".join([table, summary, *notes]), {"ok": ready == len(standbys), "preflight": rows})
+    session.print_result("\n".join([table, summary, *notes]), {"ok": ready == len(standbys), "preflight": rows})
     return 0 if ready == len(standbys) else FAILED

@@ -10,8 +10,8 @@ from sundog.cli.parts.comment import comment_option
 from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.terminal import show
 
-_LOOK_S = 0.2
-_WITHIN_S = 30.0
+_POLL_S = 0.2
+_CHANGE_TIMEOUT_S = 30.0
 
 Edit = Callable[[str], str]
 
@@ -50,10 +50,10 @@ def status(session: Session) -> None:
       sundog quorum status --json | jq '.holders[].state'
     """
     answer = session.control.quorum()
-    session.say(overview(answer), answer)
+    session.print_result(format_quorum(answer), answer)
 
 
-def overview(answer: dict[str, Any]) -> str:
+def format_quorum(answer: dict[str, Any]) -> str:
     rows = [
         (
             name,
@@ -122,7 +122,7 @@ def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[s
     if bool(disks) == (witness is not None):
         raise click.UsageError("name the quorum device: --disk DEVICE or --witness ADDRESS")
     spec = disk_spec(disks) if witness is None else witness_spec(witness)
-    change(session, lambda text: with_holder(text, name, spec), (name,), (), comment)
+    change_quorum_devices(session, lambda text: with_holder(text, name, spec), (name,), (), comment)
 
 
 def disk_spec(disks: tuple[str, ...]) -> str:
@@ -165,22 +165,24 @@ def remove(session: Session, name: str, comment: str) -> None:
     """
     from sundog.config.edit import without_holder
 
-    change(session, lambda text: without_holder(text, name), (), (name,), comment)
+    change_quorum_devices(session, lambda text: without_holder(text, name), (), (name,), comment)
 
 
-def change(session: Session, edit: Edit, added: tuple[str, ...], removed: tuple[str, ...], comment: str) -> None:
+def change_quorum_devices(
+    session: Session, edit: Edit, added: tuple[str, ...], removed: tuple[str, ...], comment: str
+) -> None:
     """Edit and apply the active configuration, and wait until the voters in the ledger have changed accordingly."""
-    from sundog.cli.here.configuration import brought, in_force, must_be_usable, of_holders
+    from sundog.cli.here.configuration import load_active, new_warnings, parse_with_quorum_devices, require_usable_disk
     from sundog.config.limits import must_suit_coordinator
 
-    old = in_force(session)
-    new = of_holders(edit(old.source), {*old.holders, *added} - {*removed})
+    old = load_active(session)
+    new = parse_with_quorum_devices(edit(old.source), {*old.holders, *added} - {*removed})
     for name in added:
-        must_be_usable(new, new.holders[name])
+        require_usable_disk(new, new.holders[name])
     must_suit_coordinator(new.source, new.files, session.control.quorum)
     session.control.apply(new.source, dict(new.files), comment)
     session.record_change(new.source != old.source)
-    until = time.monotonic() + _WITHIN_S
+    until = time.monotonic() + _CHANGE_TIMEOUT_S
     while True:
         answer = session.control.quorum()
         names = {name for name, voter in answer["holders"].items() if voter["votes"]}
@@ -193,9 +195,9 @@ def change(session: Session, edit: Edit, added: tuple[str, ...], removed: tuple[
                 "'sundog quorum status' shows when they have",
             )
         session.step(answer["waits"] or "the voters are changing")
-        time.sleep(_LOOK_S)
-    warnings = brought(old, new)
-    session.say(
+        time.sleep(_POLL_S)
+    warnings = new_warnings(old, new)
+    session.print_result(
         "\n".join((f"the voters are {', '.join(sorted(names))}", *warnings)),
         {"ok": True, "voters": sorted(names), "warnings": warnings},
     )
@@ -226,21 +228,21 @@ def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
       sundog quorum force --yes --json
     """
     session.record_change(False)
-    plan = forcing.ask(session, dry_run or not yes)
+    plan = forcing.request_plan(session, dry_run or not yes)
     if dry_run:
-        session.say(
-            f"{forcing.described(plan)}\n\ndry run: nothing was changed",
-            {"ok": True, "dry_run": True, **plan, "risks": forcing.risks(plan)},
+        session.print_result(
+            f"{forcing.format_plan(plan)}\n\ndry run: nothing was changed",
+            {"ok": True, "dry_run": True, **plan, "risks": forcing.describe_risks(plan)},
         )
         return
     if not yes:
         forcing.confirm(session, plan)
-        plan = forcing.ask(session, False, plan["lost_nodes"])
+        plan = forcing.request_plan(session, False, plan["lost_nodes"])
     leader = forcing.wait_for_leader(session, plan)
     done = f"quorum is forced: the cluster continues with {', '.join(plan['survivors'])}; leader: {leader}"
-    session.say(
-        f"{forcing.described(plan)}\n\n{done}" if yes else done,
-        {"ok": True, "dry_run": False, **plan, "risks": forcing.risks(plan), "leader": leader},
+    session.print_result(
+        f"{forcing.format_plan(plan)}\n\n{done}" if yes else done,
+        {"ok": True, "dry_run": False, **plan, "risks": forcing.describe_risks(plan), "leader": leader},
     )
 
 
@@ -269,15 +271,15 @@ def init_disk(session: Session, device: str, force: str) -> None:
       sundog quorum init-disk /dev/rdsk/c0t5d0s6 --force ufs
       sundog quorum init-disk /dev/rdsk/c0t5d0s6 --force sundog:shop
     """
-    from sundog.cli.here.configuration import on_disk
+    from sundog.cli.here.configuration import load_from_disk
     from sundog.link.key import load_key
     from sundog.link.partition.initdisk import initialise
 
-    cluster = on_disk()
+    cluster = load_from_disk()
     nodes: list[str] = sorted(cluster.nodes)
     store_id = initialise(device, cluster.name, tuple(nodes), load_key(cluster.key_file), force)
     session.record_change()
-    session.say(
+    session.print_result(
         f"{device} is labelled for cluster {cluster.name}, store ID {store_id}",
         {"ok": True, "device": device, "cluster": cluster.name, "life": store_id},
     )

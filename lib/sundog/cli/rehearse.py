@@ -6,8 +6,8 @@ from typing import Any, Mapping, Optional, Sequence
 import click
 
 from sundog.cli.parts import changes, names
-from sundog.cli.parts.durations import seconds
-from sundog.cli.parts.previews import about
+from sundog.cli.parts.durations import parse_seconds
+from sundog.cli.parts.previews import format_estimate
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.errors import ConfigProblem
@@ -16,27 +16,31 @@ from sundog.incident.experience import experience
 from sundog.support.host_check import IN_FORCE
 from sundog.terminal import show
 
-_MOST_PAIRS = 10
-_SEED = 1
-_WITHIN_S = 300
+_MAX_PAIRS = 10
+_DEFAULT_SEED = 1
+_DEFAULT_DURATION_S = 300
 #: The coordinator's own time limit, plus a margin.
-_ANSWER_S = 180.0
+_REPLY_TIMEOUT_S = 180.0
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), required=False, callback=names.exported_file)
+@click.argument("file", type=click.Path(), required=False, callback=names.resolve_config_path)
 @click.option("--faults", type=click.IntRange(1), default=2000, show_default=True, help="Number of faults to simulate.")
 @click.option(
     "--for",
     "within_s",
-    default=f"{_WITHIN_S // 60}m",
+    default=f"{_DEFAULT_DURATION_S // 60}m",
     metavar="DURATION",
-    callback=seconds,
+    callback=parse_seconds,
     show_default=True,
     help="Stop after this time, and report what was found.",
 )
 @click.option(
-    "--seed", type=int, default=_SEED, show_default=True, help="The random seed. The same seed gives the same faults."
+    "--seed",
+    type=int,
+    default=_DEFAULT_SEED,
+    show_default=True,
+    help="The random seed. The same seed gives the same faults.",
 )
 @click.option(
     "--directory", metavar="PATH", help=f"The directory with the cluster history.  [default: {read.DIRECTORY}]"
@@ -64,22 +68,22 @@ def command(
       sundog rehearse new/cluster.yaml --faults 200
     """
     if file is not None or os.access(IN_FORCE, os.R_OK):
-        report = of_file(session, IN_FORCE if file is None else file, faults, within_s, seed, directory)
-    elif (within_s, seed, directory) != (_WITHIN_S, _SEED, None):
+        report = rehearse_file(session, IN_FORCE if file is None else file, faults, within_s, seed, directory)
+    elif (within_s, seed, directory) != (_DEFAULT_DURATION_S, _DEFAULT_SEED, None):
         raise click.UsageError(f"--for, --seed and --directory need a FILE here: you cannot read {IN_FORCE}")
     else:
-        report = session.ask(_ANSWER_S, op="rehearse", faults=faults)["rehearsal"]
+        report = session.ask(_REPLY_TIMEOUT_S, op="rehearse", faults=faults)["rehearsal"]
     ok = not report["single_points"] and not report["two_owners"] and all(group["runs"] for group in report["groups"])
-    session.say(described(report), {"ok": ok, **report})
+    session.print_result(format_report(report), {"ok": ok, **report})
     return 0 if ok else FAILED
 
 
-def of_file(
+def rehearse_file(
     session: Session, file: str, faults: int, within_s: float, seed: int, directory: Optional[str]
 ) -> dict[str, Any]:
     from sundog.rehearsal.report import rehearse
 
-    cluster, _ = changes.from_file(session, file)
+    cluster, _ = changes.load_file(session, file)
     try:
         entries = read.entries(directory or read.DIRECTORY)
     except ConfigProblem as error:
@@ -98,24 +102,24 @@ def of_file(
         )
 
 
-def described(report: Mapping[str, Any]) -> str:
+def format_report(report: Mapping[str, Any]) -> str:
     rows = [
         (
             group["group"],
-            *("-" if group[key] is None else about(group[key]) for key in ("expected_s", "worst_s")),
+            *("-" if group[key] is None else format_estimate(group[key]) for key in ("expected_s", "worst_s")),
             "measured" if group["measured"] else f"assumed {report['assumed_s']:g} s",
             group["worst_fault"] or ("-" if group["runs"] else "it does not start even without a fault"),
         )
         for group in report["groups"]
     ]
-    more = len(report["pairs"]) - _MOST_PAIRS
+    more = len(report["pairs"]) - _MAX_PAIRS
     return "\n".join(
         [
             f"{report['faults']} faults in {report['trials']} trials",
             show.table(("GROUP", "EXPECTED", "WORST", "TIMES", "WORST CASE"), rows),
-            *listed("faults that cause a split brain", report["two_owners"]),
+            *format_faults("faults that cause a split brain", report["two_owners"]),
             *(
-                listed("single points of failure", report["single_points"])
+                format_faults("single points of failure", report["single_points"])
                 or ["", "no single point of failure was found"]
             ),
             *(
@@ -123,13 +127,13 @@ def described(report: Mapping[str, Any]) -> str:
                 if report["untried"]
                 else []
             ),
-            *listed("pairs of faults that leave a group down", report["pairs"][:_MOST_PAIRS]),
+            *format_faults("pairs of faults that leave a group down", report["pairs"][:_MAX_PAIRS]),
             *([f"  and {more} more: see --json"] if more > 0 else []),
         ]
     )
 
 
-def listed(heading: str, causes: Sequence[Mapping[str, Any]]) -> list[str]:
+def format_faults(heading: str, causes: Sequence[Mapping[str, Any]]) -> list[str]:
     return (
         ["", f"{heading}:", *(f"  {cause['fault']}: {', '.join(cause['groups'])}" for cause in causes)]
         if causes

@@ -6,10 +6,10 @@ from typing import Sequence
 
 import click
 
-from sundog.cli.group import goes_on, waiting
+from sundog.cli.group import continues_after_interrupt, wait_options
 from sundog.cli.parts import freezing, names, resources
-from sundog.cli.parts.durations import extension_s
-from sundog.cli.parts.patterns import matching
+from sundog.cli.parts.durations import timeout_extension_s
+from sundog.cli.parts.patterns import match_groups
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.control.asker import asker
 from sundog.control.operations import LONGEST_RESTART_WAIT_S
@@ -29,7 +29,7 @@ def command() -> None:
 
 
 @command.command("list", epilog=EXITS)
-@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.groups)
+@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.complete_groups)
 @json_option
 @pass_session
 def list_resources(session: Session, groups: Sequence[str]) -> None:
@@ -44,13 +44,15 @@ def list_resources(session: Session, groups: Sequence[str]) -> None:
       sundog resource list shop 'web*'
       sundog resource list --json | jq '.resources[] | select(.health == "bad")'
     """
-    answer = resources.listed(session, matching(groups, session.control.status()["groups"]) if groups else ())
-    session.say(resources.table(answer), answer)
+    answer = resources.fetch_resources(
+        session, match_groups(groups, session.control.status()["groups"]) if groups else ()
+    )
+    session.print_result(resources.format_table(answer), answer)
 
 
 @command.command(epilog=EXITS)
-@click.argument("resource", shell_complete=names.resources)
-@waiting
+@click.argument("resource", shell_complete=names.complete_resources)
+@wait_options
 def restart(session: Session, resource: str, wait: bool, timeout: float) -> None:
     """Restart RESOURCE and its dependents on their current node.
 
@@ -70,13 +72,15 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
             "'sundog status --watch'",
             param_hint="'--timeout'",
         )
-    group, name = freezing.in_force(session, "resource", resource)
+    group, name = freezing.resolve_active_name(session, "resource", resource)
     if wait:
-        timeout = min(timeout + extension_s([session.control.status()["groups"][group]]), LONGEST_RESTART_WAIT_S)
+        timeout = min(
+            timeout + timeout_extension_s([session.control.status()["groups"][group]]), LONGEST_RESTART_WAIT_S
+        )
     label = freezing.label(group, name)
     begin = time.monotonic()
-    with goes_on(f"the restart of {label}"):
-        answer = resources.ask(
+    with continues_after_interrupt(f"the restart of {label}"):
+        answer = resources.send_request(
             session,
             f"sundog group restart {group}",
             math.ceil(timeout) if wait else 0,
@@ -98,15 +102,15 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
         raise TimedOut(f"{label} is still restarting on {node}", "follow it with 'sundog status --watch'")
     text = f"{label} restarted on {node} in {took:.1f} s" if wait else f"{label} is restarting on {node}"
     dependents = ", ".join(other for other in answer["resources"] if other != name)
-    session.say(
+    session.print_result(
         f"{text}; with its dependents {dependents}" if dependents else text,
         {"ok": True, **session.facts, "elapsed_s": round(took, 3)},
     )
 
 
 @command.command(epilog=EXITS)
-@click.argument("resource", shell_complete=names.resources)
-@freezing.options
+@click.argument("resource", shell_complete=names.complete_resources)
+@freezing.suspension_options
 def suspend(session: Session, resource: str, reason: str, for_s: int) -> None:
     """Put RESOURCE into maintenance for a limited time.
 
@@ -117,11 +121,11 @@ def suspend(session: Session, resource: str, reason: str, for_s: int) -> None:
     Example:
       sundog resource suspend shop.db --for 1h --reason "index rebuild"
     """
-    freezing.ask(session, "suspend", "resource", resource, reason=reason, for_s=for_s)
+    freezing.send_request(session, "suspend", "resource", resource, reason=reason, for_s=for_s)
 
 
 @command.command(epilog=EXITS)
-@click.argument("resource", shell_complete=names.resources)
+@click.argument("resource", shell_complete=names.complete_resources)
 @json_option
 @pass_session
 def resume(session: Session, resource: str) -> None:
@@ -133,4 +137,4 @@ def resume(session: Session, resource: str) -> None:
     Example:
       sundog resource resume shop.db
     """
-    freezing.ask(session, "resume", "resource", resource)
+    freezing.send_request(session, "resume", "resource", resource)

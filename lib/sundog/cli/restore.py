@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Optional
 
 import click
 
-from sundog.cli.parts.backups import describe, passphrase_option, require_root
+from sundog.cli.parts.backups import describe_backup, passphrase_option, require_root
 from sundog.cli.parts.prompts import is_interactive, read_hidden
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.asker import asker
@@ -78,7 +78,9 @@ def command(
     summary = backup.contents.summary()
     origin = harmless(f"the backup of cluster {contents.cluster} that was made on {contents.host} at {contents.time}")
     if list_only:
-        session.say("\n".join([f"{file} is {origin}:", *describe(summary)]), {"ok": True, "file": file, **summary})
+        session.print_result(
+            "\n".join([f"{file} is {origin}:", *describe_backup(summary)]), {"ok": True, "file": file, **summary}
+        )
         return
     votes = ""
     if keep_votes:
@@ -94,17 +96,19 @@ def command(
                 _confirm(session, plan)
             verify.require_inactive(session.control.running() is not None, run)
             restore.execute_plan(plan, run, session.record_change)
-            audit.record("RESTORED", "; ".join([f"{asker()} has restored this host from {origin}", *_actions(plan)]))
-            plan.warnings += _lacks(plan)
+            audit.record(
+                "RESTORED", "; ".join([f"{asker()} has restored this host from {origin}", *_describe_actions(plan)])
+            )
+            plan.warnings += _missing_prerequisites(plan)
     next_steps = _next_steps(plan)
     lines = [
         f"{'would restore' if dry_run else 'restored'} {plan.node} from {origin}:",
-        *describe(summary),
-        *(f"{'to do' if dry_run else 'done'}: {text}" for text in _actions(plan)),
+        *describe_backup(summary),
+        *(f"{'to do' if dry_run else 'done'}: {text}" for text in _describe_actions(plan)),
         *(f"warning: {text}" for text in plan.warnings),
         *(f"next: {text}" for text in next_steps),
     ]
-    session.say(
+    session.print_result(
         "\n".join(lines),
         {
             "ok": True,
@@ -122,7 +126,7 @@ def command(
     )
 
 
-def _losses(plan: "RestorePlan") -> list[str]:
+def _describe_losses(plan: "RestorePlan") -> list[str]:
     """Describe the files and votes of this node that the restore replaces."""
     from sundog.backup.placing import REPLACED_SUFFIX
 
@@ -132,10 +136,10 @@ def _losses(plan: "RestorePlan") -> list[str]:
     return losses
 
 
-def _actions(plan: "RestorePlan") -> list[str]:
+def _describe_actions(plan: "RestorePlan") -> list[str]:
     from sundog.backup.restore import KEEP
 
-    actions = [*_losses(plan), *(holder.action for holder in plan.holders)]
+    actions = [*_describe_losses(plan), *(holder.action for holder in plan.holders)]
     if plan.survivor:
         actions.append(f"keep all votes and take the configuration of {plan.survivor}, where the cluster still runs")
     elif plan.votes == KEEP:
@@ -145,7 +149,7 @@ def _actions(plan: "RestorePlan") -> list[str]:
 
 def _confirm(session: Session, plan: "RestorePlan") -> None:
     """Ask before existing files or votes are replaced. A freshly installed host has none, so no question is needed."""
-    losses = _losses(plan)
+    losses = _describe_losses(plan)
     if not losses:
         return
     question = f"this host is not freshly installed; the restore would {'; '.join(losses)}"
@@ -155,7 +159,7 @@ def _confirm(session: Session, plan: "RestorePlan") -> None:
         raise Failed("nothing was restored")
 
 
-def _lacks(plan: "RestorePlan") -> list[str]:
+def _missing_prerequisites(plan: "RestorePlan") -> list[str]:
     from sundog.support.host.lacks import objections
 
     return [f"this host is not ready yet: {text}" for text in objections(plan.cluster)]
@@ -164,13 +168,13 @@ def _lacks(plan: "RestorePlan") -> list[str]:
 def _next_steps(plan: "RestorePlan") -> list[str]:
     from sundog.backup.contents import CONSOLE
     from sundog.backup.restore import RESET
-    from sundog.cli.init import starts
+    from sundog.cli.init import start_command
 
     others = [node for node in plan.cluster.nodes if node != plan.node]
     steps = []
     if plan.votes == RESET and others:
         steps.append(f"restore {', '.join(others)} too, unless that is done; the cluster forms when all have started")
-    steps.append(starts())
+    steps.append(start_command())
     if plan.backup.contents.paths(CONSOLE):
         steps.append("for the console: svcadm enable sundog/console")
     if plan.votes != RESET and others:

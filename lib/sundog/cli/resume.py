@@ -2,7 +2,7 @@
 
 import click
 
-from sundog.cli.parts.maintenance import ask
+from sundog.cli.parts.maintenance import run_request
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 
 
@@ -23,4 +23,4 @@ def command(session: Session) -> None:
     Example:
       sundog resume
     """
-    ask(session, "resume")
+    run_request(session, "resume")

@@ -18,8 +18,8 @@ _CHANGE_COLUMNS = 32
 @click.argument("version", type=click.IntRange(1), required=False)
 @click.option("--list", "listed", is_flag=True, help="List the stored versions, with author and comment.")
 @click.option("-n", "--dry-run", is_flag=True, help="Only show what would change.")
-@changes.confirming
-@changes.checking
+@changes.yes_option
+@changes.check_option
 @comment_option
 @json_option
 @pass_session
@@ -52,19 +52,19 @@ def command(
             )
             for entry in history["versions"]
         ]
-        session.say(show.table(("VERSION", "SAVED", "CHANGE", "AUTHOR", "COMMENT"), rows), history)
+        session.print_result(show.table(("VERSION", "SAVED", "CHANGE", "AUTHOR", "COMMENT"), rows), history)
         return 0
     if version is None and base < 2:
         raise Failed("there is no earlier configuration: the first one is active")
     params = {"version": version or history.get("previous", base - 1), "base_version": base}
-    change = changes.foretold(session, **params, check=check)
+    change = changes.request_preview(session, **params, check=check)
     if dry_run:
         session.record_change(False)
-        return changes.show_only(session, change, unified=True)
-    stop = changes.agreed(session, change, f"configuration {params['version']}", yes)
-    changes.report(session, changes.carry_out(session, op="rollback", **params, stop=stop, comment=comment))
+        return changes.print_preview(session, change, unified=True)
+    stop = changes.confirm_change(session, change, f"configuration {params['version']}", yes)
+    changes.report_result(session, changes.submit_change(session, op="rollback", **params, stop=stop, comment=comment))
     if not session.json and not change["same"]:
-        session.say(
+        session.print_result(
             f"it is a copy of configuration {params['version']}; another 'sundog rollback' returns to {base}", None
         )
     return 0

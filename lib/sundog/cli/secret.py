@@ -12,8 +12,10 @@ from sundog.control.client import CONTROL, NoDaemon
 from sundog.secret.values import parse_name
 from sundog.terminal import show
 
-_WITHIN_S = 180.0
-_dry_run = click.option("--dry-run", is_flag=True, help="Check the request and the nodes, without changing anything.")
+_TIMEOUT_S = 180.0
+_dry_run_option = click.option(
+    "--dry-run", is_flag=True, help="Check the request and the nodes, without changing anything."
+)
 
 
 @click.group(epilog=EXITS)
@@ -38,7 +40,7 @@ def command() -> None:
     metavar="FILE",
     help="Read the value from FILE, or from standard input if FILE is '-'.",
 )
-@_dry_run
+@_dry_run_option
 @json_option
 @pass_session
 def set_secret(session: Session, name: str, file: Optional[str], dry_run: bool) -> None:
@@ -66,7 +68,7 @@ def set_secret(session: Session, name: str, file: Optional[str], dry_run: bool) 
 @command.command(epilog=EXITS)
 @click.argument("name")
 @click.option("--force", is_flag=True, help="Remove the secret even if the configuration refers to its file.")
-@_dry_run
+@_dry_run_option
 @json_option
 @pass_session
 def remove(session: Session, name: str, force: bool, dry_run: bool) -> None:
@@ -85,7 +87,7 @@ def _change(session: Session, name: str, value: Optional[str], force: bool, dry_
     request = {"op": "secret-remove", "force": force} if value is None else {"op": "secret-set", "value": value}
     session.record_change(False)
     try:
-        answer = session.ask(_WITHIN_S, name=name, dry_run=dry_run, by=asker(), **request)
+        answer = session.ask(_TIMEOUT_S, name=name, dry_run=dry_run, by=asker(), **request)
     except NoDaemon as error:
         if not error.absent or session.path != CONTROL or os.geteuid() != 0:
             raise
@@ -94,7 +96,7 @@ def _change(session: Session, name: str, value: Optional[str], force: bool, dry_
     session.facts["hosts"] = answer["hosts"]
     failed = [node for node, host in answer["hosts"].items() if host["error"] and host["up"]]
     if not (failed and session.json):
-        session.say(_describe(answer, value is None, dry_run), answer)
+        session.print_result(_describe(answer, value is None, dry_run), answer)
     if failed:
         raise Failed(
             f"secret {name} cannot be changed on {', '.join(failed)}",
@@ -109,7 +111,7 @@ def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool)
     from sundog.secret.named import check_against
     from sundog.secret.store import SecretStore
 
-    cluster = configuration.on_disk() if os.path.exists(configuration.path()) else None
+    cluster = configuration.load_from_disk() if os.path.exists(configuration.path()) else None
     check_against(cluster, name, value is None, force)
     store = SecretStore()
     here = os.uname().nodename.split(".")[0]
@@ -150,7 +152,7 @@ def list_secrets(session: Session) -> None:
     answer = session.control.ask(op="secrets")
     rows = [_row(secret) for secret in answer["secrets"]]
     text = show.table(("NAME", "IN USE", "SET", "BY", "NODES"), rows) if rows else "there are no secrets"
-    session.say("\n".join([text, *answer["unreached"].values()]), answer)
+    session.print_result("\n".join([text, *answer["unreached"].values()]), answer)
 
 
 def _row(secret: dict[str, Any]) -> tuple[str, ...]:

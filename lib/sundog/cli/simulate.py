@@ -5,7 +5,7 @@ from typing import Any, Mapping
 import click
 
 from sundog.cli.parts import names
-from sundog.cli.parts.loads import load
+from sundog.cli.parts.loads import format_load
 from sundog.cli.parts.session import FAILED, Session, json_option, pass_session
 from sundog.config.load import required
 from sundog.control.client import Refused
@@ -25,14 +25,14 @@ Exit status: 0 every group would run; 1 a group would have no node to run on;
     "--fail",
     multiple=True,
     metavar="NAME",
-    shell_complete=names.nodes,
+    shell_complete=names.complete_nodes,
     help="A node, a link, a quorum device, or one node's connection to a link as NODE:LINK. May be repeated.",
 )
 @click.option(
     "--config",
     type=click.Path(),
     metavar="FILE",
-    callback=names.exported_file,
+    callback=names.resolve_config_path,
     help="Simulate a new cluster with this configuration, instead of the running cluster.",
 )
 @json_option
@@ -50,18 +50,18 @@ def command(session: Session, fail: tuple[str, ...], config: str) -> None:
       sundog simulate --config cluster.yaml --fail n1
     """
     failing = ",".join(fail).replace(",", " ").split()
-    answer = of_file(config, failing) if config else of_cluster(session, failing)
-    session.say(text(answer), answer)
+    answer = simulate_file(config, failing) if config else simulate_cluster(session, failing)
+    session.print_result(format_forecast(answer), answer)
     if answer["homeless"]:
         click.get_current_context().exit(FAILED)
 
 
-def of_file(path: str, failing: list[str]) -> dict[str, Any]:
+def simulate_file(path: str, failing: list[str]) -> dict[str, Any]:
     cluster = required(read(path))
     return whatif.simulated(cluster, Nodes(), forecast.settled(cluster), outage.Present(), failing)
 
 
-def of_cluster(session: Session, failing: list[str]) -> dict[str, Any]:
+def simulate_cluster(session: Session, failing: list[str]) -> dict[str, Any]:
     try:
         return dict(session.control.ask(op="simulate", fail=",".join(failing))["simulate"])
     except Refused as refused:
@@ -69,7 +69,7 @@ def of_cluster(session: Session, failing: list[str]) -> dict[str, Any]:
         raise ConfigProblem(refused.what, refused.remedy) from refused
 
 
-def text(answer: Mapping[str, Any]) -> str:
+def format_forecast(answer: Mapping[str, Any]) -> str:
     quorum = answer["quorum"]
     unplaced = answer["homeless"]
     failed = ", ".join(entry["name"] for entry in answer["failed"])
@@ -85,7 +85,7 @@ def text(answer: Mapping[str, Any]) -> str:
         if not failed or entry["outcome"] not in ("stays", "offline")
     ]
     nodes = [
-        (name, entry["state"], load(entry) if entry["state"] == outage.UP else "-")
+        (name, entry["state"], format_load(entry) if entry["state"] == outage.UP else "-")
         for name, entry in answer["nodes"].items()
     ]
     return "\n\n".join(

@@ -6,7 +6,7 @@ from typing import Any, Mapping, Sequence
 import click
 
 from sundog.cli.parts import names, resources
-from sundog.cli.parts.patterns import matching
+from sundog.cli.parts.patterns import match_groups
 from sundog.cli.parts.session import EXITS, NO_DAEMON, Failed, Session, json_option, pass_session, until_interrupted
 from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
@@ -17,11 +17,11 @@ from sundog.terminal.overview import overview
 
 CLEAR = "\x1b[H\x1b[2J"
 #: The leader's report on standbys is omitted if it takes longer than this.
-STANDBYS_S = 2.0
+STANDBYS_TIMEOUT_S = 2.0
 
 
 @click.command(epilog=EXITS)
-@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.groups)
+@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.complete_groups)
 @click.option("--watch", "-w", is_flag=True, help="Refresh the display at every change, until Ctrl-C.")
 @click.option("--all", "every", is_flag=True, help="List every group and problem, however many there are.")
 @click.option(
@@ -29,7 +29,7 @@ STANDBYS_S = 2.0
     "node",
     default="",
     metavar="NODE",
-    shell_complete=names.nodes,
+    shell_complete=names.complete_nodes,
     help="Show the status as that node sees it. Requires root.",
 )
 @click.option("--local", is_flag=True, help="Do not ask other nodes.")
@@ -56,29 +56,29 @@ def command(session: Session, groups: Sequence[str], watch: bool, every: bool, n
     if node:
         if watch or local:
             raise click.UsageError("--from cannot be combined with --watch or --local")
-        status = narrowed(elsewhere.status(node), groups)
-        session.say(overview(status, {}, show.page(), every, remote=True), status)
+        status = filter_status(elsewhere.status(node), groups)
+        session.print_result(overview(status, {}, show.page(), every, remote=True), status)
         return 0
     if not watch:
-        return once(session, groups, every, local or session.json)
+        return show_once(session, groups, every, local or session.json)
     before = CLEAR if sys.stdout.isatty() and not session.json else ""
     with until_interrupted():
         for whole in session.control.changes():
-            status = narrowed(whole, groups)
-            text = seen(session, status, every)
+            status = filter_status(whole, groups)
+            text = format_status(session, status, every)
             click.echo(before, nl=False)
-            session.say(text + "\n", status)
+            session.print_result(text + "\n", status)
     return 0
 
 
-def narrowed(status: Mapping[str, Any], patterns: Sequence[str]) -> Mapping[str, Any]:
+def filter_status(status: Mapping[str, Any], patterns: Sequence[str]) -> Mapping[str, Any]:
     """Return the status with only the groups that match the patterns, or unchanged if there are none. Raises Failed.
 
     Each node gets the names of all its `groups`, so that a busy node does not appear empty.
     """
     if not patterns:
         return status
-    groups = {name: status["groups"][name] for name in matching(patterns, status["groups"])}
+    groups = {name: status["groups"][name] for name in match_groups(patterns, status["groups"])}
     failures = [entry for entry in status.get("layout_failures", ()) if not entry["group"] or entry["group"] in groups]
     by_owner = show.groups_by_owner(status)
     nodes = {name: {**node, "groups": by_owner.get(name, [])} for name, node in status["nodes"].items()}
@@ -92,49 +92,49 @@ def narrowed(status: Mapping[str, Any], patterns: Sequence[str]) -> Mapping[str,
     }
 
 
-def once(session: Session, groups: Sequence[str], every: bool, local: bool) -> int:
+def show_once(session: Session, groups: Sequence[str], every: bool, local: bool) -> int:
     try:
         status = session.control.status()
     except NoDaemon as error:
-        if local or not from_another(session, groups, str(error), every):
+        if local or not show_from_peer(session, groups, str(error), every):
             raise
         return NO_DAEMON
     reason = f"{status['node']} is out of the cluster; 'sundog status --local' shows its own view"
-    if local or elsewhere.is_inside(status) or not from_another(session, groups, reason, every):
-        shown = narrowed(status, groups)
-        text = seen(session, shown, every)
+    if local or elsewhere.is_inside(status) or not show_from_peer(session, groups, reason, every):
+        shown = filter_status(status, groups)
+        text = format_status(session, shown, every)
         if groups and not local:
-            text += resource_table(session, list(shown["groups"]))
-        session.say(text, shown)
+            text += format_resource_section(session, list(shown["groups"]))
+        session.print_result(text, shown)
     return 0
 
 
-def resource_table(session: Session, groups: Sequence[str]) -> str:
+def format_resource_section(session: Session, groups: Sequence[str]) -> str:
     """Return the table of resources, or "" if the coordinator is too old to list them."""
     try:
-        return "\n\n" + resources.table(resources.listed(session, groups))
+        return "\n\n" + resources.format_table(resources.fetch_resources(session, groups))
     except Failed:
         return ""
 
 
-def from_another(session: Session, groups: Sequence[str], reason: str, every: bool) -> bool:
+def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: bool) -> bool:
     """Print the status from a node that is in the cluster. Return False if no such node responds."""
     status = elsewhere.better_status(session.path)
     if status is not None:
         session.close()
         click.echo(harmless(f"sundog: {reason}"), err=True)
-        session.say(overview(narrowed(status, groups), {}, show.page(), every, remote=True), status)
+        session.print_result(overview(filter_status(status, groups), {}, show.page(), every, remote=True), status)
     return status is not None
 
 
-def seen(session: Session, status: Mapping[str, Any], every: bool) -> str:
+def format_status(session: Session, status: Mapping[str, Any], every: bool) -> str:
     """Return the status as text, or "" with --json."""
     if session.json:
         return ""
     without_standby: Mapping[str, str] = {}
     if status.get("leader") and "problems" not in status:
         try:
-            without_standby = Control(session.path, STANDBYS_S).standbys()
+            without_standby = Control(session.path, STANDBYS_TIMEOUT_S).standbys()
         except SundogError:  # a coordinator of an earlier version, or one that has just lost its leader
             pass
     without_standby = {name: reason for name, reason in without_standby.items() if name in status["groups"]}

@@ -2,12 +2,12 @@
 
 import click
 
-from sundog.cli.parts.maintenance import ask, suspending
+from sundog.cli.parts.maintenance import run_request, suspend_options
 from sundog.cli.parts.session import EXITS, Session
 
 
 @click.command(epilog=EXITS)
-@suspending
+@suspend_options
 def command(session: Session, reason: str, for_s: int, fail_over: bool) -> None:
     """Put the cluster into maintenance mode for a limited time.
 
@@ -25,4 +25,4 @@ def command(session: Session, reason: str, for_s: int, fail_over: bool) -> None:
       sundog suspend --for 4h --reason "new switches"
       sundog suspend --for 30m --reason upgrade --fail-over
     """
-    ask(session, "suspend", reason=reason, for_s=for_s, fail_over=fail_over)
+    run_request(session, "suspend", reason=reason, for_s=for_s, fail_over=fail_over)

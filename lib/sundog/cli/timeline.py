@@ -6,7 +6,7 @@ from typing import Any, Optional, Sequence, Union
 import click
 
 from sundog.cli.parts import names
-from sundog.cli.parts.causes import is_older
+from sundog.cli.parts.causes import is_unknown_operation
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.client import NoDaemon, Refused
 from sundog.incident import queries
@@ -15,14 +15,14 @@ from sundog.incident.read import DIRECTORY
 from sundog.support.journals import report_skipped
 from sundog.terminal import show
 
-HEAD = ("WHEN", "FROM", "TO", *(kind.upper() for kind in KINDS), "AWAY", "WHY")
+COLUMNS = ("WHEN", "FROM", "TO", *(kind.upper() for kind in KINDS), "AWAY", "WHY")
 #: The width of the chart when the output is not a terminal.
-WIDTH = 100
-_TIME = 9
+DEFAULT_WIDTH = 100
+_TIME_WIDTH = 9
 
 
 @click.command(epilog=EXITS)
-@click.argument("group", shell_complete=names.groups)
+@click.argument("group", shell_complete=names.complete_groups)
 @click.option(
     "-n",
     "--moves",
@@ -44,7 +44,7 @@ _TIME = 9
     "files",
     multiple=True,
     metavar="FILE",
-    shell_complete=names.files,
+    shell_complete=names.complete_files,
     help="Also read this journal file from another node.",
 )
 @json_option
@@ -63,71 +63,71 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
       sundog timeline web
       sundog timeline web -n 50 --json
     """
-    answer = asked(session, group, count) if directory == DIRECTORY and not files else None
+    answer = fetch_timeline(session, group, count) if directory == DIRECTORY and not files else None
     answer = answer or queries.timeline(directory, group, count, files)
     report_skipped(answer.get("skipped", []))
     if not answer["moves"]:
         raise Failed(f"no move of {group} is recorded", "'sundog status' lists the groups")
-    session.say(
-        told(group, list(map(from_plain, answer["moves"])), show.page().width or WIDTH),
+    session.print_result(
+        format_timeline(group, list(map(from_plain, answer["moves"])), show.page().width or DEFAULT_WIDTH),
         {"ok": True, "group": group, **answer},
     )
 
 
-def asked(session: Session, group: str, count: int) -> Optional[dict[str, Any]]:
+def fetch_timeline(session: Session, group: str, count: int) -> Optional[dict[str, Any]]:
     """Return the timeline from the coordinator, or None if it is down or of an earlier version."""
     try:
         return session.control.ask(op="timeline", group=group, moves=count)
     except NoDaemon:
         return None
     except Refused as error:
-        if is_older(error):
+        if is_unknown_operation(error):
             return None
         raise
 
 
-def told(group: str, moves: Sequence[Move], width: int) -> str:
+def format_timeline(group: str, moves: Sequence[Move], width: int) -> str:
     lines = [
-        show.shortened(f"{group}, {when(moves[-1])}, {whither(moves[-1])}: {moves[-1].why}", width),
-        *bars(moves[-1], width),
+        show.shortened(f"{group}, {format_start_time(moves[-1])}, {describe_route(moves[-1])}: {moves[-1].why}", width),
+        *draw_bars(moves[-1], width),
     ]
     rows = [
         (
-            when(move),
+            format_start_time(move),
             move.source or "-",
             move.target or "-",
-            *(took(move.lasted(kind)) for kind in KINDS),
-            took(move.away_s),
+            *(format_duration(move.lasted(kind)) for kind in KINDS),
+            format_duration(move.away_s),
             move.why or "-",
         )
         for move in reversed(moves)
     ]
-    return "\n".join([*lines, "", show.table(HEAD, rows, cut=True)])
+    return "\n".join([*lines, "", show.table(COLUMNS, rows, cut=True)])
 
 
-def whither(move: Move) -> str:
+def describe_route(move: Move) -> str:
     if not move.target:
         return f"stops on {move.source}"
     return f"from {move.source} to {move.target}" if move.source else f"starts on {move.target}"
 
 
-def when(move: Move) -> str:
+def format_start_time(move: Move) -> str:
     return f"{datetime.fromtimestamp(move.phases[0].begin):%Y-%m-%d %H:%M:%S}"
 
 
-def took(seconds: Optional[float]) -> str:
+def format_duration(seconds: Optional[float]) -> str:
     if seconds is None:
         return "-"
     return f"{seconds:.2f} s" if seconds < 120 else show.age(seconds)
 
 
-def bars(move: Move, width: int) -> list[str]:
+def draw_bars(move: Move, width: int) -> list[str]:
     """Return the chart: a bar for each phase, followed by a bar for each of its resources."""
     rows: list[Union[Phase, Step]] = []
     for phase in move.phases:
         rows += [phase, *phase.steps]
     names = ["  " * (1 + isinstance(row, Step)) + show.printable(row.text) for row in rows]
-    bar_width = max(width - max(map(len, names)) - _TIME - 3, show.LEAST)
+    bar_width = max(width - max(map(len, names)) - _TIME_WIDTH - 3, show.LEAST)
     begin = move.phases[0].begin
     scale = bar_width / max(move.phases[-1].end - begin, 0.001)
     lines = []
@@ -135,5 +135,8 @@ def bars(move: Move, width: int) -> list[str]:
         left = min(max(int((row.begin - begin) * scale), 0), bar_width - 1)
         length = min(max(round(row.took_s * scale), 1), bar_width - left)
         bar = " " * left + ("-" if isinstance(row, Step) else "=") * length
-        lines.append(f"{name.ljust(max(map(len, names)))}  {bar.ljust(bar_width)} {took(row.took_s).rjust(_TIME)}")
+        lines.append(
+            f"{name.ljust(max(map(len, names)))}  {bar.ljust(bar_width)} "
+            f"{format_duration(row.took_s).rjust(_TIME_WIDTH)}"
+        )
     return lines

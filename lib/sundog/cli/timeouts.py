@@ -3,9 +3,9 @@
 import click
 
 from sundog.cli.parts import names
-from sundog.cli.parts.maintenance import lasting
+from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
-from sundog.cli.parts.stretch import FACTOR, find_stretch, stretched, timeouts_of
+from sundog.cli.parts.stretch import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.terminal.overview import maintenance
 
 
@@ -22,13 +22,13 @@ def command() -> None:
 
 @command.command(epilog=EXITS)
 @click.argument("factor", type=FACTOR)
-@click.argument("group", default="", shell_complete=names.groups)
+@click.argument("group", default="", shell_complete=names.complete_groups)
 @click.option(
     "--for",
     "for_s",
     required=True,
     metavar="DURATION",
-    callback=lasting,
+    callback=parse_duration_option,
     help="How long the multiplier applies, such as 30m or 4h.",
 )
 @click.option(
@@ -48,16 +48,16 @@ def stretch(session: Session, factor: float, group: str, for_s: int, reason: str
       sundog timeouts stretch 3 --for 2h --reason "storage firmware"
       sundog timeouts stretch 10 --for 30m db
     """
-    changed = factor > 1 or ends_stretch(session, group)
-    text = stretched(session, factor, for_s, group, reason)
+    changed = factor > 1 or has_multiplier_to_remove(session, group)
+    text = set_multiplier(session, factor, for_s, group, reason)
     session.record_change(changed)
     now = timeouts_of(session.control.status())
     more = "" if group else f"; the groups of a silent node fail over after {now['wait_s']:g} s"
-    session.say(text + more, {"ok": True, "text": text, **now})
+    session.print_result(text + more, {"ok": True, "text": text, **now})
 
 
 @command.command(epilog=EXITS)
-@click.argument("group", default="", shell_complete=names.groups)
+@click.argument("group", default="", shell_complete=names.complete_groups)
 @json_option
 @pass_session
 def reset(session: Session, group: str) -> None:
@@ -70,15 +70,15 @@ def reset(session: Session, group: str) -> None:
       sundog timeouts reset
       sundog timeouts reset db
     """
-    changed = ends_stretch(session, group)
-    text = stretched(session, 1, 0, group)
+    changed = has_multiplier_to_remove(session, group)
+    text = set_multiplier(session, 1, 0, group)
     session.record_change(changed)
     others = [
         entry
         for entry in session.control.status().get("maintenance", ())
         if "factor" in entry and entry["group"] != group
     ]
-    session.say(
+    session.print_result(
         "\n".join([text, *(f"note: {line}" for line in maintenance({"maintenance": others}))]),
         {"ok": True, "text": text},
     )
@@ -101,12 +101,12 @@ def show(session: Session) -> None:
     head = f"timing.timeout is {now['timeout_s']:g} s; the groups of a silent node fail over after {now['wait_s']:g} s"
     if now["wait_s"] > now["lease_s"]:
         head += ", until the last long lease has expired"
-    session.say(
+    session.print_result(
         "\n".join([head, *(maintenance({"maintenance": rows}) or ["no timeout multiplier is set"])]),
         {**now, "stretches": rows},
     )
 
 
-def ends_stretch(session: Session, group: str) -> bool:
+def has_multiplier_to_remove(session: Session, group: str) -> bool:
     """Return whether a multiplier is set. Only --json needs the result, so the status is fetched only then."""
-    return session.json and find_stretch(session.control.status(), group) is not None
+    return session.json and find_multiplier(session.control.status(), group) is not None

@@ -23,7 +23,7 @@ from sundog.trial.standins import StandIns
 from sundog.trial.together import together
 
 
-class Here:
+class LocalTestHost:
     """This host, as a participant in the self-test."""
 
     def __init__(self, log: Log) -> None:
@@ -43,12 +43,12 @@ class Here:
         self.player.made.close()
 
 
-Hosts = Sequence[Union[Here, Far]]
+Hosts = Sequence[Union[LocalTestHost, Far]]
 #: Disk space to reserve for the report, which is always smaller.
-ROOM = 1 << 20
+REPORT_RESERVE_BYTES = 1 << 20
 
 
-def free_address(context: click.Context, option: click.Parameter, value: str) -> str:
+def parse_address_option(context: click.Context, option: click.Parameter, value: str) -> str:
     try:
         return Cidr.parse(value.strip()) if value else ""
     except BadValue as error:
@@ -60,7 +60,7 @@ def free_address(context: click.Context, option: click.Parameter, value: str) ->
     "--address",
     default="",
     metavar="ADDRESS/PREFIX",
-    callback=free_address,
+    callback=parse_address_option,
     help="An unused address on your network. Default: an address on a private network inside this host.",
 )
 @click.option(
@@ -139,46 +139,50 @@ def command(
     if os.geteuid():
         raise Failed("only root may run the self-test, because it creates pools, zones and addresses", "run it as root")
     log: Log = []
-    here = Here(log)
+    here = LocalTestHost(log)
     if clean:
-        return cleaned(session, here)
+        return clean_leftovers(session, here)
     if serve:
-        with ended_by_signals(here.run):
+        with handle_signals(here.run):
             Served(here.run, here.player).serve(0, 1)
         return 0
     with ExitStack() as stack:
-        hosts: list[Union[Here, Far]] = [here]
+        hosts: list[Union[LocalTestHost, Far]] = [here]
         stack.callback(here.close)
         if other:
             hosts.append(Far(other, ssh, here.run.is_over, log))
             stack.callback(hosts[1].close)
         facts = [host.do("facts") for host in hosts]
-        wanted = chosen(brands_of(facts), address, zone_brand, zone_install, no_zone)
+        wanted = choose_settings(common_brands(facts), address, zone_brand, zone_install, no_zone)
         wanted = wanted._replace(
             coordinators=tuple(
                 host.name for host, host_facts in zip(hosts, facts) if not host_facts.get("coordinator_obstacle")
             )
         )
-        begin(hosts, facts, wanted)
+        prepare_hosts(hosts, facts, wanted)
         is_interactive = not yes and sys.stdin.isatty()
         if is_interactive or not session.json:
-            click.echo(plan(facts, wanted), err=session.json)
+            click.echo(format_plan(facts, wanted), err=session.json)
         if is_interactive and not click.confirm("Begin?", err=True):
             raise Failed("cancelled; nothing was changed")
         path = path or time.strftime("sundog-trial-%Y%m%d-%H%M%S.txt")
-        with reporting(path) as file:
-            with ended_by_signals(here.run):
+        with open_report(path) as file:
+            with handle_signals(here.run):
                 steps = together(here, hosts[1], wanted) if other else alone(here, wanted)
-                outcomes = carry_out(steps, hosts, log, lambda outcome: told(session, outcome))
-                outcomes.append(last(here, hosts))
-                told(session, outcomes[-1])
+                outcomes = carry_out(steps, hosts, log, lambda outcome: print_outcome(session, outcome))
+                outcomes.append(clean_up(here, hosts))
+                print_outcome(session, outcomes[-1])
             ours = [address.partition("/")[0]] if address else []
             about = {str(host_facts["name"]): host_facts for host_facts in facts}
-            file.write(report.written(outcomes, about, StandIns(publish), ours, [*not_tried(facts), *assumed()]))
-    return said(session, outcomes, path, not_tried(facts))
+            file.write(
+                report.written(
+                    outcomes, about, StandIns(publish), ours, [*describe_skipped(facts), *host_check_lines()]
+                )
+            )
+    return print_summary(session, outcomes, path, describe_skipped(facts))
 
 
-def not_tried(facts: Sequence[dict[str, Any]]) -> list[str]:
+def describe_skipped(facts: Sequence[dict[str, Any]]) -> list[str]:
     """Return a line for each host on which the self-test does not run the coordinator."""
     return [
         f"The coordinator and SMF instances are not tried on {host_facts['name']}: "
@@ -188,12 +192,12 @@ def not_tried(facts: Sequence[dict[str, Any]]) -> list[str]:
     ]
 
 
-def brands_of(facts: Sequence[dict[str, Any]]) -> list[str]:
+def common_brands(facts: Sequence[dict[str, Any]]) -> list[str]:
     """Return the zone brands that all hosts have."""
     return [name for name in facts[0]["brands"] if all(name in host_facts["brands"] for host_facts in facts)]
 
 
-def begin(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: Wanted) -> None:
+def prepare_hosts(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: Wanted) -> None:
     """Check the prerequisites, and lock the hosts against another self-test. Raises Failed, TrialFailed."""
     if len(hosts) > 1:
         first, second = facts
@@ -220,11 +224,11 @@ def begin(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: Wanted) -> None
 
 
 @contextmanager
-def reporting(path: str) -> Iterator[TextIO]:
+def open_report(path: str) -> Iterator[TextIO]:
     """Open the report before the test starts, so that a bad path is found early. Raises Failed."""
     try:
         with open(path, "w", encoding="utf-8") as file:
-            file.write(" " * ROOM)  # detect a full disk now, not at the end
+            file.write(" " * REPORT_RESERVE_BYTES)  # detect a full disk now, not at the end
             file.flush()
             file.seek(0)
             file.truncate()
@@ -233,7 +237,7 @@ def reporting(path: str) -> Iterator[TextIO]:
         raise Failed(f"{path}: {error.strerror}", "name another file: --report FILE") from None
 
 
-def assumed() -> list[str]:
+def host_check_lines() -> list[str]:
     """Return the results of 'sundog check --here' on this host, for the report."""
     from sundog.resource import names
     from sundog.solaris.host import Host
@@ -248,7 +252,7 @@ def assumed() -> list[str]:
     ]
 
 
-def chosen(known: Sequence[str], address: str, brand: str, install: str, no_zone: bool) -> Wanted:
+def choose_settings(known: Sequence[str], address: str, brand: str, install: str, no_zone: bool) -> Wanted:
     """Choose the zone brand and the other settings of the self-test. Raises Failed."""
     if no_zone:
         return Wanted("", "", zone.BARE, address)
@@ -269,7 +273,7 @@ def chosen(known: Sequence[str], address: str, brand: str, install: str, no_zone
     return Wanted(brand, install, zone.WAYS.get(brand, zone.OTHER).size, address)
 
 
-def plan(facts: Sequence[dict[str, Any]], wanted: Wanted) -> str:
+def format_plan(facts: Sequence[dict[str, Any]], wanted: Wanted) -> str:
     names = [str(host_facts["name"]) for host_facts in facts]
     lines = [
         f"On this host ({names[0]}) {f'and on {names[1]} ' if names[1:] else ''}the self-test creates, and later "
@@ -286,7 +290,7 @@ def plan(facts: Sequence[dict[str, Any]], wanted: Wanted) -> str:
     )
     if wanted.coordinators:
         lines.append(f"  a configuration in /etc/sundog, with which Sundog's services run these as group {NAME}")
-    lines += ["Nothing else is changed. Do not run this on production hosts.", *not_tried(facts)]
+    lines += ["Nothing else is changed. Do not run this on production hosts.", *describe_skipped(facts)]
     return "\n".join(
         [
             *lines,
@@ -300,7 +304,7 @@ def plan(facts: Sequence[dict[str, Any]], wanted: Wanted) -> str:
 
 
 @contextmanager
-def ended_by_signals(run: Recorder) -> Iterator[None]:
+def handle_signals(run: Recorder) -> Iterator[None]:
     """Make Ctrl-C, a hangup or SIGTERM end only the running command, so that the cleanup still takes place."""
     before = {number: signal.signal(number, run.end) for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)}
     try:
@@ -310,7 +314,7 @@ def ended_by_signals(run: Recorder) -> Iterator[None]:
             signal.signal(number, handler)
 
 
-def last(here: Here, hosts: Hosts) -> Outcome:
+def clean_up(here: LocalTestHost, hosts: Hosts) -> Outcome:
     """Remove everything that the self-test created, whatever has happened. Further signals do not interrupt this."""
     here.run.finish()
     begun = time.monotonic()
@@ -329,7 +333,7 @@ def last(here: Here, hosts: Hosts) -> Outcome:
     )
 
 
-def cleaned(session: Session, here: Here) -> int:
+def clean_leftovers(session: Session, here: LocalTestHost) -> int:
     """Remove what a killed self-test left behind. Return the exit status. Raises Failed."""
     try:
         here.player.made.open()
@@ -341,26 +345,26 @@ def cleaned(session: Session, here: Here) -> int:
     if errors:
         raise Failed("; ".join(errors))
     session.record_change(bool(objects))
-    session.say(
+    session.print_result(
         f"removed: {', '.join(objects)}" if objects else "no self-test has left anything on this host",
         {"ok": True, "removed": objects},
     )
     return 0
 
 
-def tell(session: Session, text: str) -> None:
+def print_progress(session: Session, text: str) -> None:
     if not session.json:
         click.echo("\n".join(map(show.printable, text.split("\n"))))
 
 
-def told(session: Session, outcome: Outcome) -> None:
-    tell(
+def print_outcome(session: Session, outcome: Outcome) -> None:
+    print_progress(
         session,
         f"{outcome.verdict:7s} {outcome.took_s:6.1f} s  {outcome.text}" + (f": {outcome.said}" if outcome.said else ""),
     )
 
 
-def said(session: Session, outcomes: list[Outcome], path: str, left_out: Sequence[str] = ()) -> int:
+def print_summary(session: Session, outcomes: list[Outcome], path: str, left_out: Sequence[str] = ()) -> int:
     """Print the summary, and return the exit status."""
     ok = all(outcome.verdict == PASSED for outcome in outcomes)
     steps: list[dict[str, Any]] = [
@@ -370,7 +374,7 @@ def said(session: Session, outcomes: list[Outcome], path: str, left_out: Sequenc
     text = f"{report.summary(outcomes)}; the report is in {path}"
     ended = any(outcome.is_ended for outcome in outcomes)
     session.record_change()
-    session.say(
+    session.print_result(
         text if ok or ended else f"{text}; it shows what failed, so attach it to a bug report",
         {"ok": ok, "steps": steps, "report": path, "not_tried": list(left_out)},
     )

@@ -10,9 +10,9 @@ import click
 
 from sundog.cli.parts import causes, names
 from sundog.cli.parts.causes import cause_of
-from sundog.cli.parts.maintenance import lasting
+from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.cli.parts.stretch import FACTOR, find_stretch, stretched, timeouts_of
+from sundog.cli.parts.stretch import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.cli.parts.wait import is_online
 from sundog.control.client import NoDaemon, Refused
 from sundog.solaris.log import harmless
@@ -27,12 +27,12 @@ _REMEDIES = {
     7: "another pkg runs there: wait for it",
     255: "ssh has failed; where root may not log in, name a user in --via and begin --run with pfexec",
 }
-_LOOK_S = 0.1
+_POLL_S = 0.1
 _INSTALL_S = 1800  # each node's share of the multiplier's duration, which must expire even if this command is killed
 _STDERR = 2
 
 
-def _words(context: click.Context, option: click.Parameter, value: str) -> list[str]:
+def _parse_via_option(context: click.Context, option: click.Parameter, value: str) -> list[str]:
     if value and "{node}" not in value:
         raise click.BadParameter("write {node} where the host's name goes: 'ssh root@{node}'", context, option)
     try:
@@ -42,7 +42,7 @@ def _words(context: click.Context, option: click.Parameter, value: str) -> list[
 
 
 @click.command(epilog=EXITS)
-@click.argument("nodes", metavar="[NODE]...", nargs=-1, shell_complete=names.nodes)
+@click.argument("nodes", metavar="[NODE]...", nargs=-1, shell_complete=names.complete_nodes)
 @click.option(
     "--run",
     "line",
@@ -56,7 +56,7 @@ def _words(context: click.Context, option: click.Parameter, value: str) -> list[
     "--via",
     default="",
     metavar="COMMAND",
-    callback=_words,
+    callback=_parse_via_option,
     help="The command that connects to a node; it gets --run as its last argument.  [default: ssh {node}, and sh on "
     "this node]",
 )
@@ -75,7 +75,7 @@ def _words(context: click.Context, option: click.Parameter, value: str) -> list[
     default="5m",
     show_default=True,
     metavar="DURATION",
-    callback=lasting,
+    callback=parse_duration_option,
     help="How long to wait after each node until the cluster is healthy.",
 )
 @click.option("--dry-run", "-n", is_flag=True, help="Only show the commands that would run.")
@@ -97,37 +97,41 @@ def command(
       sundog upgrade n2 n3 --via "ssh root@{node}-admin"
     """
     first = session.control.status()
-    order = list(dict.fromkeys(nodes)) or in_order(first)
-    _must_be_ready(first, order)
-    calls = {node: [*_way(via, node, first["node"]), line] for node in order}
+    order = list(dict.fromkeys(nodes)) or upgrade_order(first)
+    _require_ready(first, order)
+    calls = {node: [*_remote_command(via, node, first["node"]), line] for node in order}
     plan = "\n".join(f"{node} ({_version(first, node)}): {shlex.join(call)}" for node, call in calls.items())
     session.record_change(False)
     if dry_run:
-        session.say(plan, {"ok": True, "plan": [{"node": node, "command": call} for node, call in calls.items()]})
+        session.print_result(
+            plan, {"ok": True, "plan": [{"node": node, "command": call} for node, call in calls.items()]}
+        )
         return
-    _tell(session, plan)
+    _print_progress(session, plan)
     done: list[dict[str, Any]] = []
     session.facts["hosts"] = done
-    with _patience(session, first, factor, len(order) * _INSTALL_S):
+    with _longer_timeouts(session, first, factor, len(order) * _INSTALL_S):
         for node, call in calls.items():
             continue_hint = f"to continue, with the same options: sundog upgrade {' '.join(order[len(done) :])}"
             try:
-                done.append(_upgrade(session, node, call, within_s, continue_hint))
+                done.append(_upgrade_node(session, node, call, within_s, continue_hint))
             except KeyboardInterrupt:
                 raise Failed(f"interrupted at {node}", continue_hint) from None
     count = sum(result["upgraded"] for result in done)
     if not count:
-        _tell(session, "pkg found no newer package; for a package file, use --run 'pkg install -I -g FILE sundog'")
-    session.say(f"{count} of {len(done)} nodes upgraded; the cluster is healthy", {"ok": True, "hosts": done})
+        _print_progress(
+            session, "pkg found no newer package; for a package file, use --run 'pkg install -I -g FILE sundog'"
+        )
+    session.print_result(f"{count} of {len(done)} nodes upgraded; the cluster is healthy", {"ok": True, "hosts": done})
 
 
-def in_order(status: Status) -> list[str]:
+def upgrade_order(status: Status) -> list[str]:
     """Return the nodes in upgrade order, so that a broken package shows first where it does the least harm."""
     owners = [group["owner"] for group in status["groups"].values() if group["state"] != "offline"]
     return sorted(status["nodes"], key=lambda node: (node == status["node"], owners.count(node), node))
 
 
-def troubles(status: Status, before: Status) -> list[str]:
+def find_upgrade_blockers(status: Status, before: Status) -> list[str]:
     """Return the reasons why no further node may be upgraded."""
     problems = [] if status["leader"] else ["there is no leader"]
     for name, node in status["nodes"].items():
@@ -135,21 +139,21 @@ def troubles(status: Status, before: Status) -> list[str]:
         if node["state"] != "up" or node.get("detached") or (links and "up" not in links):
             problems.append(f"{name} is not up")
     for name, group in status["groups"].items():
-        if group["state"] not in ("online", "offline") or _serves(before["groups"].get(name)) > _serves(group):
+        if group["state"] not in ("online", "offline") or _is_serving(before["groups"].get(name)) > _is_serving(group):
             problems.append(f"group {name} is {group['state']} ({group['why']})")
     return problems
 
 
-def _serves(group: Optional[Status]) -> bool:
+def _is_serving(group: Optional[Status]) -> bool:
     return group is not None and is_online(group) and cause_of(group)["code"] != causes.UNHEALTHY
 
 
-def _must_be_ready(status: Status, order: Sequence[str]) -> None:
+def _require_ready(status: Status, order: Sequence[str]) -> None:
     timeouts_of(status)
     for node in order:
         if node not in status["nodes"]:
             raise click.BadParameter(f"there is no node {node}; there are {', '.join(status['nodes'])}")
-    problems = troubles(status, status)
+    problems = find_upgrade_blockers(status, status)
     if problems:
         raise Failed(
             f"nothing is upgraded: {'; '.join(problems)}",
@@ -157,7 +161,7 @@ def _must_be_ready(status: Status, order: Sequence[str]) -> None:
         )
 
 
-def _way(via: Sequence[str], node: str, here: str) -> list[str]:
+def _remote_command(via: Sequence[str], node: str, here: str) -> list[str]:
     return [word.replace("{node}", node) for word in via] or (["/bin/sh", "-c"] if node == here else ["ssh", node])
 
 
@@ -165,33 +169,35 @@ def _version(status: Status, node: str) -> str:
     return str(status["nodes"][node].get("version") or "version unknown")
 
 
-def _tell(session: Session, text: str) -> None:
+def _print_progress(session: Session, text: str) -> None:
     session.close()
     click.echo(harmless(text), err=session.json)
 
 
 @contextmanager
-def _patience(session: Session, status: Status, factor: float, for_s: int) -> Iterator[None]:
+def _longer_timeouts(session: Session, status: Status, factor: float, for_s: int) -> Iterator[None]:
     """Set a timeout multiplier for the duration of the upgrade, unless an operator has already set one."""
-    ours = factor > 1 and find_stretch(status) is None
+    ours = factor > 1 and find_multiplier(status) is None
     try:
         if ours:
-            stretched(session, factor, for_s, reason="sundog upgrade")
+            set_multiplier(session, factor, for_s, reason="sundog upgrade")
     except Refused as refused:
         ours = False
-        _tell(session, f"the timeout multiplier was not set: {refused.what}")
+        _print_progress(session, f"the timeout multiplier was not set: {refused.what}")
     try:
         yield
     finally:
         if ours:
             with suppress(NoDaemon, Refused):  # the multiplier then expires on its own, and the status shows it
-                stretched(session, 1, 0)
+                set_multiplier(session, 1, 0)
 
 
-def _upgrade(session: Session, node: str, call: Sequence[str], within_s: float, continue_hint: str) -> dict[str, Any]:
+def _upgrade_node(
+    session: Session, node: str, call: Sequence[str], within_s: float, continue_hint: str
+) -> dict[str, Any]:
     before = session.control.status()
     began = time.monotonic()
-    _tell(session, f"{node}: upgrading")
+    _print_progress(session, f"{node}: upgrading")
     try:
         exit_status = subprocess.run(call, stdout=_STDERR, check=False).returncode
     except OSError as error:
@@ -205,9 +211,9 @@ def _upgrade(session: Session, node: str, call: Sequence[str], within_s: float, 
         )
     upgraded = exit_status == 0
     session.record_change(upgraded)
-    after = _until_well(session, node, before, within_s, continue_hint) if upgraded else before
+    after = _wait_until_healthy(session, node, before, within_s, continue_hint) if upgraded else before
     took_s = time.monotonic() - began
-    _tell(
+    _print_progress(
         session,
         f"{node}: {_version(before, node)} -> {_version(after, node)}, healthy after {took_s:.1f} s"
         if upgraded
@@ -221,7 +227,7 @@ def _upgrade(session: Session, node: str, call: Sequence[str], within_s: float, 
     }
 
 
-def _until_well(session: Session, node: str, before: Status, within_s: float, continue_hint: str) -> Status:
+def _wait_until_healthy(session: Session, node: str, before: Status, within_s: float, continue_hint: str) -> Status:
     """Wait until the cluster is healthy and the new coordinator has run for two timeouts, in which a crash would show.
 
     Return the status at that time.
@@ -236,7 +242,9 @@ def _until_well(session: Session, node: str, before: Status, within_s: float, co
         try:
             status = session.control.status()
             run = status["nodes"][node]["run"]
-            problems = troubles(status, before) + ([f"no new coordinator has joined from {node}"] if run == old else [])
+            problems = find_upgrade_blockers(status, before) + (
+                [f"no new coordinator has joined from {node}"] if run == old else []
+            )
         except NoDaemon as error:
             problems = [error.what]
         if problems or run != last:
@@ -249,4 +257,4 @@ def _until_well(session: Session, node: str, before: Status, within_s: float, co
         elif now >= healthy_since + 2 * timeouts_of(status)["timeout_s"]:
             return status
         session.step(f"{node}: {'; '.join(problems) or 'watching its new coordinator'}")
-        time.sleep(_LOOK_S)
+        time.sleep(_POLL_S)

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from sundog.cli.parts import causes
-from sundog.cli.parts.wait import Aim, judge, with_owner
+from sundog.cli.parts.wait import GroupGoal, find_outcome, with_owner
 from sundog.core.cause import codes, legacy
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 from unit.coordinator import group, status
@@ -23,7 +23,7 @@ ABORTED = "its stop was given up: ann has a shell there"
     ids=["code", "only the sentence", "earlier version"],
 )
 def test_an_aborted_stop_is_known_by_its_cause(now, is_aborted):
-    end = judge(Aim("move", "web", "", group()), now)
+    end = find_outcome(GroupGoal("move", "web", "", group()), now)
     assert (end and (end.code, end.text)) == (
         ("stop-aborted", "web stays online on n1: ann has a shell there") if is_aborted else None
     )
@@ -42,7 +42,7 @@ def test_an_aborted_stop_is_known_by_its_cause(now, is_aborted):
 @pytest.mark.parametrize("request_", ["online", "move"])
 def test_a_group_is_not_online_while_its_owner_is_dead_or_nobody_can_know(owner, leader, why, is_done, request_):
     now = with_owner({"leader": leader, "nodes": {"n1": owner}}, group(why=why))
-    end = judge(Aim(request_, "web", "n1", group()), now)
+    end = find_outcome(GroupGoal(request_, "web", "n1", group()), now)
     assert end.ok if is_done else end is None
 
 

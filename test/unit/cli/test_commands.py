@@ -266,7 +266,7 @@ def test_a_move_that_somebody_holds_up_names_him_and_the_way_out(
     coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch, before: str, seen: bool
 ) -> None:
     monkeypatch.setattr("sundog.cli.group.QUIET_S", 0.02)
-    monkeypatch.setattr("sundog.cli.group.KNOWN_AFTER_S", 0.1)
+    monkeypatch.setattr("sundog.cli.group.PROPAGATION_S", 0.1)
     coordinator.status = status(web=group(why=before, since="12:00"))
     leads_to(
         coordinator,

@@ -4,7 +4,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from sundog.cli.parts.durations import extension_s
+from sundog.cli.parts.durations import timeout_extension_s
 
 
 @pytest.mark.parametrize(("arguments", "printed"), [([], "7200.0"), (["--timeout", "5m"], "0.0")])
@@ -12,6 +12,6 @@ def test_only_the_default_grows(arguments: list[str], printed: str) -> None:
     @click.command()
     @click.option("--timeout", default="5m")
     def command(timeout: str) -> None:
-        click.echo(extension_s([{"limits_s": 7200.0}, {}]))
+        click.echo(timeout_extension_s([{"limits_s": 7200.0}, {}]))
 
     assert CliRunner().invoke(command, arguments).output.strip() == printed

@@ -69,7 +69,7 @@ def test_a_bad_answer_on_a_standby_says_where_the_group_runs(
 ) -> None:
     status = {"node": here, "groups": {"web": {"state": "online", "owner": "n2"}}}
     monkeypatch.setattr("sundog.cli.parts.session.Session.control", Mock(status=lambda: status))
-    monkeypatch.setattr("sundog.cli.monitor.IN_FORCE", str(tmp_path / "cluster.yaml"))
+    monkeypatch.setattr("sundog.cli.monitor.ACTIVE_CONFIG", str(tmp_path / "cluster.yaml"))
     with server(answers(page(b"", "503 Service Unavailable"))) as port:
         (tmp_path / "cluster.yaml").write_text(TEXT % port)
         code, out, _ = sundog(capsys, "monitor", "test", "shop-page")

@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from sundog.cli.parts.package_restart import STRETCH_S, restart_with_long_leases
+from sundog.cli.parts.package_restart import MULTIPLIER_DURATION_S, restart_with_long_leases
 from sundog.cli.parts.session import Session
 from unit.cli.test_commands import coordinator  # noqa: F401 (fixture)
 from unit.coordinator import Conversation
@@ -76,7 +76,7 @@ def test_a_stretch_that_is_about_to_end_is_renewed_and_not_cut_short(host):
 
 def test_a_stretch_that_another_host_set_during_the_restart_is_not_ended(host):
     def restart():
-        host.stretch(20, STRETCH_S, "package upgrade on n1")
+        host.stretch(20, MULTIPLIER_DURATION_S, "package upgrade on n1")
         host.restart()
 
     assert host.upgrade(restart) == [20]

@@ -123,5 +123,5 @@ def test_a_change_tells_the_warnings_that_it_brings_with_it(tmp_path: Path) -> N
     three = two.replace("links:", "  n3: {addresses: [10.0.0.3]}\nlinks:")
     before = configuration.read(three, "")
     after = configuration.read(two, "")
-    assert [one.partition(":")[2][:8] for one in configuration.brought(before, after)] == [" 2 votes"]
-    assert configuration.brought(after, before) == configuration.brought(after, after) == []
+    assert [one.partition(":")[2][:8] for one in configuration.new_warnings(before, after)] == [" 2 votes"]
+    assert configuration.new_warnings(after, before) == configuration.new_warnings(after, after) == []

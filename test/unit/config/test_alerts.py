@@ -132,7 +132,7 @@ def test_the_list_says_what_waits(
 ) -> None:
     file = tmp_path / "cluster.yaml"
     file.write_text(TWO + "alerts: {log: {type: syslog, when: [down]}}\n")
-    monkeypatch.setattr(alert, "IN_FORCE", str(file))
+    monkeypatch.setattr(alert, "ACTIVE_CONFIG", str(file))
     monkeypatch.setattr(alert, "DIRECTORY", str(tmp_path))
     assert run(["alert", "list"]) == 0
     assert capsys.readouterr().out.splitlines()[1].split() == ["log", "syslog", "down", "0", "-"]

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from sundog.cli.check import votes
+from sundog.cli.check import describe_votes
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness import Settings
 from sundog.config.witness import examine as examine_witness
@@ -162,12 +162,14 @@ def test_a_partition_may_have_another_path_on_each_node() -> None:
 
 
 def test_check_says_who_votes_and_what_that_is_good_for() -> None:
-    assert votes(cluster(WITNESS)) == (
+    assert describe_votes(cluster(WITNESS)) == (
         "3 votes (n1, n2, witness w1): 1 of them may fail; with the witness, either node survives the loss of "
         "the other, "
         "and both survive the loss of the witness"
     )
-    assert "a node keeps running only while it reaches the ensemble, even if it is alone" in votes(cluster(ENSEMBLE))
+    assert "a node keeps running only while it reaches the ensemble, even if it is alone" in describe_votes(
+        cluster(ENSEMBLE)
+    )
 
 
 def test_check_here_names_a_witness_that_is_not_reached_and_a_password_that_is_not_there() -> None:

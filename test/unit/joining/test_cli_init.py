@@ -101,7 +101,7 @@ def test_as_json(tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[s
 
 
 def test_at_a_terminal_it_asks(tmp_path: Path, places: Places, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(init, "at_a_terminal", lambda: True)
+    monkeypatch.setattr(init, "is_terminal", lambda: True)
     done = CliRunner().invoke(
         sundog,
         ["--control", str(tmp_path / "control"), "init"],
@@ -208,7 +208,7 @@ def test_a_coordinator_that_was_enabled_too_early_is_cleared(monkeypatch: pytest
     for state, starts in (("maintenance", "svcadm clear sundog/coordinator"), ("disabled", START)):
         script = Script({"svcs": (0, f"{state} - svc:/system/sundog/coordinator:default\n", "")})
         monkeypatch.setattr(init, "run", script)
-        assert init.starts() == starts
+        assert init.start_command() == starts
 
 
 def test_blank_partitions_of_disks_without_a_pool_may_vote(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -75,7 +75,7 @@ def test_a_host_joins_by_what_the_other_shows(
         other.join()
         reception.over.wait(5)
 
-    monkeypatch.setattr(invite, "wait", type_it)
+    monkeypatch.setattr(invite, "wait_for_joiners", type_it)
     monkeypatch.setattr(invite.Door, "open", on_any_port(invite.Door.open))
     # Both hosts share this machine, so the key is already at its path.
     assert run(["--control", str(tmp_path / "control"), "invite", "--json"]) == 0
@@ -131,7 +131,7 @@ def test_a_host_that_is_in_a_cluster_is_refused_before_anybody_is_asked(
 def test_what_is_no_code_is_said_at_once_and_asked_for_again(
     hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(join, "at_a_terminal", lambda: True)
+    monkeypatch.setattr(join, "is_terminal", lambda: True)
     knocked: list[str] = []
 
     def knock(host: str, port: int, code: str) -> None:
@@ -165,7 +165,7 @@ def test_who_is_in_no_cluster_invites_nobody(
 def test_nobody_comes(
     hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(invite, "LASTS_S", 0.01)
+    monkeypatch.setattr(invite, "CODE_LIFETIME_S", 0.01)
     monkeypatch.setattr(invite.Door, "open", on_any_port(invite.Door.open))
     assert run(["--control", str(tmp_path / "control"), "invite"]) == 4
     assert "the code has expired; 'sundog invite' shows another one" in capsys.readouterr()[1]

@@ -28,7 +28,7 @@ entries = st.builds(
     epoch=numbers,
     boot_id=texts,
     force=st.booleans(),
-    why=texts,
+    reason=texts,
     wanted=texts,
     target=st.none() | names,
     failures=st.lists(st.builds(Failure, names, numbers, texts), max_size=3).map(tuple),

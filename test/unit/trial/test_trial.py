@@ -373,16 +373,16 @@ def test_a_host_that_cannot_be_reached_is_named() -> None:
 
 
 def test_a_zone_is_of_the_brand_that_is_installed_fastest() -> None:
-    assert command.chosen(["bhyve", "ipkg", "sparse"], "", "", "", False).brand == "sparse"
-    assert command.chosen(["solaris", "solaris-kz"], "", "", "", False).brand == "solaris"
-    assert command.chosen(["lx"], "", "", "", True).brand == ""
+    assert command.choose_settings(["bhyve", "ipkg", "sparse"], "", "", "", False).brand == "sparse"
+    assert command.choose_settings(["solaris", "solaris-kz"], "", "", "", False).brand == "solaris"
+    assert command.choose_settings(["lx"], "", "", "", True).brand == ""
     for known, brand, said in (
         (["lx"], "", "no zone brand that"),
         (["lx"], "lx", "from an image"),
         (["lx"], "sparse", "no brand sparse"),
     ):
         with pytest.raises(Failed, match=said):
-            command.chosen(known, "", brand, "", False)
+            command.choose_settings(known, "", brand, "", False)
 
 
 class Ready:
@@ -402,23 +402,25 @@ class Ready:
 def test_an_address_that_somebody_has_is_refused_before_anything_is_made() -> None:
     host = Ready(taken=True)
     with pytest.raises(TrialFailed, match="10.0.0.9/24 is not free"):
-        command.begin([host], [{}], Wanted("solaris", "", 1, "10.0.0.9/24"))  # type: ignore[list-item]
+        command.prepare_hosts([host], [{}], Wanted("solaris", "", 1, "10.0.0.9/24"))  # type: ignore[list-item]
     assert host.asked == ["open", "room", "free"]
 
 
 def test_that_a_host_runs_groups_is_said_before_a_trial_begins() -> None:
     facts = [{"name": "n1", "groups": []}, {"name": "n2", "groups": ["db", "web"]}]
-    assert command.plan(facts, Wanted("", "", 1, "")).endswith("\nCareful: n2 is in a cluster, and runs db, web.")
+    assert command.format_plan(facts, Wanted("", "", 1, "")).endswith(
+        "\nCareful: n2 is in a cluster, and runs db, web."
+    )
 
 
 def test_a_full_disk_is_no_place_for_a_report() -> None:
-    with pytest.raises(Failed, match="/dev/full: No space left on device"), command.reporting("/dev/full"):
+    with pytest.raises(Failed, match="/dev/full: No space left on device"), command.open_report("/dev/full"):
         pytest.fail("the trial would begin")
 
 
 def test_who_has_ended_a_trial_is_not_asked_to_send_it_in(capsys: pytest.CaptureFixture[str]) -> None:
     session = Session("", False)
-    assert command.said(session, [Outcome("boot", course.FAILED, course.ENDED, 1, [], True)], "/x") == 1
+    assert command.print_summary(session, [Outcome("boot", course.FAILED, course.ENDED, 1, [], True)], "/x") == 1
     assert capsys.readouterr().out.endswith("the report is in /x\n")
 
 

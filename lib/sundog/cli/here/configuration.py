@@ -19,14 +19,14 @@ def path() -> str:
     return os.path.join(DIRECTORY, "cluster.yaml")
 
 
-def on_disk() -> Cluster:
+def load_from_disk() -> Cluster:
     """Load this node's cluster.yaml. Raises ConfigError."""
     return read(text_of(Path(path())), path())
 
 
-def in_force(session: Session) -> Cluster:
+def load_active(session: Session) -> Cluster:
     """Load this node's cluster.yaml, which must be the active configuration. Raises ConfigError, CannotEdit."""
-    cluster = on_disk()
+    cluster = load_from_disk()
     if cluster.digest != session.control.quorum()["config_digest"]:
         raise CannotEdit(
             f"{path()} is not the active configuration", "apply it with 'sundog apply' first, or restore the active one"
@@ -34,7 +34,7 @@ def in_force(session: Session) -> Cluster:
     return cluster
 
 
-def of_nodes(text: str, nodes: set[str]) -> Cluster:
+def parse_with_nodes(text: str, nodes: set[str]) -> Cluster:
     """Parse the edited text, which must have exactly these nodes. Raises ConfigError, CannotEdit."""
     cluster = read(text, f"{path()} as changed")
     if set(cluster.nodes) != nodes:
@@ -45,7 +45,7 @@ def of_nodes(text: str, nodes: set[str]) -> Cluster:
     return cluster
 
 
-def of_holders(text: str, holders: set[str]) -> Cluster:
+def parse_with_quorum_devices(text: str, holders: set[str]) -> Cluster:
     """Parse the edited text, which must have exactly these quorum devices. Raises ConfigError, CannotEdit."""
     cluster = read(text, f"{path()} as changed")
     if set(cluster.holders) != holders:
@@ -56,7 +56,7 @@ def of_holders(text: str, holders: set[str]) -> Cluster:
     return cluster
 
 
-def must_be_usable(cluster: Cluster, holder: PassiveHolder) -> None:
+def require_usable_disk(cluster: Cluster, holder: PassiveHolder) -> None:
     """Check that a quorum disk which this host can see is able to vote. Raises DiskUnusable, DiskFailed, CannotEdit."""
     here = os.uname().nodename.split(".")[0]
     if not isinstance(holder, DiskHolder) or not os.path.exists(holder.on(here)):
@@ -83,24 +83,24 @@ def must_be_usable(cluster: Cluster, holder: PassiveHolder) -> None:
 
 def read(text: str, name: str) -> Cluster:
     """Parse a configuration whose files are in the directory of the active one. Raises ConfigError."""
-    reading = examined(text, name)
+    reading = examine_text(text, name)
     if reading.cluster is None:
         raise ConfigError(reading.problems)
     return reading.cluster
 
 
-def examined(text: str, name: str) -> Reading:
+def examine_text(text: str, name: str) -> Reading:
     from sundog.resource import parameters
 
     return examine(text, name=name, types=parameters(), fetch=lambda file: text_of(Path(named(DIRECTORY, file))))
 
 
-def brought(old: Cluster, new: Cluster) -> list[str]:
+def new_warnings(old: Cluster, new: Cluster) -> list[str]:
     """Return the warnings that `new` has and `old` has not, for example because only two of three votes are left."""
     before, after = (
         [
             f"{warning.severity}: {warning.text}; {warning.remedy}"
-            for warning in examined(cluster.source, "").problems
+            for warning in examine_text(cluster.source, "").problems
             if warning.severity == WARNING
         ]
         for cluster in (old, new)
@@ -109,5 +109,5 @@ def brought(old: Cluster, new: Cluster) -> list[str]:
 
 
 def removal_warnings(old: Cluster, new: Cluster) -> list[str]:
-    """Return the warnings of `brought`, plus that the quorum tolerates no failure, even if that was already so."""
-    return brought(old, new) + ([f"warning: {text}" for text in fragile(new)] if fragile(old) else [])
+    """Return the warnings of `new_warnings`, plus that the quorum tolerates no failure, even if that was already so."""
+    return new_warnings(old, new) + ([f"warning: {text}" for text in fragile(new)] if fragile(old) else [])

@@ -30,7 +30,7 @@ def require_root(command: str) -> None:
         raise Failed(f"only root may run 'sundog {command}', because a backup holds the cluster key", "run it as root")
 
 
-def describe(summary: dict[str, Any]) -> list[str]:
+def describe_backup(summary: dict[str, Any]) -> list[str]:
     """Return lines that list the contents of a backup, and the items that it omits."""
     lines = [f"  {_LABELS[kind]}: {', '.join(names)}" for kind, names in summary["contents"].items() if names]
     lines += [f"not included: {item}: {reason}" for item, reason in summary["omitted"].items()]

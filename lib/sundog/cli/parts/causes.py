@@ -37,7 +37,7 @@ def code_of(refused: SundogError) -> str:
     return legacy.refusal_code(refused.code, refused.what)
 
 
-def is_older(refused: SundogError) -> bool:
+def is_unknown_operation(refused: SundogError) -> bool:
     """Return whether the coordinator refused because its version does not have the operation."""
     return code_of(refused) == UNKNOWN_OP
 

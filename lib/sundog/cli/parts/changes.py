@@ -8,7 +8,7 @@ from typing import Any, Callable, Mapping, Optional
 import click
 
 from sundog.cli.parts import stamp
-from sundog.cli.parts.previews import about
+from sundog.cli.parts.previews import format_estimate
 from sundog.cli.parts.session import FAILED, Failed, Session, TimedOut
 from sundog.config.install import DIRECTORY
 from sundog.config.limits import must_suit_coordinator
@@ -21,16 +21,16 @@ from sundog.solaris.log import harmless
 from sundog.terminal import show
 from sundog.terminal.overview import layout_failures
 
-_LOOK_S = 0.2
-_MOST_REASONS = 3
-_LEAVE_WITHIN_S = 120.0
+_POLL_S = 0.2
+_MAX_REASONS = 3
+_NODE_REMOVAL_TIMEOUT_S = 120.0
 #: The coordinator's own time limit for the checks on the nodes, plus a margin.
-_CHECKED_WITHIN_S = 120.0
+_PREVIEW_TIMEOUT_S = 120.0
 #: The coordinator limits each step of a change itself, by the timeouts of the resources, which may be many hours.
-_APPLIED_WITHIN_S = 7 * 86400.0
+_APPLY_TIMEOUT_S = 7 * 86400.0
 
 
-def checking(handler: Callable[..., Any]) -> Callable[..., Any]:
+def check_option(handler: Callable[..., Any]) -> Callable[..., Any]:
     return click.option(
         "--check/--no-check",
         default=True,
@@ -39,13 +39,13 @@ def checking(handler: Callable[..., Any]) -> Callable[..., Any]:
     )(handler)
 
 
-def confirming(handler: Callable[..., Any]) -> Callable[..., Any]:
+def yes_option(handler: Callable[..., Any]) -> Callable[..., Any]:
     return click.option(
         "--yes", is_flag=True, help="Do not ask for confirmation before interrupting groups or removing nodes."
     )(handler)
 
 
-def from_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
+def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
     """Load a configuration file. Return it, and the version that it was exported from. Raises ConfigError."""
     from sundog.resource import parameters
 
@@ -59,25 +59,26 @@ def from_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
     return replace(reading.cluster, source=source), base
 
 
-def texts(cluster: Cluster) -> Plain:
+def source_texts(cluster: Cluster) -> Plain:
     return {"source": cluster.source, "files": dict(cluster.files)}
 
 
-def foretold(session: Session, **params: Any) -> Plain:
+def request_preview(session: Session, **params: Any) -> Plain:
     """Ask the coordinator for the effects of a change, without applying it."""
-    return dict(session.ask(_CHECKED_WITHIN_S, op="diff", **params)["diff"])
+    return dict(session.ask(_PREVIEW_TIMEOUT_S, op="diff", **params)["diff"])
 
 
-def show_only(session: Session, change: Mapping[str, Any], unified: bool) -> int:
+def print_preview(session: Session, change: Mapping[str, Any], unified: bool) -> int:
     """Print the preview of a change. Return the exit status, which is 1 if the change would be refused."""
     refusal = [f"it would be refused: {change['refusal']}"] if change["refusal"] else []
-    session.say(
-        "\n".join([*(change["lines"] if unified else ()), described(change), *refusal]), {"ok": not refusal, **change}
+    session.print_result(
+        "\n".join([*(change["lines"] if unified else ()), format_change(change), *refusal]),
+        {"ok": not refusal, **change},
     )
     return FAILED if refusal else 0
 
 
-def described(change: Mapping[str, Any]) -> str:
+def format_change(change: Mapping[str, Any]) -> str:
     if change["same"]:
         return f"this is configuration {change['version']}, which is already active"
     rows = [
@@ -85,7 +86,7 @@ def described(change: Mapping[str, Any]) -> str:
             impact["group"],
             impact["action"],
             " -> ".join(dict.fromkeys(filter(None, (impact["node"], impact["to"])))) or "-",
-            "-" if impact["action"] in ("keep", "extend") else about(impact["seconds"]),
+            "-" if impact["action"] in ("keep", "extend") else format_estimate(impact["seconds"]),
             impact["why"],
         )
         for impact in change["groups"]
@@ -101,7 +102,7 @@ def described(change: Mapping[str, Any]) -> str:
     return "\n".join(
         [
             *(lines or ["only comments or layout differ"]),
-            *warnings(change),
+            *node_warnings(change),
             *([f"checked on {', '.join(checked)}"] if checked else []),
             *([] if change["interrupts"] or change["refusal"] else ["no running group stops"]),
         ]
@@ -120,7 +121,7 @@ def _partial_restart(impact: Mapping[str, Any]) -> str:
     return "; ".join(f"{action} {', '.join(names)}" for action, names in parts.items() if names)
 
 
-def warnings(change: Mapping[str, Any]) -> list[str]:
+def node_warnings(change: Mapping[str, Any]) -> list[str]:
     return [f"{node}: warning: {text}" for node, result in change["hosts"].items() for text in result["warnings"]]
 
 
@@ -128,7 +129,7 @@ def is_interactive(session: Session) -> bool:
     return not session.json and sys.stdin.isatty()
 
 
-def agreed(session: Session, change: Mapping[str, Any], name: str, yes: bool) -> bool:
+def confirm_change(session: Session, change: Mapping[str, Any], name: str, yes: bool) -> bool:
     """Get the operator's confirmation for the configuration `name`, and return whether groups may be stopped.
 
     Raises Failed if the change must not be applied.
@@ -138,11 +139,11 @@ def agreed(session: Session, change: Mapping[str, Any], name: str, yes: bool) ->
     if change["refusal"]:
         raise Failed(change["refusal"], "--no-check skips the checks on the nodes" if change["hosts"] else "")
     should_ask = not yes and is_interactive(session)
-    for text in [described(change)] if change["interrupts"] and not session.json else warnings(change):
+    for text in [format_change(change)] if change["interrupts"] and not session.json else node_warnings(change):
         click.echo(show.fit(text), err=True)
     removed = ", ".join(change["nodes_removed"])
     if not yes and not should_ask and (removed or change["interrupts"]):
-        raise Failed(f"nothing was applied: {name} would {_harm(change)}", "add --yes to confirm")
+        raise Failed(f"nothing was applied: {name} would {_describe_disruption(change)}", "add --yes to confirm")
     if (
         should_ask
         and removed
@@ -157,7 +158,7 @@ def agreed(session: Session, change: Mapping[str, Any], name: str, yes: bool) ->
     return yes or should_ask and bool(change["interrupts"])
 
 
-def _harm(change: Mapping[str, Any]) -> str:
+def _describe_disruption(change: Mapping[str, Any]) -> str:
     removals = [f"remove {node} from the cluster" for node in change["nodes_removed"]]
     return ", ".join(
         removals
@@ -170,7 +171,7 @@ def _interruption(impact: Mapping[str, Any]) -> str:
     return f"{impact['action']} {impact['group']}{only}"
 
 
-def carry_out(session: Session, **request: Any) -> Plain:
+def submit_change(session: Session, **request: Any) -> Plain:
     """Send an apply or rollback request, and return the reply.
 
     A coordinator of this version finishes the removal of a node on its own, and replies with `leaving` only when its
@@ -181,10 +182,10 @@ def carry_out(session: Session, **request: Any) -> Plain:
     if not request.get("comment"):
         request.pop("comment", None)
     must_suit_coordinator(request.get("source", ""), request.get("files", {}), session.control.quorum)
-    until = time.monotonic() + _LEAVE_WITHIN_S
+    until = time.monotonic() + _NODE_REMOVAL_TIMEOUT_S
     while True:
         try:
-            answer = session.ask(_APPLIED_WITHIN_S, by=asker(), **request)
+            answer = session.ask(_APPLY_TIMEOUT_S, by=asker(), **request)
         except KeyboardInterrupt:
             raise Failed("the change continues in the background", "follow it with 'sundog status --watch'") from None
         if not answer.get("leaving"):
@@ -196,15 +197,15 @@ def carry_out(session: Session, **request: Any) -> Plain:
             )
         session.step("; ".join(answer["leaving"].values()))
         request["base_version"] = answer.get("version")
-        time.sleep(_LOOK_S)
+        time.sleep(_POLL_S)
 
 
-def report(session: Session, answer: Plain) -> None:
+def report_result(session: Session, answer: Plain) -> None:
     """Print the result of a change. Raises Failed if it was rolled back, or is active but a group has failed."""
     session.record_change(answer["version"] != session.facts.get("diff", {}).get("version"))
     failed = answer.get("failed")
     if answer.get("rolled_back") or answer.get("not_rolled_back"):
-        raise _unhealthy(session, answer)
+        raise _rollback_error(session, answer)
     refused = layout_failures(answer)
     if refused:
         session.facts.update(version=answer["version"], failed=failed, layout_failures=answer["layout_failures"])
@@ -218,16 +219,16 @@ def report(session: Session, answer: Plain) -> None:
         )
     if failed:
         session.facts.update(version=answer["version"], failed=failed)
-        details = [f"group {name} needs attention: {reason}" for name, reason in failed.items()][:_MOST_REASONS]
+        details = [f"group {name} needs attention: {reason}" for name, reason in failed.items()][:_MAX_REASONS]
         details += [f"also {', '.join(list(failed)[len(details) :])}"] if len(failed) > len(details) else []
         raise Failed(
             f"configuration {answer['version']} is active, but {'; '.join(details)}",
             "see 'sundog log' for the cause, or undo the change with 'sundog rollback'",
         )
-    session.say(answer["text"], {**answer, "hosts": session.facts.get("diff", {}).get("hosts", {})})
+    session.print_result(answer["text"], {**answer, "hosts": session.facts.get("diff", {}).get("hosts", {})})
 
 
-def _unhealthy(session: Session, answer: Plain) -> Failed:
+def _rollback_error(session: Session, answer: Plain) -> Failed:
     """Return the error for a change that the coordinator rolled back, or tried to roll back."""
     session.facts.update(
         {key: answer[key] for key in ("version", "failed", "rolled_back", "not_rolled_back") if key in answer}
@@ -235,19 +236,19 @@ def _unhealthy(session: Session, answer: Plain) -> Failed:
     undone = answer["rolled_back"]
     if not undone:
         return Failed(
-            f"configuration {answer['version']} has failed: {_causes(answer['failed'])}; it was not rolled "
+            f"configuration {answer['version']} has failed: {_format_causes(answer['failed'])}; it was not rolled "
             f"back: {answer['not_rolled_back']}",
             "see 'sundog status' and 'sundog rollback --list'",
         )
     message = (
-        f"configuration {undone['version']} was rolled back: {_causes(answer['failed'])}; "
+        f"configuration {undone['version']} was rolled back: {_format_causes(answer['failed'])}; "
         f"configuration {answer['version']}, a copy of {undone['restored']}, is active"
     )
     if undone["failed"]:
-        return Failed(f"{message}, and has not helped: {_causes(undone['failed'])}", "see 'sundog status'")
+        return Failed(f"{message}, and has not helped: {_format_causes(undone['failed'])}", "see 'sundog status'")
     return Failed(message, "correct the file, and apply it again")
 
 
-def _causes(failed: Mapping[str, str]) -> str:
-    shown = [f"group {name}: {reason}" for name, reason in failed.items()][:_MOST_REASONS]
+def _format_causes(failed: Mapping[str, str]) -> str:
+    shown = [f"group {name}: {reason}" for name, reason in failed.items()][:_MAX_REASONS]
     return "; ".join(shown + ([f"also {', '.join(list(failed)[len(shown) :])}"] if len(failed) > len(shown) else []))

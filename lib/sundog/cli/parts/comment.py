@@ -12,12 +12,12 @@ def comment_option(handler: Callable[..., Any]) -> Callable[..., Any]:
         "--comment",
         default="",
         metavar="TEXT",
-        callback=_bounded,
+        callback=_check_length,
         help="The reason for the change, which 'sundog rollback --list' shows.",
     )(handler)
 
 
-def _bounded(context: click.Context, option: click.Parameter, value: str) -> str:
+def _check_length(context: click.Context, option: click.Parameter, value: str) -> str:
     if len(value) > LONGEST_COMMENT:
         raise click.BadParameter(f"it has {len(value)} characters; the limit is {LONGEST_COMMENT}", context, option)
     return value

@@ -8,7 +8,7 @@ from click.core import ParameterSource
 from sundog.config.fields import BadValue, Duration
 
 
-def seconds(context: click.Context, option: click.Parameter, value: str) -> float:
+def parse_seconds(context: click.Context, option: click.Parameter, value: str) -> float:
     """Parse a duration with its unit, and return it in seconds."""
     try:
         return Duration.parse(value).seconds
@@ -16,7 +16,7 @@ def seconds(context: click.Context, option: click.Parameter, value: str) -> floa
         raise click.BadParameter(str(error), context, option) from error
 
 
-def extension_s(groups: Iterable[Mapping[str, Any]]) -> float:
+def timeout_extension_s(groups: Iterable[Mapping[str, Any]]) -> float:
     """Return the seconds to add to the default --timeout: the longest total of resource timeouts among these groups.
 
     An explicit --timeout is not extended.

@@ -10,9 +10,9 @@ from sundog.cli.parts.session import Failed, Session, TimedOut
 from sundog.control.asker import asker
 from sundog.terminal import show
 
-Plan = dict[str, Any]
+ForcedQuorumPlan = dict[str, Any]
 
-_LOOK_S = 0.2
+_POLL_S = 0.2
 _ELECTION_S = 30.0  # in addition to the cluster's timeouts
 _OUTCOMES = {
     "starts": "starts on a surviving node",
@@ -24,7 +24,7 @@ _OUTCOMES = {
 }
 
 
-def ask(session: Session, dry_run: bool, lost: Optional[list[str]] = None) -> Plan:
+def request_plan(session: Session, dry_run: bool, lost: Optional[list[str]] = None) -> ForcedQuorumPlan:
     """Repeat the request until the survivors have listened for the other nodes long enough, and return the plan.
 
     `lost` lists the nodes that the operator has confirmed as lost.
@@ -33,26 +33,26 @@ def ask(session: Session, dry_run: bool, lost: Optional[list[str]] = None) -> Pl
         answer = session.control.ask(op="quorum-force", dry_run=dry_run, lost=lost, by=asker())
         session.record_change(answer["changed"])
         if "force" in answer:
-            plan: Plan = answer["force"]
+            plan: ForcedQuorumPlan = answer["force"]
             return plan
         session.step(f"listening for the other nodes for {answer['wait_s']:.0f} s more")
         time.sleep(min(answer["wait_s"], 1.0))
 
 
-def confirm(session: Session, plan: Plan) -> None:
+def confirm(session: Session, plan: ForcedQuorumPlan) -> None:
     """Show the plan and ask for confirmation. Raises Failed if it is not given."""
     if session.json or not sys.stdin.isatty():
         raise Failed(
             "confirmation needs a terminal, so quorum was not forced", "read the risk with --dry-run, then use --yes"
         )
     session.close()
-    click.echo(show.fit(f"{described(plan)}\n"))
+    click.echo(show.fit(f"{format_plan(plan)}\n"))
     lost = ", ".join(plan["lost_nodes"])
     if not click.confirm(f"Have you made sure that {lost} cannot run? Force quorum" if lost else "Force quorum"):
         raise Failed("quorum was not forced")
 
 
-def wait_for_leader(session: Session, plan: Plan) -> str:
+def wait_for_leader(session: Session, plan: ForcedQuorumPlan) -> str:
     """Wait until the survivors have elected a leader, and return its name. Raises TimedOut."""
     until = time.monotonic() + _ELECTION_S + 2 * plan["wait_s"]
     while True:
@@ -65,10 +65,10 @@ def wait_for_leader(session: Session, plan: Plan) -> str:
                 "'sundog link list' shows whether they reach each other",
             )
         session.step("the surviving nodes are electing a leader")
-        time.sleep(_LOOK_S)
+        time.sleep(_POLL_S)
 
 
-def described(plan: Plan) -> str:
+def format_plan(plan: ForcedQuorumPlan) -> str:
     """Describe the lost voters, the outcome for each group, and the risks."""
     source = f"version {plan['ledger']}, from {plan['ledger_of']}" if plan["ledger"] else "none is left"
     lines = [
@@ -81,10 +81,10 @@ def described(plan: Plan) -> str:
     rows = [(name, group["owner"] or "-", _OUTCOMES[group["outcome"]]) for name, group in plan["groups"].items()]
     if rows:
         lines += [show.table(("GROUP", "WAS ON", "THEN"), rows), ""]
-    return "\n".join([*lines, *(f"risk: {risk}" for risk in risks(plan))])
+    return "\n".join([*lines, *(f"risk: {risk}" for risk in describe_risks(plan))])
 
 
-def risks(plan: Plan) -> list[str]:
+def describe_risks(plan: ForcedQuorumPlan) -> list[str]:
     lost = ", ".join(plan["lost_nodes"])
     warnings = []
     if lost:

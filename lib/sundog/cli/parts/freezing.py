@@ -10,14 +10,14 @@ from sundog.config.fields import quoted
 from sundog.control.asker import asker
 from sundog.errors import ConfigProblem
 
-Part = tuple[str, str]  # group and name; a host monitor has no group
+QualifiedName = tuple[str, str]  # group and name; a host monitor has no group
 
 
 def label(group: str, name: str) -> str:
     return f"{group}.{name}" if group else name
 
 
-def chosen(wanted: str, parts: Sequence[Part], kind: str, where: str) -> Part:
+def resolve_name(wanted: str, parts: Sequence[QualifiedName], kind: str, where: str) -> QualifiedName:
     """Return the monitor or resource that NAME or GROUP.NAME refers to. Raises ConfigProblem."""
     matches = [part for part in parts if label(*part) == wanted] or [part for part in parts if part[1] == wanted]
     if len(matches) == 1:
@@ -35,7 +35,7 @@ def chosen(wanted: str, parts: Sequence[Part], kind: str, where: str) -> Part:
     )
 
 
-def in_force(session: Session, kind: str, wanted: str) -> Part:
+def resolve_active_name(session: Session, kind: str, wanted: str) -> QualifiedName:
     """Resolve a name in the active configuration. `kind` is "monitor" or "resource"."""
     status = session.control.status()
     parts = [
@@ -43,25 +43,25 @@ def in_force(session: Session, kind: str, wanted: str) -> Part:
         for group, entry in {**status["groups"], "": status}.items()
         for name in entry.get(f"{kind}s") or ()
     ]
-    return chosen(wanted, parts, kind, f"cluster {status['cluster']}")
+    return resolve_name(wanted, parts, kind, f"cluster {status['cluster']}")
 
 
-def options(handler: Callable[..., Any]) -> Callable[..., Any]:
+def suspension_options(handler: Callable[..., Any]) -> Callable[..., Any]:
     handler = click.option(
         "--for",
         "for_s",
         required=True,
         metavar="DURATION",
-        callback=maintenance.lasting,
+        callback=maintenance.parse_duration_option,
         help="How long the suspension lasts, such as 30m or 4h.",
     )(handler)
-    return json_option(pass_session(maintenance.reason(handler)))
+    return json_option(pass_session(maintenance.reason_option(handler)))
 
 
-def ask(session: Session, request: str, kind: str, wanted: str, **words: Any) -> None:
+def send_request(session: Session, request: str, kind: str, wanted: str, **words: Any) -> None:
     """Send the request "suspend" or "resume" for a monitor or resource, and print the reply."""
-    group, name = in_force(session, kind, wanted)
-    changed = request == "suspend" or maintenance.ends_maintenance(session, f"{group}.{name}")
+    group, name = resolve_active_name(session, kind, wanted)
+    changed = request == "suspend" or maintenance.has_maintenance_to_end(session, f"{group}.{name}")
     answer = session.control.ask(op="freeze", request=request, group=group, name=name, by=asker(), **words)
     session.record_change(changed)
-    session.say(answer["text"], answer)
+    session.print_result(answer["text"], answer)

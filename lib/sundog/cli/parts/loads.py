@@ -5,7 +5,7 @@ from typing import Any, Mapping
 from sundog.config.sections.placement import written
 
 
-def load(node: Mapping[str, Any]) -> str:
+def format_load(node: Mapping[str, Any]) -> str:
     """Return a text such as "2 groups, memory 24G/64G"."""
     count = len(node["groups"])
     used = node["used"]

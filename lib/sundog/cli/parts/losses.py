@@ -9,23 +9,25 @@ from sundog.control.client import Control
 from sundog.terminal import show
 
 #: The request is slow because every node reads the labels of all its disks.
-ANSWER_S = 180.0
+REPLY_TIMEOUT_S = 180.0
 
 
-class Loss(NamedTuple):
+class DataLoss(NamedTuple):
     """The pools of which `node` sees only stale devices. `stale` is empty if there is no loss to accept."""
 
     node: str
     stale: list[Mapping[str, Any]]
 
 
-def accept(session: Session, group: str, node: str, dry_run: bool) -> Loss:
+def accept(session: Session, group: str, node: str, dry_run: bool) -> DataLoss:
     """Ask the cluster to accept the data loss for the group's next start. Raises Refused."""
-    answer = Control(session.path, ANSWER_S).ask(op="accept-loss", group=group, node=node, dry_run=dry_run, by=asker())
-    return Loss(answer["node"] or "", answer["stale"])
+    answer = Control(session.path, REPLY_TIMEOUT_S).ask(
+        op="accept-loss", group=group, node=node, dry_run=dry_run, by=asker()
+    )
+    return DataLoss(answer["node"] or "", answer["stale"])
 
 
-def describe(group: str, loss: Loss, dry_run: bool) -> list[str]:
+def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
     starts, is_lost = ("would start", "would be given up") if dry_run else ("starts", "is given up")
     return [
         f"{group} {starts} on {loss.node} with pool {pool['pool']} on stale {', '.join(pool['devices'])}, "

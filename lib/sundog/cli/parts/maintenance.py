@@ -6,8 +6,8 @@ from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional
 import click
 
 from sundog.cli.parts.causes import has_older_leader
-from sundog.cli.parts.durations import extension_s, seconds
-from sundog.cli.parts.previews import warn
+from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
+from sundog.cli.parts.previews import warn_of_unverified_monitors
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.wait import is_in_use, is_online, with_owner
@@ -15,28 +15,28 @@ from sundog.control.client import Refused
 from sundog.terminal.show import age, under_way
 
 QUIET_S = 3.0  # after this long without a move, check whether the remaining groups can move at all
-_LONGEST_S = 366 * 86400
+_MAX_DURATION_S = 366 * 86400
 
 
-class Left(NamedTuple):
+class RemainingGroup(NamedTuple):
     """A group that a drain has not moved yet."""
 
     state: str
-    why: str
+    reason: str
     is_in_use: bool
 
 
-def lasting(context: click.Context, option: click.Parameter, value: str) -> int:
+def parse_duration_option(context: click.Context, option: click.Parameter, value: str) -> int:
     """Parse a duration into whole seconds. An empty value gives 0, which means no expiry."""
     if not value:
         return 0
-    for_s = seconds(context, option, value)
-    if not 1 <= for_s <= _LONGEST_S:
+    for_s = parse_seconds(context, option, value)
+    if not 1 <= for_s <= _MAX_DURATION_S:
         raise click.BadParameter("must be from one second to one year", context, option)
     return int(for_s)
 
 
-def said(context: click.Context, option: click.Parameter, value: Optional[str]) -> str:
+def parse_reason(context: click.Context, option: click.Parameter, value: Optional[str]) -> str:
     if value is None:
         return ""
     if not value.split():
@@ -44,17 +44,17 @@ def said(context: click.Context, option: click.Parameter, value: Optional[str]) 
     return " ".join(value.split())
 
 
-def reason(handler: Callable[..., Any]) -> Callable[..., Any]:
+def reason_option(handler: Callable[..., Any]) -> Callable[..., Any]:
     return click.option(
         "--reason",
         required=True,
         metavar="TEXT",
-        callback=said,
+        callback=parse_reason,
         help="The reason, which 'sundog status' shows until the maintenance ends.",
     )(handler)
 
 
-def suspending(handler: Callable[..., Any]) -> Callable[..., Any]:
+def suspend_options(handler: Callable[..., Any]) -> Callable[..., Any]:
     """Add the options of the commands that suspend a group or the cluster."""
     for option in (
         click.option("--fail-over", is_flag=True, help="Still fail groups over if their node fails."),
@@ -63,32 +63,32 @@ def suspending(handler: Callable[..., Any]) -> Callable[..., Any]:
             "for_s",
             required=True,
             metavar="DURATION",
-            callback=lasting,
+            callback=parse_duration_option,
             help="How long the maintenance lasts, such as 30m or 4h.",
         ),
-        reason,
+        reason_option,
     ):
         handler = option(handler)
     return json_option(pass_session(handler))
 
 
-def ask(session: Session, request: str, **words: Any) -> None:
+def run_request(session: Session, request: str, **words: Any) -> None:
     """Send a request that is complete once the leader has replied, and print the reply."""
-    changed = request == "suspend" or ends_maintenance(session, words.get("group", ""), words.get("node", ""))
-    text = put(session, request, **words)
+    changed = request == "suspend" or has_maintenance_to_end(session, words.get("group", ""), words.get("node", ""))
+    text = send_request(session, request, **words)
     session.record_change(changed)
-    session.say(text, {"ok": True, "text": text})
+    session.print_result(text, {"ok": True, "text": text})
 
 
-def ends_maintenance(session: Session, group: str, node: str = "") -> bool:
+def has_maintenance_to_end(session: Session, group: str, node: str = "") -> bool:
     """Return whether there is maintenance to end. `group` may be GROUP.NAME.
 
     Only --json needs the result, so the status is fetched only then.
     """
-    return session.json and entry_of(session.control.status(), group, node) is not None
+    return session.json and find_maintenance(session.control.status(), group, node) is not None
 
 
-def entry_of(status: Mapping[str, Any], group: str, node: str) -> Optional[Mapping[str, Any]]:
+def find_maintenance(status: Mapping[str, Any], group: str, node: str) -> Optional[Mapping[str, Any]]:
     """Return the maintenance record of the node, else of the group, else of the cluster."""
     from sundog.core.ledger.upkeep import key, subject
 
@@ -98,7 +98,7 @@ def entry_of(status: Mapping[str, Any], group: str, node: str) -> Optional[Mappi
     )
 
 
-def put(session: Session, request: str, **params: Any) -> str:
+def send_request(session: Session, request: str, **params: Any) -> str:
     """Send the request to the leader. Raises Failed if the leader's version does not support it."""
     try:
         return session.control.maintain(request, **params)
@@ -114,18 +114,18 @@ def put(session: Session, request: str, **params: Any) -> str:
 def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float | None") -> None:
     """Drain the node and, unless `timeout` (seconds) is None, wait until it is empty. Raises Failed, TimedOut."""
     status = session.control.status()
-    initial_groups = {name for name, group in status["groups"].items() if is_at(group, node)}
-    earlier = entry_of(status, "", node)
+    initial_groups = {name for name, group in status["groups"].items() if is_on_node(group, node)}
+    earlier = find_maintenance(status, "", node)
     is_repeated = earlier is not None and earlier["reason"] == reason and not earlier["until"] and not for_s
-    warn(session, initial_groups)
-    text = put(session, "suspend", node=node, reason=reason, for_s=for_s)
+    warn_of_unverified_monitors(session, initial_groups)
+    text = send_request(session, "suspend", node=node, reason=reason, for_s=for_s)
     session.record_change(bool(initial_groups) or not is_repeated)
     if timeout is None:
-        session.say(text, {"ok": True, "text": text})
+        session.print_result(text, {"ok": True, "text": text})
         return
-    timeout += extension_s(status["groups"][name] for name in initial_groups)
+    timeout += timeout_extension_s(status["groups"][name] for name in initial_groups)
     begin = quiet_since = time.monotonic()
-    remaining = before = moving(session.control.status(), node, initial_groups)
+    remaining = before = remaining_groups(session.control.status(), node, initial_groups)
     with session.control.open(op="watch") as lines, Progress() as progress:
         while remaining:
             progress.step(f"still to move: {', '.join(remaining)}")
@@ -142,34 +142,36 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
                     "sundog status --watch",
                 )
             if now >= quiet_since + QUIET_S:
-                stuck = staying(session, node, remaining)
+                stuck = explain_stuck_groups(session, node, remaining)
                 if stuck:
                     raise Failed(
                         f"{node} is drained, but these groups cannot move: {'; '.join(stuck)}",
-                        ways_on(session.control.status(), node, remaining),
+                        drain_remedy(session.control.status(), node, remaining),
                     )
                 quiet_since = now
             answer = lines.next(0.5)
-            remaining = moving(answer["status"], node, initial_groups) if answer and "status" in answer else remaining
+            remaining = (
+                remaining_groups(answer["status"], node, initial_groups) if answer and "status" in answer else remaining
+            )
             if remaining != before:
                 before = remaining
                 quiet_since = time.monotonic()
     took = time.monotonic() - begin
     end = f"for {age(for_s)}" if for_s else f"until 'sundog node resume {node}'"
-    session.say(
+    session.print_result(
         f"{node} is empty, after {took:.1f} s, and stays so {end}",
         {"ok": True, "text": text, "node": node, "elapsed_s": round(took, 3)},
     )
 
 
-def ways_on(status: Mapping[str, Any], node: str, remaining: Mapping[str, Left]) -> str:
+def drain_remedy(status: Mapping[str, Any], node: str, remaining: Mapping[str, RemainingGroup]) -> str:
     """Return the remedy for a drain that has left groups behind."""
     in_use = any(group.is_in_use for group in remaining.values())
     return "; ".join(
         filter(
             None,
             (
-                resuming(status, remaining),
+                resume_remedy(status, remaining),
                 "'sundog group move GROUP --force' moves a group that is in use" if in_use else "",
                 f"'sundog group offline GROUP' stops it; 'sundog node resume {node}' ends the drain",
             ),
@@ -177,7 +179,7 @@ def ways_on(status: Mapping[str, Any], node: str, remaining: Mapping[str, Left])
     )
 
 
-def resuming(status: Mapping[str, Any], groups: Iterable[str], node: str = "") -> str:
+def resume_remedy(status: Mapping[str, Any], groups: Iterable[str], node: str = "") -> str:
     """Return the commands that end the maintenance of these groups or this node, as a remedy, or "" if
     there is none.
     """
@@ -192,16 +194,16 @@ def resuming(status: Mapping[str, Any], groups: Iterable[str], node: str = "") -
     return f"the maintenance ends with {' and '.join(due)}" if due else ""
 
 
-def is_at(group: Mapping[str, Any], node: str) -> bool:
+def is_on_node(group: Mapping[str, Any], node: str) -> bool:
     return group.get("owner") == node and group["state"] != "offline"
 
 
-def moving(status: Mapping[str, Any], node: str, initial_groups: set[str]) -> dict[str, Left]:
+def remaining_groups(status: Mapping[str, Any], node: str, initial_groups: set[str]) -> dict[str, RemainingGroup]:
     """Return the groups that are still on the node, or were among `initial_groups` and are not yet online elsewhere."""
     return {
-        name: Left(group["state"], str(group.get("why") or ""), is_in_use(group))
+        name: RemainingGroup(group["state"], str(group.get("why") or ""), is_in_use(group))
         for name, group in status["groups"].items()
-        if is_at(group, node)
+        if is_on_node(group, node)
         or (
             name in initial_groups
             and not is_online(with_owner(status, group))
@@ -210,7 +212,7 @@ def moving(status: Mapping[str, Any], node: str, initial_groups: set[str]) -> di
     }
 
 
-def staying(session: Session, node: str, remaining: Mapping[str, Left]) -> list[str]:
+def explain_stuck_groups(session: Session, node: str, remaining: Mapping[str, RemainingGroup]) -> list[str]:
     """Return the reason why each remaining group stays, or an empty list while any of them may still move."""
     reasons = []
     status = session.control.status()

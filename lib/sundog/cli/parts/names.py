@@ -9,45 +9,45 @@ from sundog.control.client import CONTROL, Control
 from sundog.errors import SundogError
 
 #: Completion gives up after this time, so that the TAB key never hangs.
-WITHIN_S = 1.0
+TIMEOUT_S = 1.0
 
 
-def groups(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    return _beginning(_status(context).get("groups", ()), prefix)
+def complete_groups(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
+    return _with_prefix(_fetch_status(context).get("groups", ()), prefix)
 
 
-def nodes(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    return _beginning(_status(context).get("nodes", ()), prefix)
+def complete_nodes(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
+    return _with_prefix(_fetch_status(context).get("nodes", ()), prefix)
 
 
-def resources(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    return _beginning(_of_groups(_status(context), "resources"), prefix)
+def complete_resources(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
+    return _with_prefix(_qualified_names(_fetch_status(context), "resources"), prefix)
 
 
-def monitors(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    status = _status(context)
-    return _beginning([*_of_groups(status, "monitors"), *status.get("monitors", ())], prefix)
+def complete_monitors(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
+    status = _fetch_status(context)
+    return _with_prefix([*_qualified_names(status, "monitors"), *status.get("monitors", ())], prefix)
 
 
-def files(context: click.Context, parameter: click.Parameter, prefix: str) -> list[Any]:
+def complete_files(context: click.Context, parameter: click.Parameter, prefix: str) -> list[Any]:
     return click.Path().shell_complete(context, parameter, prefix)
 
 
-def exported_file(context: click.Context, parameter: click.Parameter, path: Optional[str]) -> Optional[str]:
+def resolve_config_path(context: click.Context, parameter: click.Parameter, path: Optional[str]) -> Optional[str]:
     """Replace a directory that 'sundog export' wrote with the path of its cluster.yaml."""
     return os.path.join(path, "cluster.yaml") if path and os.path.isdir(path) else path
 
 
-def _of_groups(status: Mapping[str, Any], kind: str) -> list[str]:
+def _qualified_names(status: Mapping[str, Any], kind: str) -> list[str]:
     return [f"{name}.{member}" for name, group in status.get("groups", {}).items() for member in group.get(kind, ())]
 
 
-def _status(context: click.Context) -> Mapping[str, Any]:
+def _fetch_status(context: click.Context) -> Mapping[str, Any]:
     try:
-        return Control(str(context.find_root().params.get("control") or CONTROL), WITHIN_S).status()
+        return Control(str(context.find_root().params.get("control") or CONTROL), TIMEOUT_S).status()
     except SundogError:
         return {}
 
 
-def _beginning(known: Iterable[str], prefix: str) -> list[str]:
+def _with_prefix(known: Iterable[str], prefix: str) -> list[str]:
     return [name for name in known if name.startswith(prefix)]

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import Any, Callable, Mapping, Optional
 
 from sundog.cli.parts.session import Session
-from sundog.cli.parts.stretch import find_stretch, stretched, timeouts_of
+from sundog.cli.parts.stretch import find_multiplier, set_multiplier, timeouts_of
 from sundog.core.ledger.timeouts import MOST_STRETCH
 from sundog.errors import SundogError
 from sundog.solaris.log import log
@@ -24,7 +24,7 @@ SERVICES = ("failfast", "coordinator", "monitor", "witness", "console")
 #: The shortest lease with which the daemons are restarted.
 LEASE_S = 10
 #: The multiplier expires after this time, for example if the new coordinator does not start.
-STRETCH_S = 60
+MULTIPLIER_DURATION_S = 60
 _SVCADM_S = 300.0
 _POLL_S = 0.1
 
@@ -49,10 +49,14 @@ def restart_with_long_leases(session: Session, restart: Callable[[], None]) -> N
         restart()
     if own_stretch is None:
         return
-    after = _wait_for(session, lambda status: _run(status) != _run(before) and bool(status["lease_s"]), STRETCH_S)
-    if after is not None and find_stretch(after) == own_stretch:
+    after = _wait_for(
+        session,
+        lambda status: _coordinator_run_id(status) != _coordinator_run_id(before) and bool(status["lease_s"]),
+        MULTIPLIER_DURATION_S,
+    )
+    if after is not None and find_multiplier(after) == own_stretch:
         with suppress(SundogError):
-            stretched(session, 1, 0)
+            set_multiplier(session, 1, 0)
 
 
 def _lengthen_leases(session: Session, status: Status) -> Optional[Stretch]:
@@ -63,18 +67,18 @@ def _lengthen_leases(session: Session, status: Status) -> Optional[Stretch]:
     if not status.get("lease_s"):
         return None
     timeout_s = timeouts_of(status)["timeout_s"]
-    earlier = find_stretch(status)
-    if timeout_s >= LEASE_S or (earlier is not None and earlier["until"] > time.time() + STRETCH_S):
+    earlier = find_multiplier(status)
+    if timeout_s >= LEASE_S or (earlier is not None and earlier["until"] > time.time() + MULTIPLIER_DURATION_S):
         return None
     factor = min(math.ceil(LEASE_S / timeout_s), MOST_STRETCH)
     if earlier is not None:
         factor = max(factor, earlier["factor"])
-    stretched(session, factor, STRETCH_S, reason=f"package upgrade on {status['node']}")
+    set_multiplier(session, factor, MULTIPLIER_DURATION_S, reason=f"package upgrade on {status['node']}")
     renewed = _wait_for(session, lambda status: (status["lease_s"] or 0) > timeout_s, LEASE_S)
-    return find_stretch(renewed) if renewed is not None and earlier is None else None
+    return find_multiplier(renewed) if renewed is not None and earlier is None else None
 
 
-def _run(status: Status) -> Any:
+def _coordinator_run_id(status: Status) -> Any:
     """Return a value that changes with every start of this node's coordinator."""
     return status["nodes"][status["node"]]["run"]
 

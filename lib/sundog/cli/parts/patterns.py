@@ -10,7 +10,7 @@ def is_pattern(pattern: str) -> bool:
     return any(sign in pattern for sign in "*?[")
 
 
-def matching(patterns: Sequence[str], groups: Collection[str], nodes: Collection[str] = ()) -> list[str]:
+def match_groups(patterns: Sequence[str], groups: Collection[str], nodes: Collection[str] = ()) -> list[str]:
     """Return each matching group once, in the order of the patterns. Raises Failed if a pattern matches no group."""
     matches: list[str] = []
     for pattern in patterns:

@@ -6,24 +6,24 @@ from typing import Any, Collection, Iterator, Mapping, Optional, Sequence
 import click
 
 from sundog.cli.parts.session import FAILED, Session
-from sundog.cli.parts.wait import Aim
+from sundog.cli.parts.wait import GroupGoal
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.language import local
 from sundog.terminal import show
 
-_WITHIN_S = 120.0
+_PREVIEW_TIMEOUT_S = 120.0
 #: A warning is omitted if its query takes longer than this.
-_WARNING_S = 2.0
+_WARNING_TIMEOUT_S = 2.0
 
 
-def about(seconds: Optional[float]) -> str:
+def format_estimate(seconds: Optional[float]) -> str:
     if seconds is None:
         return "unknown"
     return f"{seconds:.1f} s" if seconds < 120 else show.age(seconds)
 
 
-def show_previews(session: Session, goals: Sequence[Aim]) -> None:
+def show_previews(session: Session, goals: Sequence[GroupGoal]) -> None:
     """Print a preview for each group, evaluated as if no other group moved."""
     if len(goals) > 1 and goals[0].request != "offline" and not session.json:
         click.echo(
@@ -39,7 +39,7 @@ def show_previews(session: Session, goals: Sequence[Aim]) -> None:
 
 
 def show_drain(session: Session, node: str) -> None:
-    _show(session, session.ask(_WITHIN_S, op="preview-drain", node=node)["previews"])
+    _show(session, session.ask(_PREVIEW_TIMEOUT_S, op="preview-drain", node=node)["previews"])
 
 
 def _show(session: Session, previews: Sequence[Mapping[str, Any]]) -> None:
@@ -47,16 +47,16 @@ def _show(session: Session, previews: Sequence[Mapping[str, Any]]) -> None:
     ok = not any(
         preview["refusal"] or preview["obstacles"] for first in previews for preview in (first, *first["others"])
     )
-    warn(session, _stopped(previews))
-    session.say(
-        "\n".join(line for preview in previews for line in lines(preview)) or "no group runs there",
+    warn_of_unverified_monitors(session, _groups_to_stop(previews))
+    session.print_result(
+        "\n".join(line for preview in previews for line in format_preview(preview)) or "no group runs there",
         {"ok": ok, "groups": previews},
     )
     if not ok:
         raise click.exceptions.Exit(FAILED)
 
 
-def _stopped(previews: Sequence[Mapping[str, Any]]) -> set[str]:
+def _groups_to_stop(previews: Sequence[Mapping[str, Any]]) -> set[str]:
     return {
         preview["group"]
         for first in previews
@@ -65,12 +65,12 @@ def _stopped(previews: Sequence[Mapping[str, Any]]) -> set[str]:
     }
 
 
-def never_good(session: Session, status: Mapping[str, Any]) -> dict[str, list[str]]:
+def find_unverified_monitors(session: Session, status: Mapping[str, Any]) -> dict[str, list[str]]:
     """Return, by group, a warning for each unverified monitor. The nodes that run the groups are queried."""
     warnings: dict[str, list[str]] = {}
     if any(group["state"] == "online" and group.get("monitors") for group in status["groups"].values()):
         with suppress(SundogError):
-            for monitor in Control(session.path, _WARNING_S).ask(op="monitors")["monitors"]:
+            for monitor in Control(session.path, _WARNING_TIMEOUT_S).ask(op="monitors")["monitors"]:
                 if (
                     monitor["group"]
                     and not monitor["frozen"]
@@ -80,7 +80,7 @@ def never_good(session: Session, status: Mapping[str, Any]) -> dict[str, list[st
     return warnings
 
 
-def warn(session: Session, groups: Collection[str], request: str = "", node: str = "") -> None:
+def warn_of_unverified_monitors(session: Session, groups: Collection[str], request: str = "", node: str = "") -> None:
     """Warn of unverified monitors before their groups stop.
 
     With a `request`, also cover the groups that would stop together with these.
@@ -88,10 +88,10 @@ def warn(session: Session, groups: Collection[str], request: str = "", node: str
     warnings: dict[str, list[str]] = {}
     stopped = set(groups)
     with suppress(SundogError):  # the request itself will report a problem with the coordinator
-        control = Control(session.path, _WARNING_S)
-        warnings = never_good(session, control.status()) if groups else {}
+        control = Control(session.path, _WARNING_TIMEOUT_S)
+        warnings = find_unverified_monitors(session, control.status()) if groups else {}
         if request and warnings.keys() - stopped:
-            stopped |= _stopped(
+            stopped |= _groups_to_stop(
                 [
                     control.ask(
                         op="preview", group=group, node=node, request="move" if request == "move" else "offline"
@@ -104,7 +104,7 @@ def warn(session: Session, groups: Collection[str], request: str = "", node: str
         click.echo(f"{local('warning')}: {show.printable(local(line))}", err=True)
 
 
-def lines(preview: Mapping[str, Any]) -> Iterator[str]:
+def format_preview(preview: Mapping[str, Any]) -> Iterator[str]:
     group = preview["group"]
     source = preview["from"]
     target = preview["to"]
@@ -112,14 +112,14 @@ def lines(preview: Mapping[str, Any]) -> Iterator[str]:
         yield f"{group} would stay as it is" + (f": {preview['refusal']}" if preview["refusal"] else "")
         return
     yield (
-        f"{group} would move from {source} to {target}; downtime: {about(preview['away_s'])}"
+        f"{group} would move from {source} to {target}; downtime: {format_estimate(preview['away_s'])}"
         if source and target
         else f"{group} would go {'online' if target else 'offline'}"
     )
     if source:
-        yield f"  stops on {source}: {', '.join(preview['stops'])} (time: {about(preview['stop_s'])})"
+        yield f"  stops on {source}: {', '.join(preview['stops'])} (time: {format_estimate(preview['stop_s'])})"
     if target:
-        yield f"  starts on {target}: {', '.join(preview['starts'])} (time: {about(preview['start_s'])})"
+        yield f"  starts on {target}: {', '.join(preview['starts'])} (time: {format_estimate(preview['start_s'])})"
     yield from (f"  blocked: {text}" for text in preview["obstacles"])
     for other in preview["others"]:
-        yield "  with it, " + "\n  ".join(lines(other))
+        yield "  with it, " + "\n  ".join(format_preview(other))

@@ -6,14 +6,14 @@ from typing import Any
 
 from sundog.terminal.show import printable, shortened
 
-AFTER_S = 1.0
+SHOW_AFTER_S = 1.0
 CLEAR = "\r\x1b[K"
 
 
 class Progress:
     """Shows the current step on standard error, if that is a terminal."""
 
-    def __init__(self, after_s: float = AFTER_S) -> None:
+    def __init__(self, after_s: float = SHOW_AFTER_S) -> None:
         self._begin = time.monotonic()
         self._after_s = after_s
         self._shown = False

@@ -2,15 +2,15 @@
 
 from typing import Any, Mapping, Sequence
 
-from sundog.cli.parts.causes import is_older
+from sundog.cli.parts.causes import is_unknown_operation
 from sundog.cli.parts.session import Failed, Session
 from sundog.control.client import ANSWER_S, Refused
 from sundog.terminal import show
 
-HEAD = ("RESOURCE", "TYPE", "STATE", "NODE", "HEALTH")
+COLUMNS = ("RESOURCE", "TYPE", "STATE", "NODE", "HEALTH")
 
 
-def ask(session: Session, instead: str, wait_s: float = 0, **request: Any) -> dict[str, Any]:
+def send_request(session: Session, instead: str, wait_s: float = 0, **request: Any) -> dict[str, Any]:
     """Send an operation on resources. Raises Failed if the coordinator's version does not have it.
 
     `instead` is a command that works with an earlier version. `wait_s` is how long the operation itself waits.
@@ -18,7 +18,7 @@ def ask(session: Session, instead: str, wait_s: float = 0, **request: Any) -> di
     try:
         return session.ask(wait_s + ANSWER_S, **request, **({"wait_s": wait_s} if wait_s else {}))
     except Refused as refused:
-        if not is_older(refused):
+        if not is_unknown_operation(refused):
             raise
         raise Failed(
             "the coordinator on this host is of an earlier version of Sundog, which does not support this command",
@@ -26,22 +26,22 @@ def ask(session: Session, instead: str, wait_s: float = 0, **request: Any) -> di
         ) from refused
 
 
-def listed(session: Session, groups: Sequence[str]) -> dict[str, Any]:
+def fetch_resources(session: Session, groups: Sequence[str]) -> dict[str, Any]:
     """Return the resources of these groups, or of all groups if none is named."""
-    answer = ask(session, "sundog status", op="resources", group=groups[0] if len(groups) == 1 else "")
+    answer = send_request(session, "sundog status", op="resources", group=groups[0] if len(groups) == 1 else "")
     wanted = set(groups)
     return {**answer, "resources": [row for row in answer["resources"] if not wanted or row["group"] in wanted]}
 
 
-def table(answer: Mapping[str, Any]) -> str:
+def format_table(answer: Mapping[str, Any]) -> str:
     rows = [
-        (f"{row['group']}.{row['resource']}", row["type"], row["state"], row["node"] or "-", health(row))
+        (f"{row['group']}.{row['resource']}", row["type"], row["state"], row["node"] or "-", format_health(row))
         for row in answer["resources"]
     ]
     unreached = [show.printable(f"no answer from {node}: {reason}") for node, reason in answer["unreached"].items()]
-    return "\n".join([show.table(HEAD, rows) if rows else "no resources are configured", *unreached])
+    return "\n".join([show.table(COLUMNS, rows) if rows else "no resources are configured", *unreached])
 
 
-def health(row: Mapping[str, Any]) -> str:
+def format_health(row: Mapping[str, Any]) -> str:
     result = ": ".join(filter(None, (row["health"], row["said"])))
     return "; ".join(filter(None, (result, "suspended" if row["suspended"] else ""))) or "-"

@@ -44,7 +44,7 @@ class Session:
 
     @property
     def control(self) -> Control:
-        return Control(self.path, waits=self._waits)
+        return Control(self.path, waits=self._show_waiting)
 
     def ask(self, within_s: float, **request: Any) -> dict[str, Any]:
         """Send an operation that may take longer than the usual timeout, and return the reply."""
@@ -52,7 +52,7 @@ class Session:
         control.answer_s = within_s
         return control.ask(**request)
 
-    def _waits(self) -> None:
+    def _show_waiting(self) -> None:
         self.step("waiting for the coordinator")
 
     def step(self, text: str) -> None:
@@ -67,7 +67,7 @@ class Session:
         """Add the field `changed` to all later JSON output, including errors. Once true, it stays true."""
         self.facts["changed"] = changed or self.facts.get("changed", False)
 
-    def say(self, text: str, answer: Any) -> None:
+    def print_result(self, text: str, answer: Any) -> None:
         """Print `text` or, with --json, `answer`."""
         self.close()
         if "changed" in self.facts and answer is not None:

@@ -6,7 +6,7 @@ from typing import Optional
 _LINE = r"# sundog: based on configuration (\d{1,9}) of cluster (\S+)"
 
 
-def line(version: int, cluster: str) -> str:
+def format_stamp(version: int, cluster: str) -> str:
     return f"# sundog: based on configuration {version} of cluster {cluster}"
 
 
@@ -20,7 +20,7 @@ def split(source: str, cluster: str) -> tuple[str, Optional[int]]:
 def renew(file: str, version: int, cluster: str) -> None:
     """Record `version` as the base of a file that has just been applied. Raises OSError."""
     with open(file, "r+b") as opened:
-        text = re.sub(_LINE.encode(), line(version, cluster).encode(), opened.read(), count=1)
+        text = re.sub(_LINE.encode(), format_stamp(version, cluster).encode(), opened.read(), count=1)
         opened.seek(0)
         opened.write(text)
         opened.truncate()

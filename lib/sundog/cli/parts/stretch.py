@@ -9,8 +9,8 @@ from sundog.cli.parts.session import Failed, Session, TimedOut
 from sundog.core.ledger.timeouts import MOST_STRETCH
 
 FACTOR = click.FloatRange(1, MOST_STRETCH)
-_IN_FORCE_WITHIN_S = 20.0
-_LOOK_S = 0.05
+_ACTIVATION_TIMEOUT_S = 20.0
+_POLL_S = 0.05
 _RENEWED_AFTER = 0.3  # fraction of `timing.timeout`, in which every node sends three heartbeats
 
 
@@ -21,17 +21,17 @@ def timeouts_of(status: Mapping[str, Any]) -> Mapping[str, float]:
     return dict(status["timeouts"])
 
 
-def find_stretch(status: Mapping[str, Any], group: str = "") -> Optional[Mapping[str, Any]]:
+def find_multiplier(status: Mapping[str, Any], group: str = "") -> Optional[Mapping[str, Any]]:
     """Return the multiplier that is set for the group or, without a group, for the cluster."""
     return next(
         (entry for entry in status.get("maintenance", ()) if "factor" in entry and entry["group"] == group), None
     )
 
 
-def stretched(session: Session, factor: float, for_s: int, group: str = "", reason: str = "") -> str:
+def set_multiplier(session: Session, factor: float, for_s: int, group: str = "", reason: str = "") -> str:
     """Set the multiplier, and return the text of the leader's reply. Raises Refused, TimedOut."""
     text = session.control.stretch(factor, for_s, group, reason)
-    until = time.monotonic() + _IN_FORCE_WITHIN_S
+    until = time.monotonic() + _ACTIVATION_TIMEOUT_S
     while factor > 1 and not group:
         now = timeouts_of(session.control.status())
         if now["lease_s"] >= now["timeout_s"] * factor:
@@ -40,5 +40,5 @@ def stretched(session: Session, factor: float, for_s: int, group: str = "", reas
         if time.monotonic() >= until:
             raise TimedOut("the timeout multiplier is accepted, but leases are not longer yet", "sundog timeouts show")
         session.step("leases are not longer yet")
-        time.sleep(_LOOK_S)
+        time.sleep(_POLL_S)
     return text

@@ -12,7 +12,7 @@ from sundog.terminal.show import is_unconfirmed
 Entry = Mapping[str, Any]  # a group in the status; see docs/reference/control.md
 
 
-class Aim(NamedTuple):
+class GroupGoal(NamedTuple):
     """A request for a group. `before` is the group's entry in the status before the request."""
 
     request: str  # online | offline | move | restart
@@ -21,7 +21,7 @@ class Aim(NamedTuple):
     before: Entry
 
 
-class End(NamedTuple):
+class GoalOutcome(NamedTuple):
     """The outcome of a request for a group."""
 
     ok: bool
@@ -61,7 +61,7 @@ def is_online(entry: Entry) -> bool:
     return entry["state"] == "online" and not has_lost_owner(entry) and not is_unconfirmed(entry)
 
 
-def is_change(goal: Aim, anyway: bool = False) -> bool:
+def is_change(goal: GroupGoal, anyway: bool = False) -> bool:
     """Return whether the request asks for a state that was neither reached nor in progress before."""
     before = goal.before
     if goal.request == "restart":
@@ -75,30 +75,32 @@ def is_change(goal: Aim, anyway: bool = False) -> bool:
     return bool(before["wanted"] != "online" or goal.node and is_elsewhere)
 
 
-def judge(goal: Aim, now: Optional[Entry]) -> Optional[End]:
+def find_outcome(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]:
     """Return the outcome of the request, or None while it is in progress."""
     if now is None:
-        return End(False, f"group {goal.group} is not in the configuration any more")
-    if reached(goal, now):
+        return GoalOutcome(False, f"group {goal.group} is not in the configuration any more")
+    if is_reached(goal, now):
         where = f" on {now['owner']}" if now["state"] == "online" else ""
-        return End(True, f"{goal.group} is {now['state']}{where}")
+        return GoalOutcome(True, f"{goal.group} is {now['state']}{where}")
     if has_lost_owner(now):
-        return unfenced(goal, now) if goal.request == "online" else None
-    if essence(now) == essence(goal.before):
+        return fencing_failure(goal, now) if goal.request == "online" else None
+    if significant_fields(now) == significant_fields(goal.before):
         return None
     if now["state"] == "stop-failed":
-        return End(False, f"{goal.group} could not be stopped on {now['owner']}: {now['why']}", code=causes.STOP_FAILED)
+        return GoalOutcome(
+            False, f"{goal.group} could not be stopped on {now['owner']}: {now['why']}", code=causes.STOP_FAILED
+        )
     if goal.request != "offline" and now["wanted"] == "offline" and not is_restarting(now):
-        return End(False, f"{goal.group} was taken offline meanwhile: {now['why']}")
+        return GoalOutcome(False, f"{goal.group} was taken offline meanwhile: {now['why']}")
     if goal.request == "offline" and now["wanted"] == "online" and goal.before["wanted"] == "offline":
-        return End(False, f"{goal.group} was requested online meanwhile: {now['why']}")
+        return GoalOutcome(False, f"{goal.group} was requested online meanwhile: {now['why']}")
     if now["state"] == "online" and now["epoch"] > goal.before["epoch"]:
-        return End(False, f"{goal.group} came online on {now['owner']} instead: {now['why']}")
+        return GoalOutcome(False, f"{goal.group} came online on {now['owner']} instead: {now['why']}")
     has_new_reason = (now["why"], now.get("since")) != (goal.before["why"], goal.before.get("since"))
-    return unmoved(goal, now) if has_new_reason else None
+    return aborted_stop(goal, now) if has_new_reason else None
 
 
-def unfenced(goal: Aim, now: Entry) -> Optional[End]:
+def fencing_failure(goal: GroupGoal, now: Entry) -> Optional[GoalOutcome]:
     """Return a failure if the group's owner is down and could not be fenced, else None.
 
     Such a group cannot start anywhere while the fence devices keep failing.
@@ -107,7 +109,7 @@ def unfenced(goal: Aim, now: Entry) -> Optional[End]:
     if cause["code"] != causes.WAITS_FOR_FENCE or not cause.get("detail"):
         return None
     node = cause.get("node") or now["owner"]
-    return End(
+    return GoalOutcome(
         False,
         f"{goal.group} is not serving: its owner {node} is down and could not be fenced: {cause['detail']}",
         f"it starts elsewhere when fencing succeeds; if {node} is verified to be off, run 'sundog fence "
@@ -116,19 +118,19 @@ def unfenced(goal: Aim, now: Entry) -> Optional[End]:
     )
 
 
-def essence(entry: Entry) -> tuple[Any, ...]:
+def significant_fields(entry: Entry) -> tuple[Any, ...]:
     """Return the fields that a request can change. Ages and the check results of resources are ignored."""
     return tuple(entry.get(key) for key in ("state", "owner", "epoch", "wanted", "why", "since"))
 
 
-def unmoved(goal: Aim, now: Optional[Entry]) -> Optional[End]:
+def aborted_stop(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]:
     """Return a failure if the group stayed online because blocking processes aborted its stop, else None."""
     if now is None or now["state"] != "online" or now["epoch"] != goal.before["epoch"] or not is_in_use(now):
         return None
     # A request to bring the group online on another node is a move.
     verb = "offline" if goal.request in ("offline", "restart") else "move"
     node = f" --node {goal.node}" if goal.node else ""
-    return End(
+    return GoalOutcome(
         False,
         f"{goal.group} stays online on {now['owner']}: {cause_of(now).get('detail', '')}",
         f"end the blocking processes, or run: sundog group {verb} {goal.group}{node} --force",
@@ -136,7 +138,7 @@ def unmoved(goal: Aim, now: Optional[Entry]) -> Optional[End]:
     )
 
 
-def reached(goal: Aim, now: Entry) -> bool:
+def is_reached(goal: GroupGoal, now: Entry) -> bool:
     if goal.request == "offline":
         return bool(now["state"] == "offline" and now["wanted"] in ("offline", "stopped"))
     if not is_online(now) or now["wanted"] != "online":
@@ -148,13 +150,13 @@ def reached(goal: Aim, now: Entry) -> bool:
     return goal.request == "online" or bool(now["owner"] != goal.before["owner"])
 
 
-def hopeless(explanation: Mapping[str, Any]) -> Optional[End]:
+def placement_failure(explanation: Mapping[str, Any]) -> Optional[GoalOutcome]:
     """Return a failure, with the reason for each node, if no node can run an offline group. Otherwise return None."""
     candidates: list[Mapping[str, str]] = explanation["candidates"]
     if explanation["state"] != "offline" or any(candidate["verdict"] in ("chosen", "fits") for candidate in candidates):
         return None
     reasons = "; ".join(f"{candidate['node']}: {candidate['verdict']}" for candidate in candidates)
-    return End(
+    return GoalOutcome(
         False,
         f"{explanation['group']} stays offline, no node can run it ({reasons})",
         f"it starts automatically as soon as one can, unless you run 'sundog group offline {explanation['group']}'; "

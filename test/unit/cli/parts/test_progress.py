@@ -7,11 +7,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from sundog.cli.group import all_begun, goes_on
-from sundog.cli.parts.changes import carry_out
+from sundog.cli.group import continues_after_interrupt, submit_all
+from sundog.cli.parts.changes import submit_change
 from sundog.cli.parts.progress import CLEAR, Progress
 from sundog.cli.parts.session import Failed, Session
-from sundog.cli.parts.wait import Aim
+from sundog.cli.parts.wait import GroupGoal
 from sundog.control.client import Control
 from unit.cli.test_commands import coordinator, group, sundog  # noqa: F401 (fixtures)
 
@@ -41,7 +41,7 @@ def test_a_step_is_shown_after_a_second_and_taken_away(monkeypatch):
 def test_who_waits_for_a_group_sees_its_present_step(coordinator, sundog, monkeypatch):  # noqa: F811
     said = Terminal()
     monkeypatch.setattr(sys, "stderr", said)
-    monkeypatch.setattr("sundog.cli.parts.progress.AFTER_S", 0.0)
+    monkeypatch.setattr("sundog.cli.parts.progress.SHOW_AFTER_S", 0.0)
     monkeypatch.setattr(Progress.__init__, "__defaults__", (0.0,))
 
     def moves(request):
@@ -73,14 +73,14 @@ def test_a_change_shows_what_a_host_that_leaves_still_has(monkeypatch):
     steps = []
     monkeypatch.setattr(Progress, "step", lambda _, text: steps.append(text))
     monkeypatch.setattr(Session, "ask", lambda *_, **request: answers.pop())
-    carry_out(Session(), op="apply")
+    submit_change(Session(), op="apply")
     assert steps == ["n3 votes"]
 
 
 def test_control_c_says_that_the_request_goes_on():
     with (
         pytest.raises(Failed, match="web: move continues in the background; follow it with 'sundog status --watch'"),
-        goes_on("web: move"),
+        continues_after_interrupt("web: move"),
     ):
         raise KeyboardInterrupt
 
@@ -92,7 +92,7 @@ def test_control_c_among_several_groups_names_those_that_were_not_asked_for(monk
 
     monkeypatch.setattr("sundog.control.client.Control.request", request)
     with pytest.raises(Failed, match="continues for 1 of 3 groups, and was interrupted before b, c"):
-        all_begun(Session(), [Aim("offline", name, "", {}) for name in "abc"], False)
+        submit_all(Session(), [GroupGoal("offline", name, "", {}) for name in "abc"], False)
 
 
 def test_who_waits_for_an_answer_is_told_each_second(tmp_path, monkeypatch):

@@ -4,14 +4,14 @@ from typing import Any
 
 import pytest
 
-from sundog.cli.parts.wait import Aim, hopeless, judge
+from sundog.cli.parts.wait import GroupGoal, find_outcome, placement_failure
 from sundog.core.cause import legacy
 from sundog.core.cause.codes import STOP_ABORTED, Cause
 from unit.coordinator import GIVEN_UP, group
 
 
 def ended(request: str, node: str, before: Any, now: Any) -> Any:
-    end = judge(Aim(request, "web", node, before), now)
+    end = find_outcome(GroupGoal(request, "web", node, before), now)
     return None if end is None else (end.ok, end.text)
 
 
@@ -67,7 +67,7 @@ def test_a_request_ends_when_its_aim_is_reached_or_lost(
 )
 def test_only_a_group_that_is_off_and_fits_nowhere_is_hopeless(state: str, verdict: str, lost: bool) -> None:
     explained = {"group": "web", "state": state, "candidates": [{"node": "n1", "verdict": verdict}]}
-    assert (hopeless(explained) is not None) == lost
+    assert (placement_failure(explained) is not None) == lost
 
 
 def test_a_stop_that_was_given_up_is_known_by_the_words_of_the_ledger() -> None:

@@ -129,8 +129,8 @@ def test_each_further_risk_is_stated():
         "config_version": 3,
         "redundant_pools": [],
     }
-    assert len(steps.risks(plan)) == 2
-    assert "without its coordinator" in steps.risks({**plan, "detached": ["n1"]})[1]
-    assert "mirrors or raidz: data, logs." in steps.risks({**plan, "redundant_pools": ["data", "logs"]})[-1]
-    assert "configuration 3" in steps.risks({**plan, "config_replaced": True})[-1]
-    assert "version of Sundog on n1 is unknown" in steps.risks({**plan, "ledger": 0})[-1]
+    assert len(steps.describe_risks(plan)) == 2
+    assert "without its coordinator" in steps.describe_risks({**plan, "detached": ["n1"]})[1]
+    assert "mirrors or raidz: data, logs." in steps.describe_risks({**plan, "redundant_pools": ["data", "logs"]})[-1]
+    assert "configuration 3" in steps.describe_risks({**plan, "config_replaced": True})[-1]
+    assert "version of Sundog on n1 is unknown" in steps.describe_risks({**plan, "ledger": 0})[-1]

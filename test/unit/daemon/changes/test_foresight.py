@@ -7,7 +7,7 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from sundog.cli.parts.previews import lines
+from sundog.cli.parts.previews import format_preview
 from sundog.config.diff import diff
 from sundog.core.ledger.upkeep import Upkeep
 from sundog.core.place.forecast import settled
@@ -50,7 +50,7 @@ def on_n2(configured):
 def test_a_preview_names_tied_groups_and_who_uses_them(text, asked, said):
     async def shown():
         configured = cluster(text)
-        return "\n".join(lines(await preview.preview(on_n2(configured), configured.groups["db"], asked, "")))
+        return "\n".join(format_preview(await preview.preview(on_n2(configured), configured.groups["db"], asked, "")))
 
     found = asyncio.run(shown())
     assert said in found and "blocked: a shell in web" in found

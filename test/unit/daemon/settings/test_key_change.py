@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from sundog.cli.key import hindrances
+from sundog.cli.key import find_blockers
 from sundog.cli.main import run
 from sundog.config.sections import paths
 from sundog.core.ledger.frames import Block
@@ -76,7 +76,7 @@ def test_the_key_changes_on_one_node_after_the_other_and_moves_nothing(tmp_path:
         held = dict.fromkeys(("n1", "n2", "n3"), Key(OLD))
 
         async def in_the_way(here: str) -> Any:
-            return await loop.run_in_executor(None, hindrances, config, here, held[here], Key(NEW), ())
+            return await loop.run_in_executor(None, find_blockers, config, here, held[here], Key(NEW), ())
 
         for step in (FIRST, SECOND, THIRD):
             for machine in cluster.machines:
