@@ -7,14 +7,14 @@ the next free number. pkg/generate writes docs/reference/events.md from this pac
 from sundog.codes.access import ACCESS
 from sundog.codes.changes import CHANGES
 from sundog.codes.cluster import CLUSTER
-from sundog.codes.code import ERROR, NOTICE, WARNING, Code
+from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
 from sundog.codes.fencing import FENCING
 from sundog.codes.groups import GROUPS
 from sundog.codes.host_monitors import HOST_MONITORS
 from sundog.codes.hosts import HOSTS
 from sundog.codes.messages import MESSAGES
 from sundog.codes.placement import PLACEMENT
-from sundog.codes.upkeep import UPKEEP
+from sundog.codes.upkeep import MAINTENANCE
 
 __all__ = ["CODES", "ERROR", "NOTICE", "SECTIONS", "WARNING", "Code"]
 
@@ -28,7 +28,7 @@ SECTIONS = {
     "Messages between nodes and clusters": MESSAGES,
     "Host monitors": HOST_MONITORS,
     "Rights and the console": ACCESS,
-    "Timeouts and detached nodes": UPKEEP,
+    "Timeouts and detached nodes": MAINTENANCE,
     "Placement": PLACEMENT,
 }
-CODES: dict[str, Code] = {name: code for codes in SECTIONS.values() for name, code in codes.items()}
+CODES: dict[str, JournalCode] = {name: code for codes in SECTIONS.values() for name, code in codes.items()}

@@ -1,9 +1,9 @@
 """Journal codes of access rights, secrets, backups and the console."""
 
-from sundog.codes.code import ERROR, NOTICE, WARNING, Code
+from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
 
-ACCESS: dict[str, Code] = {
-    "DENIED": Code(
+ACCESS: dict[str, JournalCode] = {
+    "DENIED": JournalCode(
         310,
         NOTICE,
         "the node that got the request",
@@ -11,41 +11,43 @@ ACCESS: dict[str, Code] = {
         "each user",
         "to grant the right, run `sundog allow USER GROUP`",
     ),
-    "REQUEST-FAILED": Code(
+    "REQUEST-FAILED": JournalCode(
         311,
         ERROR,
         "the node that got the request",
         "a user's request failed because of an internal error in Sundog; the coordinator keeps running",
         "report the error, and attach the support bundle from `sundog collect`",
     ),
-    "LOGIN": Code(312, NOTICE, "console", "a user logged in; the entry gives the client's address"),
-    "LOGIN-FAILED": Code(
+    "LOGIN": JournalCode(312, NOTICE, "console", "a user logged in; the entry gives the client's address"),
+    "LOGIN-FAILED": JournalCode(
         313,
         WARNING,
         "console",
         "a login or a token was refused; the entry gives the reason",
         "if this happens often, block that address from port 3123",
     ),
-    "LOGOUT": Code(314, NOTICE, "console", "a user logged out"),
-    "CONSOLE-ACTION": Code(
+    "LOGOUT": JournalCode(314, NOTICE, "console", "a user logged out"),
+    "CONSOLE-ACTION": JournalCode(
         315,
         NOTICE,
         "console",
         "a user requested an action; the entry names the user, the cluster, the action, the client's address and "
         "the result",
     ),
-    "SECRET-CHANGED": Code(
+    "SECRET-CHANGED": JournalCode(
         316, NOTICE, "the node", "the node stored or removed a secret that another node sent; the value is never logged"
     ),
-    "SECRET-FAILED": Code(
+    "SECRET-FAILED": JournalCode(
         317,
         ERROR,
         "the node",
         "the node cannot store a secret, so its password file is missing or outdated",
         "fix the reported problem; the other nodes send the secret again, as `sundog secret list` shows",
     ),
-    "BACKUP-WRITTEN": Code(318, NOTICE, "the node", "a backup was written; the entry names the user and the file"),
-    "RESTORED": Code(
+    "BACKUP-WRITTEN": JournalCode(
+        318, NOTICE, "the node", "a backup was written; the entry names the user and the file"
+    ),
+    "RESTORED": JournalCode(
         319,
         NOTICE,
         "the node",

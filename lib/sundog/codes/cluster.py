@@ -1,10 +1,10 @@
 """Journal codes of the cluster as a whole: leader election, membership and quorum."""
 
-from sundog.codes.code import ERROR, NOTICE, WARNING, Code
+from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
 
-CLUSTER: dict[str, Code] = {
-    "LEADER-ELECTED": Code(1, NOTICE, "the new leader", "a majority of the voters elected this node as leader"),
-    "LEADER-LOST": Code(
+CLUSTER: dict[str, JournalCode] = {
+    "LEADER-ELECTED": JournalCode(1, NOTICE, "the new leader", "a majority of the voters elected this node as leader"),
+    "LEADER-LOST": JournalCode(
         2,
         WARNING,
         "the old leader",
@@ -12,7 +12,7 @@ CLUSTER: dict[str, Code] = {
         "and its groups keep running until its lease expires",
         "run `sundog quorum status` to find the voters or heartbeat links that do not respond",
     ),
-    "LEASE-LOST": Code(
+    "LEASE-LOST": JournalCode(
         3,
         WARNING,
         "the node",
@@ -20,7 +20,7 @@ CLUSTER: dict[str, Code] = {
         "running, failfast resets the host (self-fencing)",
         "check the heartbeat links (`sundog link list`) and the load on the host (LOOP-LATE)",
     ),
-    "CLOCK-JUMPED": Code(
+    "CLOCK-JUMPED": JournalCode(
         4,
         WARNING,
         "the node",
@@ -28,8 +28,8 @@ CLUSTER: dict[str, Code] = {
         "node stops being leader, and starts nothing until the cluster grants it a new lease",
         "configure NTP to slew the clock, and never suspend or pause a cluster host",
     ),
-    "JOINED": Code(5, NOTICE, "leader", "a node joined the cluster with its current boot"),
-    "NODE-DOWN": Code(
+    "JOINED": JournalCode(5, NOTICE, "leader", "a node joined the cluster with its current boot"),
+    "NODE-DOWN": JournalCode(
         6,
         WARNING,
         "leader",
@@ -37,7 +37,7 @@ CLUSTER: dict[str, Code] = {
         "heartbeats but does not receive the leader's. The entry gives the age of its last heartbeat",
         "check the console of the lost host; the node rejoins automatically when it is back",
     ),
-    "REFUSED": Code(
+    "REFUSED": JournalCode(
         7,
         ERROR,
         "the node",
@@ -46,7 +46,7 @@ CLUSTER: dict[str, Code] = {
         "replaced this one (reboot the host)",
         "follow the advice in the message; `sundog explain` on that node shows it too",
     ),
-    "LINK-LOST": Code(
+    "LINK-LOST": JournalCode(
         8,
         WARNING,
         "the receiving node",
@@ -55,14 +55,14 @@ CLUSTER: dict[str, Code] = {
         "node's own path works",
         "check the cable, switch port or partition of that link; see `sundog link list`",
     ),
-    "LINK-BACK": Code(
+    "LINK-BACK": JournalCode(
         9,
         NOTICE,
         "the receiving node",
         "heartbeats arrive over this link again, or the node's disk heartbeat has resumed",
     ),
-    "CONFIG-VERSION": Code(10, NOTICE, "leader", "a new version of the configuration is active"),
-    "CONFIG-IN-CLEAR": Code(
+    "CONFIG-VERSION": JournalCode(10, NOTICE, "leader", "a new version of the configuration is active"),
+    "CONFIG-IN-CLEAR": JournalCode(
         11,
         WARNING,
         "the node",
@@ -70,7 +70,7 @@ CLUSTER: dict[str, Code] = {
         "unencrypted",
         "install openssl, or put the heartbeat links on a private network",
     ),
-    "CLIENTS-FULL": Code(
+    "CLIENTS-FULL": JournalCode(
         12,
         ERROR,
         "the node",
@@ -78,36 +78,38 @@ CLUSTER: dict[str, Code] = {
         "start and stop methods retry, and commands fail",
         "find the process that keeps connections open (run `pfiles` on sundogd), often a script that follows the log",
     ),
-    "LOG-LOST": Code(
+    "LOG-LOST": JournalCode(
         13,
         WARNING,
         "the reader's node",
         "only in `sundog log -f`: the reader fell too far behind, so entries were dropped",
         "read the output faster; `sundog log -n` shows the latest entries",
     ),
-    "FORMAT": Code(
+    "FORMAT": JournalCode(
         14,
         NOTICE,
         "leader",
         "every node can read the data format of this version, so the cluster uses that format from now on "
         "(architecture.md, Formats)",
     ),
-    "FORMAT-WAITS": Code(
+    "FORMAT-WAITS": JournalCode(
         15,
         NOTICE,
         "leader",
         "the cluster keeps the earlier data format, because the listed nodes are down or run an earlier version",
         "upgrade the listed nodes, or remove retired nodes from the configuration",
     ),
-    "VOTERS-CHANGE": Code(
+    "VOTERS-CHANGE": JournalCode(
         16,
         NOTICE,
         "leader",
         "the set of voters is changing: until VOTERS is logged, quorum needs a majority of both the old and "
         "the new set",
     ),
-    "VOTERS": Code(17, NOTICE, "leader", "the current voters, each with its store ID (docs/reference/quorum.md)"),
-    "VOTES-PASSED-ON": Code(
+    "VOTERS": JournalCode(
+        17, NOTICE, "leader", "the current voters, each with its store ID (docs/reference/quorum.md)"
+    ),
+    "VOTES-PASSED-ON": JournalCode(
         18,
         WARNING,
         "leader",
@@ -115,17 +117,17 @@ CLUSTER: dict[str, Code] = {
         "were handed over to them. The cluster cannot start again without the listed nodes (docs/reference/quorum.md)",
         "when you start the cluster again, start the listed nodes first",
     ),
-    "VOTERS-WAIT": Code(
+    "VOTERS-WAIT": JournalCode(
         19,
         WARNING,
         "leader",
         "the voters do not match the configuration yet; the entry gives the reason",
         "bring back the listed voter, or remove it from the configuration",
     ),
-    "NODE-REPLACED": Code(
+    "NODE-REPLACED": JournalCode(
         460, NOTICE, "leader", "`sundog node replace` revoked the vote of a node; the reinstalled host gets a new vote"
     ),
-    "VOTE-FORGOTTEN": Code(
+    "VOTE-FORGOTTEN": JournalCode(
         20,
         WARNING,
         "a candidate for leader, or the leader",
@@ -133,7 +135,7 @@ CLUSTER: dict[str, Code] = {
         "until it is admitted again",
         "find out why the voter lost its files; it is admitted again automatically",
     ),
-    "VOTE-COPIED": Code(
+    "VOTE-COPIED": JournalCode(
         21,
         WARNING,
         "the node",
@@ -142,14 +144,14 @@ CLUSTER: dict[str, Code] = {
         "the file",
         "put /var/sundog on a separate file system; see docs/reference/quorum.md",
     ),
-    "VOTE-DISTRUSTED": Code(
+    "VOTE-DISTRUSTED": JournalCode(
         22,
         ERROR,
         "the node; leader",
         "a voter's stored data is older than the data that it acknowledged, so it never votes again with this store ID",
         "follow the advice in the message; never restore vote files from a backup",
     ),
-    "FORK": Code(
+    "FORK": JournalCode(
         23,
         ERROR,
         "both nodes",
@@ -157,7 +159,7 @@ CLUSTER: dict[str, Code] = {
         "warning with this code follows, the other node did not continue, so the losing node continues instead",
         "repair the networks, and choose ping targets that only one side of a network partition can reach",
     ),
-    "DOUBLE-OWNER": Code(
+    "DOUBLE-OWNER": JournalCode(
         24,
         ERROR,
         "both nodes",
@@ -166,26 +168,26 @@ CLUSTER: dict[str, Code] = {
         "compare the data on both nodes, then run `sundog group online GROUP --node` with the node that has the "
         "correct data",
     ),
-    "QUORUM-FORCED": Code(
+    "QUORUM-FORCED": JournalCode(
         540,
         WARNING,
         "each surviving node",
         "an operator ran `sundog quorum force`: the listed nodes continue without the others, and start their groups",
         "keep the lost nodes powered off until they can reach a surviving node (docs/disaster-recovery.md)",
     ),
-    "QUORUM-SUPERSEDED": Code(
+    "QUORUM-SUPERSEDED": JournalCode(
         541,
         WARNING,
         "the node",
         "quorum was forced without this node, so it discards its own ledger and joins the surviving nodes",
         "if groups ran on this node after quorum was forced, check their data",
     ),
-    "MAINTENANCE": Code(
+    "MAINTENANCE": JournalCode(
         114,
         WARNING,
         "leader",
         "an operator drained a node or suspended groups; the entry gives the operator and the reason",
         "to end the maintenance, run `sundog resume`, `sundog group resume GROUP` or `sundog node resume NODE`",
     ),
-    "MAINTENANCE-OVER": Code(115, NOTICE, "leader", "a drain or suspension expired, or an operator ended it"),
+    "MAINTENANCE-OVER": JournalCode(115, NOTICE, "leader", "a drain or suspension expired, or an operator ended it"),
 }

@@ -7,7 +7,7 @@ WARNING = "warning"
 ERROR = "error"
 
 
-class Code(NamedTuple):
+class JournalCode(NamedTuple):
     """One journal code. `who` names the node that logs it.
 
     `happened` and `remedy` are Markdown. An empty remedy means that no action is needed.

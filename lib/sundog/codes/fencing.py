@@ -1,23 +1,23 @@
 """Journal codes of fencing."""
 
-from sundog.codes.code import ERROR, NOTICE, WARNING, Code
+from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
 
-FENCING: dict[str, Code] = {
-    "WAITS-FOR-FENCE": Code(
+FENCING: dict[str, JournalCode] = {
+    "WAITS-FOR-FENCE": JournalCode(
         50,
         WARNING,
         "leader",
         "the failover of a group waits until its lost node is fenced; the entry gives the replies of the fence devices",
         "make sure that the node is powered off, then run `sundog fence confirm NODE`",
     ),
-    "FENCING": Code(
+    "FENCING": JournalCode(
         51,
         WARNING,
         "leader",
         "the leader is fencing a node: its fence devices are asked to power it off, or to block its access to shared "
         "disks. The entry gives the reason",
     ),
-    "FENCE-LEVEL": Code(
+    "FENCE-LEVEL": JournalCode(
         52,
         WARNING,
         "leader",
@@ -25,10 +25,10 @@ FENCING: dict[str, Code] = {
         "of the node",
         "test the fence device with `sundog fence test NODE`",
     ),
-    "FENCED": Code(
+    "FENCED": JournalCode(
         53, WARNING, "leader", "a fence device confirmed that the node is powered off, or blocked from its shared disks"
     ),
-    "FENCE-FAILED": Code(
+    "FENCE-FAILED": JournalCode(
         54,
         WARNING,
         "leader",
@@ -36,24 +36,24 @@ FENCING: dict[str, Code] = {
         "time up to 30 s",
         "make sure that the node is powered off, then run `sundog fence confirm NODE`; test its fence devices",
     ),
-    "FENCE-WRONG": Code(
+    "FENCE-WRONG": JournalCode(
         55,
         ERROR,
         "leader",
         "a fence device reported a node as powered off, but the node still sends heartbeats; the report is ignored",
         "correct the address or outlet of that fence device, which belongs to another host",
     ),
-    "FENCE-STAYS-OFF": Code(
+    "FENCE-STAYS-OFF": JournalCode(
         56,
         WARNING,
         "leader",
         "a node that was powered off by fencing could not be powered on again",
         "power the host on manually",
     ),
-    "SCSI-HELD": Code(
+    "SCSI-HELD": JournalCode(
         57, NOTICE, "the node", "a disk of a `scsi` fence device has this node's key registered, and is reserved"
     ),
-    "SCSI-OPEN": Code(
+    "SCSI-OPEN": JournalCode(
         58,
         NOTICE,
         "the node",
@@ -61,21 +61,21 @@ FENCING: dict[str, Code] = {
         "the listed nodes have registered their keys",
         "start the coordinators on the listed nodes",
     ),
-    "SCSI-KEYLESS": Code(
+    "SCSI-KEYLESS": JournalCode(
         59,
         WARNING,
         "the node",
         "this node's key is not registered on the disk; the entry gives the reason",
         "check that the disk supports reservations with `sundog fence test NODE`",
     ),
-    "SCSI-BARRED": Code(
+    "SCSI-BARRED": JournalCode(
         60,
         ERROR,
         "the node",
         "this node's SCSI key was removed while a group was running: the node was fenced, and resets its host",
         "find out why the other nodes declared this node down: check its heartbeat links and its load",
     ),
-    "FENCE-UNREACHABLE": Code(
+    "FENCE-UNREACHABLE": JournalCode(
         61,
         WARNING,
         "the node",
@@ -84,5 +84,5 @@ FENCING: dict[str, Code] = {
         "check the network, power and password of the fence device before it is needed, then run `sundog fence "
         "test NODE`",
     ),
-    "FENCE-REACHABLE": Code(62, NOTICE, "the node", "a fence device that had failed its test works again"),
+    "FENCE-REACHABLE": JournalCode(62, NOTICE, "the node", "a fence device that had failed its test works again"),
 }

@@ -1,12 +1,12 @@
 """Journal codes of groups: start, stop, failover and recovery."""
 
-from sundog.codes.code import ERROR, NOTICE, WARNING, Code
+from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
 
-GROUPS: dict[str, Code] = {
-    "ASSIGNED": Code(
+GROUPS: dict[str, JournalCode] = {
+    "ASSIGNED": JournalCode(
         25, NOTICE, "leader", "a group was assigned to a node, after a confirmed stop or for the first time"
     ),
-    "TAKEOVER": Code(
+    "TAKEOVER": JournalCode(
         26,
         WARNING,
         "leader",
@@ -14,29 +14,31 @@ GROUPS: dict[str, Code] = {
         "evidence. The group's pool may be imported by force",
         "find out what happened to the previous owner: check its console, /var/adm/messages and `sundog log`",
     ),
-    "MOVE": Code(
+    "MOVE": JournalCode(
         27,
         NOTICE,
         "leader",
         "a switchover, or a failover after a resource failure, has begun: the group stops on its owner, and then "
         "starts on another node",
     ),
-    "STOPPING": Code(28, NOTICE, "leader", "a group is being stopped, at an operator's request or after a failure"),
-    "OFFLINE": Code(
+    "STOPPING": JournalCode(
+        28, NOTICE, "leader", "a group is being stopped, at an operator's request or after a failure"
+    ),
+    "OFFLINE": JournalCode(
         29,
         NOTICE,
         "leader",
         "a group is offline; the entry gives the reason, for each node if no node can run the group",
         "if no node can run the group, run `sundog explain GROUP` to see why",
     ),
-    "BLOCKED": Code(
+    "BLOCKED": JournalCode(
         30,
         ERROR,
         "leader",
         "a group failed to stop; it starts on no other node until its owner is down or an operator clears the failure",
         "end the blocking processes on the owner and run `sundog group clear GROUP`, or reset that host",
     ),
-    "STRAY-ACTIVE": Code(
+    "STRAY-ACTIVE": JournalCode(
         420,
         ERROR,
         "the node",
@@ -44,11 +46,11 @@ GROUPS: dict[str, Code] = {
         "stop the resource with the command in the message, unless the group is offline and should adopt it on "
         "this node",
     ),
-    "STRAY-GONE": Code(421, NOTICE, "the node", "a resource that was active without a permit has stopped"),
-    "STRAY-ADOPTED": Code(
+    "STRAY-GONE": JournalCode(421, NOTICE, "the node", "a resource that was active without a permit has stopped"),
+    "STRAY-ADOPTED": JournalCode(
         422, NOTICE, "the node", "a group is starting on this node, and adopts a resource that was already active"
     ),
-    "STRAY-EXPIRED": Code(
+    "STRAY-EXPIRED": JournalCode(
         423,
         WARNING,
         "leader, the node",
@@ -56,7 +58,7 @@ GROUPS: dict[str, Code] = {
         "check it",
         "make sure that the resource has stopped on that host, or that the host is powered off",
     ),
-    "PROBE-UNTRUSTED": Code(
+    "PROBE-UNTRUSTED": JournalCode(
         424,
         WARNING,
         "the node",
@@ -65,19 +67,19 @@ GROUPS: dict[str, Code] = {
         "check whether the server really runs on that node; if not, make the probe check only its own host, or set "
         "`watch: {standby: off}`",
     ),
-    "GROUP-STARTING": Code(31, NOTICE, "owner", "the SMF instances of a group are being enabled"),
-    "GROUP-ONLINE": Code(32, NOTICE, "owner", "all SMF instances of a group are online"),
-    "GROUP-ANSWERS": Code(
+    "GROUP-STARTING": JournalCode(31, NOTICE, "owner", "the SMF instances of a group are being enabled"),
+    "GROUP-ONLINE": JournalCode(32, NOTICE, "owner", "all SMF instances of a group are online"),
+    "GROUP-ANSWERS": JournalCode(
         331, NOTICE, "owner", "every monitor of a group has passed its first health check since the group started"
     ),
-    "POOL-REGUID": Code(
+    "POOL-REGUID": JournalCode(
         33,
         NOTICE,
         "owner",
         "`zpool reguid` changed the GUID of an online pool; the cluster identifies the pool by the new GUID "
         "from now on",
     ),
-    "POOL-STALE": Code(
+    "POOL-STALE": JournalCode(
         450,
         WARNING,
         "owner",
@@ -86,8 +88,8 @@ GROUPS: dict[str, Code] = {
         "run `zpool status POOL`; repair the device, then run `zpool online` or `zpool clear`. The device is current "
         "again after its resilver",
     ),
-    "POOL-CURRENT": Code(451, NOTICE, "owner", "all devices of a pool are current again"),
-    "POOL-UNRECORDED": Code(
+    "POOL-CURRENT": JournalCode(451, NOTICE, "owner", "all devices of a pool are current again"),
+    "POOL-UNRECORDED": JournalCode(
         452,
         WARNING,
         "owner",
@@ -95,7 +97,7 @@ GROUPS: dict[str, Code] = {
         "check that `zpool status POOL` responds. Until it does, check the pool's mirrors before you let the "
         "group move",
     ),
-    "LOSS-ACCEPTED": Code(
+    "LOSS-ACCEPTED": JournalCode(
         453,
         WARNING,
         "the node that got the request",
@@ -104,26 +106,26 @@ GROUPS: dict[str, Code] = {
         "when a device with newer data returns, copy the data that you need from it, then add it with `zpool "
         "attach -f`",
     ),
-    "GROUP-STOPPING": Code(34, NOTICE, "owner", "the SMF instances of a group are being disabled"),
-    "GROUP-STOPPED": Code(35, NOTICE, "owner", "all SMF instances of a group are confirmed to be disabled"),
-    "GROUP-FAILED": Code(
+    "GROUP-STOPPING": JournalCode(34, NOTICE, "owner", "the SMF instances of a group are being disabled"),
+    "GROUP-STOPPED": JournalCode(35, NOTICE, "owner", "all SMF instances of a group are confirmed to be disabled"),
+    "GROUP-FAILED": JournalCode(
         36,
         ERROR,
         "owner",
         "a group failed to start, or started only in part; it is stopped on this node and fails over",
         "read the log of the failed resource on that node: `svcs -xv`, `svcs -L FMRI`",
     ),
-    "RESOURCE-ILL": Code(
+    "RESOURCE-ILL": JournalCode(
         37,
         WARNING,
         "owner",
         "a running resource failed its health check, or SMF has stopped restarting it; the entry gives the reason",
         "unless RESOURCE-WELL follows, read the resource's log: `svcs -L FMRI`",
     ),
-    "RESTARTING": Code(
+    "RESTARTING": JournalCode(
         38, NOTICE, "owner", "an unhealthy resource is being restarted, together with the resources that depend on it"
     ),
-    "STARTED-AGAIN": Code(
+    "STARTED-AGAIN": JournalCode(
         332,
         WARNING,
         "owner",
@@ -131,26 +133,26 @@ GROUPS: dict[str, Code] = {
         "once in ten minutes",
         "find out why the resource stopped; `svcs -L FMRI` shows the path of its log",
     ),
-    "RESTART-FAILED": Code(
+    "RESTART-FAILED": JournalCode(
         39, ERROR, "owner", "the restart of an unhealthy resource failed", "read the resource's log: `svcs -L FMRI`"
     ),
-    "RESOURCE-WELL": Code(40, NOTICE, "owner", "an unhealthy resource is healthy again"),
-    "GROUP-ILL": Code(
+    "RESOURCE-WELL": JournalCode(40, NOTICE, "owner", "an unhealthy resource is healthy again"),
+    "GROUP-ILL": JournalCode(
         41,
         ERROR,
         "leader",
         "a group is unhealthy, restarts have not helped, and it does not fail over; the entry gives the reason",
         "fix the reported problem; run `sundog explain GROUP` to see why the group does not fail over",
     ),
-    "GROUP-WELL": Code(42, NOTICE, "leader", "an unhealthy group is healthy again on the same node"),
-    "FAILURE-CLEARED": Code(
+    "GROUP-WELL": JournalCode(42, NOTICE, "leader", "an unhealthy group is healthy again on the same node"),
+    "FAILURE-CLEARED": JournalCode(
         370,
         NOTICE,
         "leader",
         "a recorded failure no longer keeps a group off a node, because its cause is gone; the entry gives the "
         "evidence",
     ),
-    "GROUP-KEPT": Code(
+    "GROUP-KEPT": JournalCode(
         43,
         WARNING,
         "owner",
@@ -158,7 +160,7 @@ GROUPS: dict[str, Code] = {
         "all its resources keep running",
         "end the blocking processes, or force the switchover with `sundog group move GROUP --force`",
     ),
-    "STAYS": Code(
+    "STAYS": JournalCode(
         44,
         WARNING,
         "leader",
@@ -166,14 +168,14 @@ GROUPS: dict[str, Code] = {
         "it stays",
         "end the blocking processes, or force the switchover with `sundog group move GROUP --force`",
     ),
-    "STOP-FAILED": Code(
+    "STOP-FAILED": JournalCode(
         45,
         ERROR,
         "owner",
         "a resource failed to stop",
         "end the blocking processes; `svcs -L FMRI` shows the path of the stop method's log",
     ),
-    "SELF-FENCING": Code(
+    "SELF-FENCING": JournalCode(
         46,
         ERROR,
         "owner",
@@ -181,18 +183,18 @@ GROUPS: dict[str, Code] = {
         "host was paused and the cluster continued without it",
         "find out which resource failed to stop, or what paused the host; the node rejoins after it boots",
     ),
-    "ADOPTED": Code(47, NOTICE, "owner", "the coordinator started, and found a group already running"),
-    "PERMIT-REFUSED": Code(
+    "ADOPTED": JournalCode(47, NOTICE, "owner", "the coordinator started, and found a group already running"),
+    "PERMIT-REFUSED": JournalCode(
         48,
         WARNING,
         "the node",
         "a start method was refused a permit; the entry gives the reason",
         "start groups with `sundog group online`; do not enable their SMF instances with svcadm",
     ),
-    "REQUEST-REFUSED": Code(
+    "REQUEST-REFUSED": JournalCode(
         49, WARNING, "the node", "a request that was made with svcadm was refused", "follow the advice in the message"
     ),
-    "SUSPENDED-DOWN": Code(
+    "SUSPENDED-DOWN": JournalCode(
         116,
         ERROR,
         "leader",

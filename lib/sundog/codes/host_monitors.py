@@ -1,15 +1,17 @@
 """Journal codes of host monitors."""
 
-from sundog.codes.code import ERROR, NOTICE, Code
+from sundog.codes.code import ERROR, NOTICE, JournalCode
 
 HOST_MONITORS = {
-    "HOST-MONITOR-BAD": Code(
+    "HOST-MONITOR-BAD": JournalCode(
         210,
         ERROR,
         "the node",
         "a host monitor failed its health check, and the failure is confirmed",
         "fix the reported problem; to repeat the health check, run `sundog monitor test NAME`",
     ),
-    "HOST-MONITOR-GOOD": Code(211, NOTICE, "the node", "a failed host monitor passes its health check again"),
-    "HOST-MONITOR-SCRIPT": Code(212, NOTICE, "the node", "the `recovery.script` of a failed host monitor is being run"),
+    "HOST-MONITOR-GOOD": JournalCode(211, NOTICE, "the node", "a failed host monitor passes its health check again"),
+    "HOST-MONITOR-SCRIPT": JournalCode(
+        212, NOTICE, "the node", "the `recovery.script` of a failed host monitor is being run"
+    ),
 }

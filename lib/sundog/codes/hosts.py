@@ -1,31 +1,31 @@
 """Journal codes of one node: its host, heartbeat links, quorum devices and coordinator."""
 
-from sundog.codes.code import ERROR, NOTICE, WARNING, Code
+from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
 
-HOSTS: dict[str, Code] = {
-    "LINK-NO-DEVICE": Code(
+HOSTS: dict[str, JournalCode] = {
+    "LINK-NO-DEVICE": JournalCode(
         63,
         ERROR,
         "the node",
         "the device of a serial heartbeat link cannot be used",
         "compare the link's `device` with /dev/cua, and check that no other process, such as ttymon, has it open",
     ),
-    "TARGETS-LOST": Code(
+    "TARGETS-LOST": JournalCode(
         64,
         WARNING,
         "the node",
         "too few ping targets of the tie-breaker have responded for `timing.timeout`",
         "ping the targets from this host; if they are permanently gone, configure other targets",
     ),
-    "TARGETS-REACHED": Code(65, NOTICE, "the node", "the ping targets of the tie-breaker respond again"),
-    "ARBITER-NO-SOCKET": Code(
+    "TARGETS-REACHED": JournalCode(65, NOTICE, "the node", "the ping targets of the tie-breaker respond again"),
+    "ARBITER-NO-SOCKET": JournalCode(
         66,
         ERROR,
         "the node",
         "the raw socket for the tie-breaker's pings cannot be opened",
         "run the coordinator as root with the privilege net_icmpaccess",
     ),
-    "GAVE-WAY": Code(
+    "GAVE-WAY": JournalCode(
         67,
         ERROR,
         "the node",
@@ -33,7 +33,7 @@ HOSTS: dict[str, Code] = {
         "coordinator restarts",
         "see FORK",
     ),
-    "WRONG-CLUSTER": Code(
+    "WRONG-CLUSTER": JournalCode(
         68,
         ERROR,
         "the node",
@@ -42,7 +42,7 @@ HOSTS: dict[str, Code] = {
         "if two clusters share this network, change the name or port of one; otherwise set the same `timing.timeout` "
         "on both nodes",
     ),
-    "WRONG-KEY": Code(
+    "WRONG-KEY": JournalCode(
         69,
         WARNING,
         "the node",
@@ -50,31 +50,31 @@ HOSTS: dict[str, Code] = {
         "logged once",
         "install the cluster's key on that host, or remove the host from this network",
     ),
-    "LINK-NO-ADDRESS": Code(
+    "LINK-NO-ADDRESS": JournalCode(
         70,
         ERROR,
         "the node",
         "the local address of a heartbeat link is not configured on this host",
         "bring the address up (`ipadm show-addr`), or correct cluster.yaml",
     ),
-    "LINK-BOUND": Code(71, NOTICE, "the node", "a heartbeat link that could not be used on this host works now"),
-    "DISK-FAILED": Code(
+    "LINK-BOUND": JournalCode(71, NOTICE, "the node", "a heartbeat link that could not be used on this host works now"),
+    "DISK-FAILED": JournalCode(
         72,
         ERROR,
         "the node",
         "a quorum disk cannot be read or written",
         "check the disk and its paths: `iostat -En`, `fmadm faulty`",
     ),
-    "DISK-BACK": Code(73, NOTICE, "the node", "a quorum disk works again, after DISK-FAILED or HOLDER-REFUSED"),
-    "HOLDER-FAILED": Code(
+    "DISK-BACK": JournalCode(73, NOTICE, "the node", "a quorum disk works again, after DISK-FAILED or HOLDER-REFUSED"),
+    "HOLDER-FAILED": JournalCode(
         74,
         ERROR,
         "the node",
         "a witness or the ZooKeeper ensemble does not respond in time",
         "check that the witness or ensemble is running and reachable from this host",
     ),
-    "HOLDER-BACK": Code(75, NOTICE, "the node", "a witness or the ZooKeeper ensemble responds again"),
-    "HOLDER-REFUSED": Code(
+    "HOLDER-BACK": JournalCode(75, NOTICE, "the node", "a witness or the ZooKeeper ensemble responds again"),
+    "HOLDER-REFUSED": JournalCode(
         76,
         ERROR,
         "the node",
@@ -83,29 +83,29 @@ HOSTS: dict[str, Code] = {
         "same store",
         "follow the advice in the message",
     ),
-    "HOLDER-FORGOT": Code(
+    "HOLDER-FORGOT": JournalCode(
         77,
         WARNING,
         "the node",
         "a voter has a new store ID: its files were lost or replaced, and with them the data that it had acknowledged",
         "find out why the voter's files were lost or replaced",
     ),
-    "HOST-SICK": Code(
+    "HOST-SICK": JournalCode(
         78,
         WARNING,
         "the node",
         "a health check of this host failed",
         "follow the advice in the message, which names the host's problem",
     ),
-    "HOST-WELL": Code(79, NOTICE, "the node", "the host is healthy again"),
-    "HOST-RESET": Code(
+    "HOST-WELL": JournalCode(79, NOTICE, "the node", "the host is healthy again"),
+    "HOST-RESET": JournalCode(
         80,
         ERROR,
         "the node",
         "the host stayed unhealthy beyond its timeout while it ran a group, so the node resets it (self-fencing)",
         "find the host's problem in the preceding HOST-SICK entries",
     ),
-    "ACCEPT-FAILED": Code(
+    "ACCEPT-FAILED": JournalCode(
         81,
         ERROR,
         "the node",
@@ -113,59 +113,59 @@ HOSTS: dict[str, Code] = {
         "and logs this at most once a minute",
         "find the process that uses up file descriptors or memory on this host",
     ),
-    "LOOP-LATE": Code(
+    "LOOP-LATE": JournalCode(
         82,
         WARNING,
         "the node",
         "the coordinator was delayed by more than a quarter of `timing.timeout`; logged at most once a minute",
         "check for high load, paging or a hung root disk",
     ),
-    "WATCHDOG-FAILED": Code(
+    "WATCHDOG-FAILED": JournalCode(
         83,
         ERROR,
         "the node",
         "the BMC's watchdog does not accept commands",
         "check that the BMC responds: `ipmitool mc watchdog get`",
     ),
-    "WATCHDOG-BACK": Code(84, NOTICE, "the node", "the BMC's watchdog accepts commands again"),
-    "FAILFAST-OLD": Code(
+    "WATCHDOG-BACK": JournalCode(84, NOTICE, "the node", "the BMC's watchdog accepts commands again"),
+    "FAILFAST-OLD": JournalCode(
         85,
         WARNING,
         "the node",
         "failfast runs an earlier version, which does not support `expiry`, `watchdog` and `shutdown`",
         "restart failfast while no group runs on this node: `svcadm restart system/sundog/failfast`",
     ),
-    "FAILFAST-SILENT": Code(
+    "FAILFAST-SILENT": JournalCode(
         86,
         ERROR,
         "the node",
         "failfast does not acknowledge deadlines",
         "find out why failfast is not running: `svcs -xv system/sundog/failfast`",
     ),
-    "FAILFAST-BACK": Code(87, NOTICE, "the node", "failfast acknowledges deadlines again"),
-    "RESOURCE-WARNING": Code(
+    "FAILFAST-BACK": JournalCode(87, NOTICE, "the node", "failfast acknowledges deadlines again"),
+    "RESOURCE-WARNING": JournalCode(
         88,
         WARNING,
         "the node",
         "a resource works, but its health check passed with a warning; logged once",
         "fix the reported problem before it causes a failure",
     ),
-    "MONITOR-MISSED": Code(
+    "MONITOR-MISSED": JournalCode(
         89,
         WARNING,
         "the node",
         "groups have run on this node for a minute without health checks",
         "run `svcadm enable system/sundog/monitor`",
     ),
-    "MONITOR-BACK": Code(90, NOTICE, "the node", "health checks are running on this node again"),
-    "METHOD-FAILED": Code(
+    "MONITOR-BACK": JournalCode(90, NOTICE, "the node", "health checks are running on this node again"),
+    "METHOD-FAILED": JournalCode(
         91,
         WARNING,
         "the node",
         "a start or stop method failed; the entry gives the reason",
         "read the resource's log: `svcs -L FMRI`",
     ),
-    "SCRIPT-FAILED": Code(
+    "SCRIPT-FAILED": JournalCode(
         92,
         WARNING,
         "the node",
@@ -173,29 +173,29 @@ HOSTS: dict[str, Code] = {
         "carried out",
         "test the script manually; it must finish within a minute",
     ),
-    "SVCADM-FAILED": Code(
+    "SVCADM-FAILED": JournalCode(
         93,
         ERROR,
         "the node",
         "svcadm failed",
         "check that SMF responds: run `svcs -xv`, and read the log of svc.startd in /var/svc/log",
     ),
-    "SVCS-FAILED": Code(
+    "SVCS-FAILED": JournalCode(
         94,
         ERROR,
         "the node",
         "svcs failed",
         "check that SMF responds: run `svcs -xv`, and read the log of svc.startd in /var/svc/log",
     ),
-    "DISABLED-HERE": Code(
+    "DISABLED-HERE": JournalCode(
         95,
         NOTICE,
         "the node",
         "the node disabled an SMF instance that had been enabled outside the cluster's control",
         "start groups with `sundog group online`; do not enable their SMF instances with svcadm",
     ),
-    "CONFIGURED": Code(96, NOTICE, "the node", "a configuration became active on this node"),
-    "CONFIG-NOT-TAKEN": Code(
+    "CONFIGURED": JournalCode(96, NOTICE, "the node", "a configuration became active on this node"),
+    "CONFIG-NOT-TAKEN": JournalCode(
         97,
         ERROR,
         "the node",
@@ -203,7 +203,7 @@ HOSTS: dict[str, Code] = {
         "groups; the entry gives the reason. The node keeps retrying",
         "follow the advice in the message, then run `sundog apply` again",
     ),
-    "CONFIG-EDITED": Code(
+    "CONFIG-EDITED": JournalCode(
         98,
         ERROR,
         "the node",
@@ -212,7 +212,7 @@ HOSTS: dict[str, Code] = {
         "compare the edited files with the active configuration; to use them, run `sundog apply "
         "/etc/sundog/edited/cluster.yaml`",
     ),
-    "IDENTITY-WRONG": Code(
+    "IDENTITY-WRONG": JournalCode(
         99,
         ERROR,
         "the node",
@@ -220,22 +220,22 @@ HOSTS: dict[str, Code] = {
         "by root. The node keeps its previous identity until the next boot",
         "restore the hostname or the key file before this host reboots",
     ),
-    "IDENTITY-RIGHT": Code(100, NOTICE, "the node", "the hostname and the key file are correct again"),
-    "FRAME-TOO-LARGE": Code(
+    "IDENTITY-RIGHT": JournalCode(100, NOTICE, "the node", "the hostname and the key file are correct again"),
+    "FRAME-TOO-LARGE": JournalCode(
         101,
         ERROR,
         "the node",
         "a message is larger than 60,000 bytes even when compressed, and is not sent",
         "make the configuration smaller, or split the cluster",
     ),
-    "NOT-HANDED-OVER": Code(
+    "NOT-HANDED-OVER": JournalCode(
         102,
         NOTICE,
         "the node",
         "the coordinator was disabled on this node while no leader responds, so a group is stopped without a "
         "switchover. The cluster learns of the stop when the lease expires, or when a fence device confirms it",
     ),
-    "END-WAITS": Code(
+    "END-WAITS": JournalCode(
         103,
         WARNING,
         "the node",
@@ -243,14 +243,14 @@ HOSTS: dict[str, Code] = {
         "the blocking processes. It checks again after 5 s to a minute",
         "end the blocking processes, or force the stop with `sundog group offline GROUP --force`",
     ),
-    "END-CALLED-OFF": Code(
+    "END-CALLED-OFF": JournalCode(
         104,
         NOTICE,
         "the node",
         "the coordinator was enabled again before its shutdown had finished; the groups on this node keep running "
         "under the next coordinator",
     ),
-    "VOTE-NEEDED": Code(
+    "VOTE-NEEDED": JournalCode(
         105,
         WARNING,
         "the node",
@@ -259,7 +259,7 @@ HOSTS: dict[str, Code] = {
         "the leader runs an earlier version, it waits for at most half of `protection.shutdown`, and those nodes then "
         "lose quorum",
     ),
-    "LEAVING": Code(
+    "LEAVING": JournalCode(
         106,
         ERROR,
         "the node",
@@ -267,14 +267,14 @@ HOSTS: dict[str, Code] = {
         "follow the advice in the message, then run `svcadm clear system/sundog/coordinator` if the service is in "
         "maintenance",
     ),
-    "SYSLOG-LOST": Code(
+    "SYSLOG-LOST": JournalCode(
         107,
         WARNING,
         "the node",
         "only in syslog: lines were dropped while syslogd hung; the entry gives their number",
         "check whether syslogd hangs; `sundog log` shows the missing lines",
     ),
-    "STANDBY-UNFIT": Code(
+    "STANDBY-UNFIT": JournalCode(
         108,
         WARNING,
         "the node",
@@ -282,20 +282,20 @@ HOSTS: dict[str, Code] = {
         "the reason",
         "fix the reported problem; until then the group cannot fail over to this node",
     ),
-    "STANDBY-FIT": Code(109, NOTICE, "the node", "this standby is ready to take over the group again"),
-    "ASKED": Code(
+    "STANDBY-FIT": JournalCode(109, NOTICE, "the node", "this standby is ready to take over the group again"),
+    "ASKED": JournalCode(
         110,
         NOTICE,
         "the node",
         "a user requested an action with a command on this node; the entry names the user and the action",
     ),
-    "NOTE": Code(
+    "NOTE": JournalCode(
         111,
         NOTICE,
         "the node",
         "an operator or a script wrote this entry with `sundog log --say`, and chose its severity",
     ),
-    "NO-LEADER": Code(
+    "NO-LEADER": JournalCode(
         112,
         ERROR,
         "the node",
@@ -303,5 +303,5 @@ HOSTS: dict[str, Code] = {
         "stopped; the entry names what is missing",
         "bring back the missing nodes or quorum devices; see `sundog quorum status`",
     ),
-    "LEADER-BACK": Code(113, NOTICE, "the node", "the node has quorum and a leader again"),
+    "LEADER-BACK": JournalCode(113, NOTICE, "the node", "the node has quorum and a leader again"),
 }

@@ -1,10 +1,10 @@
 """Journal codes of placement rules between groups."""
 
-from sundog.codes.code import NOTICE, WARNING, Code
+from sundog.codes.code import NOTICE, WARNING, JournalCode
 
-PLACEMENT: dict[str, Code] = {
-    "GROUP-WAITS": Code(250, NOTICE, "leader", "the start or stop of a group waits for the listed groups"),
-    "DISPLACED": Code(
+PLACEMENT: dict[str, JournalCode] = {
+    "GROUP-WAITS": JournalCode(250, NOTICE, "leader", "the start or stop of a group waits for the listed groups"),
+    "DISPLACED": JournalCode(
         251,
         WARNING,
         "leader",
