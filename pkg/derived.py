@@ -13,7 +13,7 @@ from replies_page import render_page, render_type  # noqa: E402
 
 from sundog.cli.main import sundog  # noqa: E402
 from sundog.codes import SECTIONS  # noqa: E402
-from sundog.config.schema import Types  # noqa: E402
+from sundog.config.schema import PluginSections  # noqa: E402
 from sundog.config.shape import Integer, ListOf, Named, Scalar  # noqa: E402
 from sundog.control.operations import NEEDED, OPERATIONS, Word  # noqa: E402
 from sundog.control.replies.table import REPLY_TYPES  # noqa: E402
@@ -197,7 +197,7 @@ def render_option(option: click.Option) -> str:
 def render_type_table(family: Family) -> Iterator[str]:
     yield "| type | key | meaning | value | default |"
     yield "| --- | --- | --- | --- | --- |"
-    for name, section in Types(family, lambda _: {}).items():
+    for name, section in PluginSections(family, lambda _: {}).items():
         defaults = family.module(name).Params._field_defaults
         label = name
         for key, field in section.keys.items():

@@ -10,8 +10,8 @@ defines:
 * `NEEDS`, if it needs more than the standard library: the packages that its functions import when they are called.
 * The functions of its plugin category (for a resource, see sundog/resource/__init__.py).
 
-To add a category, create a `Family` here, use `schema.section_of` for its section of the configuration (which need not
-import the plugins), and add an entry to pkg/derived.py (for its table) and to test/unit/test_kinds.py.
+To add a category, create a `Family` here, use `schema.params_section` for its section of the configuration (which need
+not import the plugins), and add an entry to pkg/derived.py (for its table) and to test/unit/test_kinds.py.
 
 SMF methods import this module at every start, so rarely needed modules are imported inside functions.
 """

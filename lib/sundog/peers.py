@@ -120,8 +120,8 @@ class PeerClient:
         cluster = self.cluster()
         if node not in cluster.nodes:
             raise Unreachable(f"there is no node {node}", "sundog status lists the nodes")
-        own = paths.seats(cluster, self.name) if self.name in cluster.nodes else cluster.links
-        addresses = [endpoint for link, endpoint in paths.seats(cluster, node).items() if link in own]
+        own = paths.lan_endpoints(cluster, self.name) if self.name in cluster.nodes else cluster.links
+        addresses = [endpoint for link, endpoint in paths.lan_endpoints(cluster, node).items() if link in own]
         return await exchange(node, addresses, self._key, request, within_s)
 
 

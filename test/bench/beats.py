@@ -78,7 +78,7 @@ class Wire:
             lambda *events: self.happen(name, *events),
             lambda code, severity, text: None,
         )
-        for link, (own, _) in paths.seats(self.cluster, name).items():
+        for link, (own, _) in paths.lan_endpoints(self.cluster, name).items():
             lan._sockets[link] = Socket(self, link, own)  # type: ignore[assignment]
         return lan
 

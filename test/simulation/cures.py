@@ -15,7 +15,7 @@ L is `timing.timeout`. Stable hosts are defined in hardware/health.py.
 
 from typing import TYPE_CHECKING, Union
 
-from sundog.config.diff import affected
+from sundog.config.diff import resources_to_stop
 from sundog.config.model import Cluster, Resource, Steps
 from sundog.core.ledger import causes
 from sundog.core.ledger.effects import AnswerRestart, Restart
@@ -167,7 +167,7 @@ class Cures:
     def reconfigured(self, machine: "Machine", old: Cluster, new: Cluster) -> None:
         """Forget the restarts of resources that a new configuration replaces."""
         for group in old.groups.keys() & new.groups.keys():
-            for resource in affected(old, new, group):
+            for resource in resources_to_stop(old, new, group):
                 self._restarts.pop((machine.run, group, resource), None)
 
     def restarted(self, machine: "Machine", order: Union[Restart, AnswerRestart]) -> None:

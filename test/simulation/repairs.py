@@ -56,7 +56,7 @@ class Repairs:
         if (
             entry.state != ONLINE
             or entry.owner not in stable
-            or not group.rules.independent
+            or not group.rules.is_independent
             or not self._has_lost_its_link(group, self.world.machines[entry.owner])
         ):
             return []

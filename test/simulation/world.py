@@ -19,7 +19,7 @@ from simulation.hardware.strays import Strays
 from simulation.hardware.wire import Frame
 from simulation.invariants import Broken
 from simulation.repairs import Repairs
-from sundog.config.diff import affected, diff
+from sundog.config.diff import diff, resources_to_stop
 from sundog.config.model import Cluster
 from sundog.core.group import holdings
 from sundog.core.ledger import effects, formats, frames, request_codec
@@ -311,7 +311,7 @@ class World(Looking):
         smf = self.smf(machine.key)
         change = diff(old, new)
         running = self._held(machine).intersection(change.changed).difference(change.extended)
-        stopped = [smf.pause(name, affected(old, new, name)) for name in sorted(running)]
+        stopped = [smf.pause(name, resources_to_stop(old, new, name)) for name in sorted(running)]
         if not all(stopped):
             machine.daemon_later(0.2, self._fetched, machine, effect)
             return

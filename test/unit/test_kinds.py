@@ -12,14 +12,14 @@ import pytest
 import yaml
 
 from sundog.config.fields import AbsPath, Field, FileName, Name
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.config.model import Resource
-from sundog.config.schema import Types
+from sundog.config.schema import PluginSections
 from sundog.errors import ConfigProblem
 from sundog.fence.parts.sequence import device_of
 from sundog.kinds import ALERTS, FENCES, MONITORS, Family
 from sundog.resource import RESOURCES
-from sundog.resource.parts.instances import written
+from sundog.resource.parts.instances import property_value
 from sundog.words import build_params, format_param, parse_args
 
 FAMILIES = (RESOURCES, MONITORS, ALERTS, FENCES)
@@ -34,14 +34,14 @@ groups: {{web: {{nodes: [n1, n2], resources: {{one: {example}}}}}}}
 
 def example(name: str) -> Resource:
     text = CLUSTER.format(example=RESOURCES.module(name).EXAMPLE)
-    result = examine(text, name=name, types=RESOURCES.parameters(), fetch=lambda _: "create -b\n")
+    result = validate(text, name=name, types=RESOURCES.parameters(), fetch=lambda _: "create -b\n")
     assert result.cluster is not None, [str(problem) for problem in result.problems]
     return result.cluster.groups["web"].resources[0]
 
 
 def through_smf(params: Any) -> Any:
     """Return the parameters as a method receives them from svc.startd."""
-    given = parse_args([f"{name}={written(getattr(params, name))}" for name in type(params).__annotations__])
+    given = parse_args([f"{name}={property_value(getattr(params, name))}" for name in type(params).__annotations__])
     return build_params(type(params), given)
 
 
@@ -79,14 +79,14 @@ def test_every_parameter_of_a_resource_type_survives_the_way_through_smf(name: s
 def test_a_type_says_what_it_and_each_of_its_keys_is(family: Family, name: str) -> None:
     module = family.module(name)
     assert module.TITLE and yaml.safe_load(module.EXAMPLE)["type"] == name
-    keys = Types(family, lambda _: {})[name].keys
+    keys = PluginSections(family, lambda _: {})[name].keys
     assert [key for key, one in keys.items() if not one.what] == ["type"]
 
 
 @pytest.mark.parametrize("name", FENCES.names())
 def test_the_example_of_a_fence_device_is_accepted_and_gives_a_device(name: str) -> None:
     text = CLUSTER.format(example=RESOURCES.module("zpool").EXAMPLE) + f"fence: {{n1: [{FENCES.module(name).EXAMPLE}]}}"
-    result = examine(text, name=name, types=RESOURCES.parameters(), fetch=str)
+    result = validate(text, name=name, types=RESOURCES.parameters(), fetch=str)
     assert result.cluster is not None, [str(problem) for problem in result.problems]
     assert device_of(result.cluster.fence["n1"][0], "n1", "n2").bars == FENCES.trait(name, "BARS")
 

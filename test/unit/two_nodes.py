@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.config.model import Cluster
 
 TWO = """cluster: shop
@@ -17,7 +17,7 @@ WITNESS = TWO + "quorum: {holders: {w1: {type: witness, address: 10.9.0.9}}}\n"
 
 
 def read(text: str) -> Any:
-    return examine(text, name="c.yaml", types={}, fetch=lambda name: "")
+    return validate(text, name="c.yaml", types={}, fetch=lambda name: "")
 
 
 def cluster(text: str) -> Cluster:

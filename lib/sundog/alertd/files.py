@@ -5,7 +5,7 @@ import json
 import os
 from typing import Any, Callable, TypeVar
 
-from sundog.config.install import beside, write_whole
+from sundog.config.install import temp_path, write_atomically
 
 #: A longer file counts as damaged.
 LARGEST = 16 << 20
@@ -43,9 +43,9 @@ def parse_rows(rows: Any, parse: Callable[[Any], Row]) -> dict[str, Row]:
 def write_object(path: str, content: Any) -> bool:
     """Replace a file, and return whether that worked."""
     try:
-        write_whole(path, json.dumps(content).encode(), 0o600)
+        write_atomically(path, json.dumps(content).encode(), 0o600)
     except OSError:
         with contextlib.suppress(OSError):  # A partly written file would use space that the vote file needs.
-            os.unlink(beside(path))
+            os.unlink(temp_path(path))
         return False
     return True

@@ -47,10 +47,10 @@ class ActiveConfigReader:
         return self._cluster
 
     def _read(self) -> Optional[Cluster]:
-        from sundog.config.load import examine_file
+        from sundog.config.load import validate_file
         from sundog.resource import parameters
 
-        return examine_file(self._path, parameters(), in_force=True).cluster
+        return validate_file(self._path, parameters(), in_force=True).cluster
 
 
 def run_alertd(

@@ -11,9 +11,9 @@ from sundog.alertd import report
 from sundog.alertd.outlet import describe_error
 from sundog.alertd.state import build_state_message
 from sundog.config.fields import quoted
-from sundog.config.load import examine_file, required
+from sundog.config.load import require_valid, validate_file
 from sundog.config.model import Alert, Cluster
-from sundog.config.shape import nearest
+from sundog.config.shape import closest_match
 from sundog.control.client import Control
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import read, words
@@ -30,7 +30,7 @@ def send_tests(file: str, wanted: str, folder: str, control: str) -> dict[str, A
 
     Raises ConfigProblem.
     """
-    cluster = required(examine_file(file, parameters()))
+    cluster = require_valid(validate_file(file, parameters()))
 
     def send_test(one: Alert) -> dict[str, Any]:
         error = ""
@@ -109,7 +109,7 @@ def _select_alerts(cluster: Cluster, wanted: str, file: str) -> list[Alert]:
     if not cluster.alerts:
         raise ConfigProblem(f"{file} has no alerts", "docs/reference/alerts.md shows how to write one")
     if wanted and wanted not in cluster.alerts:
-        near = nearest(wanted, cluster.alerts)
+        near = closest_match(wanted, cluster.alerts)
         raise ConfigProblem(
             f"{file} has no alert {quoted(wanted)}",
             (f"did you mean '{near}'? " if near else "") + f"it has {', '.join(cluster.alerts)}",

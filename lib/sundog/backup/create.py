@@ -11,7 +11,7 @@ from typing import Optional
 
 from sundog.backup import envelope, paths, rights, state
 from sundog.backup.contents import CONSOLE, CREDENTIAL, KEY, SCRIPT, BackupContents, HostFile
-from sundog.config.install import DIRECTORY, sync_directory, to_look_at
+from sundog.config.install import DIRECTORY, sync_directory, write_failure_hint
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.link.key import load_key
@@ -153,7 +153,7 @@ def _pools(cluster: Cluster, omitted: dict[str, str]) -> dict[str, str]:
 
 def _note_other_software(cluster: Cluster, omitted: dict[str, str]) -> None:
     for group in cluster.groups.values():
-        for resource in (one for one in group.resources if one.held_names("service")):
+        for resource in (one for one in group.resources if one.exclusive_names("service")):
             omitted[f"the SMF service of {group.name}.{resource.name}"] = "install it before a restore"
     if os.path.exists(f"{DIRECTORY}/witness.yaml"):
         omitted[f"{DIRECTORY}/witness.yaml"] = "a witness is not restored; set it up again"
@@ -193,4 +193,4 @@ def write_file(path: str, raw: bytes) -> None:
             raise
         sync_directory(directory)
     except OSError as error:
-        raise SundogError(f"{path}: {error.strerror}", to_look_at(directory)) from None
+        raise SundogError(f"{path}: {error.strerror}", write_failure_hint(directory)) from None

@@ -17,7 +17,7 @@ import tempfile
 import unicodedata
 from typing import NamedTuple
 
-from sundog.config.install import write
+from sundog.config.install import write_synced
 from sundog.errors import SundogError
 from sundog.link.tcp.certificate import openssl
 from sundog.solaris.run import CommandFailed, run
@@ -136,7 +136,7 @@ def _openssl_enc(direction: str, key: bytes, text: str) -> str:
     try:
         with tempfile.TemporaryDirectory(prefix="sundog-") as directory:  # mode 0700
             key_file = os.path.join(directory, "key")
-            write(key_file, key.hex().encode() + b"\n", 0o600)
+            write_synced(key_file, key.hex().encode() + b"\n", 0o600)
             result = run(
                 [
                     openssl(),

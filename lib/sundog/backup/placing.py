@@ -8,7 +8,7 @@ import tempfile
 from typing import Optional, Sequence
 
 from sundog.backup.contents import HostFile
-from sundog.config.install import sync_directory, to_look_at
+from sundog.config.install import sync_directory, write_failure_hint
 from sundog.errors import SundogError
 
 #: A replaced file is kept with this suffix.
@@ -28,7 +28,7 @@ def current_data(path: str) -> Optional[bytes]:
     except FileNotFoundError:
         return None
     except OSError as error:
-        raise SundogError(f"{path}: {error.strerror}", to_look_at(os.path.dirname(path))) from None
+        raise SundogError(f"{path}: {error.strerror}", write_failure_hint(os.path.dirname(path))) from None
 
 
 def owner_ids(file: HostFile) -> Optional[tuple[int, int]]:
@@ -70,7 +70,9 @@ class Staging:
             try:
                 self._stage(file)
             except OSError as error:
-                raise SundogError(f"{file.path}: {error.strerror}", to_look_at(os.path.dirname(file.path))) from None
+                raise SundogError(
+                    f"{file.path}: {error.strerror}", write_failure_hint(os.path.dirname(file.path))
+                ) from None
 
     def _stage(self, file: HostFile) -> None:
         self._make_directory(os.path.dirname(file.path))

@@ -155,9 +155,9 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
             f"the console's settings are those of {contents.host}; check them with 'sundog-console --check'"
         )
     # cluster.yaml comes last, so that an interrupted restore leaves a fresh host unconfigured.
-    for path, text in install.places(plan.cluster.source, plan.cluster.files, install.DIRECTORY).items():
+    for path, text in install.files_to_write(plan.cluster.source, plan.cluster.files, install.DIRECTORY).items():
         files.append(
-            HostFile(path, "configuration", install.PRIVATE, str(os.geteuid()), str(os.getegid()), text.encode())
+            HostFile(path, "configuration", install.PRIVATE_MODE, str(os.geteuid()), str(os.getegid()), text.encode())
         )
     for file in files:
         if paths.is_system(os.path.realpath(os.path.dirname(file.path))):

@@ -8,7 +8,7 @@ from typing import Collection, NamedTuple, Optional
 from sundog.backup import envelope, paths, rights
 from sundog.backup.contents import KEY, BackupContents, from_json
 from sundog.backup.envelope import BadBackup
-from sundog.config.install import DIRECTORY, FILE, place
+from sundog.config.install import DIRECTORY, FILE, path_inside
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.control.client import END
@@ -55,7 +55,7 @@ def open_backup(raw: bytes, passphrase: str, path: str) -> Backup:
     contents = from_json(envelope.unseal(raw, passphrase, path), path)
     try:
         for name in contents.files:
-            place(DIRECTORY, name)
+            path_inside(DIRECTORY, name)
         cluster = parse(contents.source, name=FILE, types=parameters(), files=contents.files)
         keys = [parse_key(file.data, file.path) for file in contents.host_files if file.kind == KEY]
     except ConfigProblem as error:

@@ -17,7 +17,7 @@ from functools import partial
 from typing import Callable, Collection, Mapping, Optional
 
 from sundog.backup.state import newest_ledger
-from sundog.config.install import write
+from sundog.config.install import write_synced
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import SundogError
@@ -64,7 +64,7 @@ class QuorumDeviceSurvey:
 
     def inspect_all(self) -> None:
         """Inspect all devices. Raises SundogError if a quorum disk or a ZooKeeper path contains foreign data."""
-        holders = (*self.cluster.holders.values(), *self.cluster.beating.values())
+        holders = (*self.cluster.holders.values(), *self.cluster.heartbeat_disks.values())
         # Disks are cleared last, because a witness or an ensemble may still refuse.
         for holder in sorted(holders, key=lambda device: isinstance(device, DiskHolder)):
             try:
@@ -159,7 +159,7 @@ class QuorumDeviceSurvey:
             if data is None:
                 return path
             try:
-                write(os.path.join(directory, name), data, 0o600)
+                write_synced(os.path.join(directory, name), data, 0o600)
             except OSError as error:
                 raise HolderFailed(f"{directory}: {error.strerror}") from None
             return os.path.join(directory, name)

@@ -12,7 +12,7 @@ from sundog.cli.parts import changes, names, stamp
 from sundog.cli.parts.causes import is_unknown_operation
 from sundog.cli.parts.comment import comment_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
-from sundog.config.install import DIRECTORY, install, places
+from sundog.config.install import DIRECTORY, files_to_write, install
 from sundog.config.model import Cluster
 from sundog.control.client import START, NoDaemon, Refused
 from sundog.errors import ConfigProblem
@@ -125,7 +125,7 @@ def is_installed(cluster: Cluster, directory: str) -> bool:
     try:
         return all(
             Path(path).read_bytes() == text.encode()
-            for path, text in places(cluster.source, cluster.files, directory).items()
+            for path, text in files_to_write(cluster.source, cluster.files, directory).items()
         )
     except OSError:
         return False

@@ -7,11 +7,11 @@ import click
 
 from sundog.cli.parts import names
 from sundog.cli.parts.session import BAD, EXITS, Session, json_option, pass_session
-from sundog.config.load import Reading
+from sundog.config.load import ValidationResult
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.config.problems import ERROR, RISK, WARNING
-from sundog.config.sections.fencing import protection
-from sundog.config.survival import survival, voters
+from sundog.config.sections.fencing import describe_protection
+from sundog.config.survival import describe_fault_tolerance, voters
 from sundog.control.client import NoDaemon
 from sundog.errors import SundogError
 from sundog.support.host_check import IN_FORCE, Host, looked_at, read
@@ -56,8 +56,8 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
         check_on_nodes(session, reading.cluster) if reading.cluster and file != IN_FORCE and not offline else ([], [])
     )
     voting = reading.cluster if reading.cluster and not reading.cluster.single else None
-    fencing = protection(voting) if voting else []
-    votes = survival(voting) if voting else None
+    fencing = describe_protection(voting) if voting else []
+    votes = describe_fault_tolerance(voting) if voting else None
     lines = [
         *map(str, reading.problems),
         *fencing,
@@ -133,7 +133,7 @@ def report_host_check(session: Session, host: Host) -> int:
     return BAD if host.lacks else 0
 
 
-def format_summary(file: str, reading: Reading) -> str:
+def format_summary(file: str, reading: ValidationResult) -> str:
     severities = [problem.severity for problem in reading.problems]
     counts = ", ".join(
         f"{severities.count(severity)} {severity}{'s' if severities.count(severity) > 1 else ''}"

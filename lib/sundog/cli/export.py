@@ -9,8 +9,8 @@ import click
 from sundog.cli.parts import changes, names, stamp
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue
-from sundog.config.install import FILE, PRIVATE, place, write_whole
-from sundog.config.load import parse, text_of
+from sundog.config.install import FILE, PRIVATE_MODE, path_inside, write_atomically
+from sundog.config.load import parse, read_text_file
 from sundog.config.overlay import Overlay
 from sundog.errors import ConfigProblem
 from sundog.resource import parameters
@@ -88,7 +88,7 @@ def command(
 def apply_overlay(overlay: str, source: str, files: Mapping[str, str]) -> tuple[str, dict[str, str]]:
     """Apply the overlay file to a configuration. Raises ConfigProblem if the overlay or the result is invalid."""
     try:
-        result = Overlay(text_of(Path(overlay)), overlay).over(source, files)
+        result = Overlay(read_text_file(Path(overlay)), overlay).apply_to(source, files)
     except BadValue as error:
         raise ConfigProblem(error.what, error.remedy) from error
     parse(result.source, name=f"{FILE} with {overlay}", types=parameters(), files=result.files)
@@ -99,14 +99,14 @@ def apply_overlay(overlay: str, source: str, files: Mapping[str, str]) -> tuple[
 
 def write_files(directory: str, texts: Mapping[str, str], force: bool) -> list[str]:
     """Write the files into `directory`, and return their paths. Raises Failed."""
-    paths = {place(directory, name): text for name, text in texts.items()}
+    paths = {path_inside(directory, name): text for name, text in texts.items()}
     existing = [path for path in paths if os.path.lexists(path)]
     if existing and not force:
         raise Failed(f"{existing[-1]} exists", "name another directory, or overwrite it with --force")
     try:
         for path, text in paths.items():
             os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
-            write_whole(path, text.encode(), PRIVATE)
+            write_atomically(path, text.encode(), PRIVATE_MODE)
     except OSError as error:
         raise Failed(f"{error.filename or directory}: {error.strerror}", "name another directory") from error
     return list(paths)

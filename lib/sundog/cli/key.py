@@ -10,8 +10,8 @@ import click
 
 from sundog.cli.here.configuration import read
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.config.install import DIRECTORY, write, write_whole
-from sundog.config.load import text_of
+from sundog.config.install import DIRECTORY, write_atomically, write_synced
+from sundog.config.load import read_text_file
 from sundog.config.model import Cluster, DiskHolder, DiskLink, WitnessHolder
 from sundog.config.sections import paths
 from sundog.control.client import NoDaemon
@@ -92,9 +92,9 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
         blockers = find_blockers(cluster, here, own, new, away) if new in accepted(own) else []
         if blockers:
             raise Failed("; ".join(blockers), f"then repeat here: sundog key change {file}")
-        write_whole(cluster.key_file, written(step), 0o600)
+        write_atomically(cluster.key_file, written(step), 0o600)
         session.record_change()
-        restart_coordinator(session, list(paths.seats(cluster, here).values()), own, step, new)
+        restart_coordinator(session, list(paths.lan_endpoints(cluster, here).values()), own, step, new)
     session.record_change(False)
     if step != new:
         name = "accepts"
@@ -107,7 +107,7 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
 
 def load_configuration() -> Cluster:
     path = Path(DIRECTORY) / "cluster.yaml"
-    return read(text_of(path), str(path))
+    return read(read_text_file(path), str(path))
 
 
 def find_blockers(cluster: Cluster, here: str, own: Key, new: Key, away: tuple[str, ...]) -> list[str]:
@@ -116,7 +116,9 @@ def find_blockers(cluster: Cluster, here: str, own: Key, new: Key, away: tuple[s
     blockers = []
     for node in cluster.nodes:
         key_state = (
-            rekey.SPEAKS if node in away else asyncio.run(rekey.standing(paths.seats(cluster, node).values(), own, new))
+            rekey.SPEAKS
+            if node in away
+            else asyncio.run(rekey.standing(paths.lan_endpoints(cluster, node).values(), own, new))
         )
         if key_state == rekey.SILENT:
             blockers.append(
@@ -213,7 +215,7 @@ def witness(session: Session, name: str, file: str) -> None:
     if os.path.lexists(file):
         raise ConfigProblem(f"{file} already exists", "name a new file")
     try:
-        write(file, written(witness_key(key, name)), 0o600)
+        write_synced(file, written(witness_key(key, name)), 0o600)
     except OSError as error:
         raise ConfigProblem(f"{file}: {error.strerror}", "name a file in a writable directory") from None
     session.record_change()

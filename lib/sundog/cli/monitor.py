@@ -162,11 +162,11 @@ def _other_owner(session: Session, group: str) -> str:
 
 def _test_from_file(file: str, wanted: str) -> Plain:
     """Run the monitor `wanted` from a configuration file in this process. Raises ConfigProblem."""
-    from sundog.config.load import examine_file, required
+    from sundog.config.load import require_valid, validate_file
     from sundog.monitord import questions, trial
     from sundog.resource import parameters
 
-    cluster = required(examine_file(file, parameters()))
+    cluster = require_valid(validate_file(file, parameters()))
     monitors = {(name, member.name): member for name, group in cluster.groups.items() for member in group.monitors}
     monitors.update({("", member.name): member for member in cluster.monitors})
     group, name = freezing.resolve_name(wanted, list(monitors), "monitor", file)

@@ -117,12 +117,12 @@ def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[s
       sundog quorum add disk1 --disk n1=/dev/rdsk/c1t5d0s6 --disk n2=/dev/rdsk/c3t5d0s6
       sundog quorum add w1 --witness 10.9.0.9
     """
-    from sundog.config.edit import with_holder
+    from sundog.config.edit import with_quorum_device
 
     if bool(disks) == (witness is not None):
         raise click.UsageError("name the quorum device: --disk DEVICE or --witness ADDRESS")
     spec = disk_spec(disks) if witness is None else witness_spec(witness)
-    change_quorum_devices(session, lambda text: with_holder(text, name, spec), (name,), (), comment)
+    change_quorum_devices(session, lambda text: with_quorum_device(text, name, spec), (name,), (), comment)
 
 
 def disk_spec(disks: tuple[str, ...]) -> str:
@@ -163,9 +163,9 @@ def remove(session: Session, name: str, comment: str) -> None:
     Example:
       sundog quorum remove disk1
     """
-    from sundog.config.edit import without_holder
+    from sundog.config.edit import without_quorum_device
 
-    change_quorum_devices(session, lambda text: without_holder(text, name), (), (name,), comment)
+    change_quorum_devices(session, lambda text: without_quorum_device(text, name), (), (name,), comment)
 
 
 def change_quorum_devices(
@@ -173,13 +173,13 @@ def change_quorum_devices(
 ) -> None:
     """Edit and apply the active configuration, and wait until the voters in the ledger have changed accordingly."""
     from sundog.cli.here.configuration import load_active, new_warnings, parse_with_quorum_devices, require_usable_disk
-    from sundog.config.limits import must_suit_coordinator
+    from sundog.config.limits import require_coordinator_accepts
 
     old = load_active(session)
     new = parse_with_quorum_devices(edit(old.source), {*old.holders, *added} - {*removed})
     for name in added:
         require_usable_disk(new, new.holders[name])
-    must_suit_coordinator(new.source, new.files, session.control.quorum)
+    require_coordinator_accepts(new.source, new.files, session.control.quorum)
     session.control.apply(new.source, dict(new.files), comment)
     session.record_change(new.source != old.source)
     until = time.monotonic() + _CHANGE_TIMEOUT_S

@@ -24,4 +24,4 @@ def command() -> None:
     from sundog.config import json_schema, schema
     from sundog.resource import parameters
 
-    click.echo(as_json(json_schema.document(schema.cluster(parameters()), "A Sundog cluster")))
+    click.echo(as_json(json_schema.schema_document(schema.cluster_shape(parameters()), "A Sundog cluster")))

@@ -7,7 +7,7 @@ import click
 from sundog.cli.parts import names
 from sundog.cli.parts.loads import format_load
 from sundog.cli.parts.session import FAILED, Session, json_option, pass_session
-from sundog.config.load import required
+from sundog.config.load import require_valid
 from sundog.control.client import Refused
 from sundog.core.group.objections import Nodes
 from sundog.core.place import forecast, outage, whatif
@@ -57,7 +57,7 @@ def command(session: Session, fail: tuple[str, ...], config: str) -> None:
 
 
 def simulate_file(path: str, failing: list[str]) -> dict[str, Any]:
-    cluster = required(read(path))
+    cluster = require_valid(read(path))
     return whatif.simulated(cluster, Nodes(), forecast.settled(cluster), outage.Present(), failing)
 
 

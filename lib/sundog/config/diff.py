@@ -9,7 +9,7 @@ Link = Union[LanLink, Monitor, SerialLink, DiskLink]
 
 
 @dataclass(frozen=True)
-class Diff:
+class ConfigDiff:
     """The names of the groups, nodes and sections that differ.
 
     All fields are empty if the configurations are equivalent.
@@ -29,7 +29,7 @@ class Diff:
     partial: tuple[str, ...] = field(default=(), compare=False)
 
     @property
-    def heartbeats(self) -> tuple[str, ...]:
+    def heartbeat_sections(self) -> tuple[str, ...]:
         """The sections in `live` that affect the heartbeats between nodes."""
         return tuple(section for section in self.live if section in ("timing", "nodes", "links"))
 
@@ -46,11 +46,13 @@ class Diff:
         return "; ".join(f"{what}: {', '.join(names)}" for what, names in parts if names) or "nothing changed"
 
 
-def diff(old: Cluster, new: Cluster) -> Diff:
+def diff(old: Cluster, new: Cluster) -> ConfigDiff:
     """Return the differences from `old` to `new`. Comments, key order and the notation of a value are ignored."""
     common = [name for name in new.groups if name in old.groups]
-    same_work = {name for name in common if work(old, old.groups[name]) == work(new, new.groups[name])}
-    stopping = {name: len(affected(old, new, name)) for name in common if name not in same_work}
+    same_work = {
+        name for name in common if group_workload(old, old.groups[name]) == group_workload(new, new.groups[name])
+    }
+    stopping = {name: len(resources_to_stop(old, new, name)) for name in common if name not in same_work}
     fixed = {
         "cluster": old.name != new.name,
         "mode": old.single != new.single,
@@ -63,7 +65,7 @@ def diff(old: Cluster, new: Cluster) -> Diff:
             for name, node in old.nodes.items()
             if name in new.nodes
         ),
-        "links": _links(old, new) != _links(new, old),
+        "links": _comparable_links(old, new) != _comparable_links(new, old),
     }
     live = {
         "votes": any(node.votes != new.nodes[name].votes for name, node in old.nodes.items() if name in new.nodes),
@@ -72,27 +74,29 @@ def diff(old: Cluster, new: Cluster) -> Diff:
         "on_double_owner": old.on_double_owner != new.on_double_owner,
         "recovery": old.recovery != new.recovery,
         "watch": any(
-            _looked_after(old.groups[name]).get(resource, policy) != policy
+            _check_and_recovery_settings(old.groups[name]).get(resource, policy) != policy
             for name in common
-            for resource, policy in _looked_after(new.groups[name]).items()
+            for resource, policy in _check_and_recovery_settings(new.groups[name]).items()
         ),
         "monitors": old.monitors != new.monitors
-        or {name: _monitors(old.groups[name]) for name in common}
-        != {name: _monitors(new.groups[name]) for name in common},
+        or {name: _monitors_by_name(old.groups[name]) for name in common}
+        != {name: _monitors_by_name(new.groups[name]) for name in common},
         "protection": old.protection != new.protection,
         "cluster_links": old.cluster_links != new.cluster_links,
         "alerts": old.alerts != new.alerts,
         "networks": old.networks != new.networks,
         "fence": old.fence != new.fence,
     }
-    return Diff(
+    return ConfigDiff(
         added=tuple(name for name in new.groups if name not in old.groups),
         removed=tuple(name for name in old.groups if name not in new.groups),
         changed=tuple(name for name in common if name not in same_work),
         extended=tuple(name for name, count in stopping.items() if not count),
         partial=tuple(name for name, count in stopping.items() if 0 < count < len(old.groups[name].resources)),
         preference=tuple(
-            name for name in common if name in same_work and placing(old.groups[name]) != placing(new.groups[name])
+            name
+            for name in common
+            if name in same_work and placement_settings(old.groups[name]) != placement_settings(new.groups[name])
         ),
         live=tuple(section for section, differs in {**heartbeats, **live}.items() if differs),
         fixed=tuple(section for section, differs in fixed.items() if differs),
@@ -101,7 +105,7 @@ def diff(old: Cluster, new: Cluster) -> Diff:
     )
 
 
-def affected(old: Cluster, new: Cluster, name: str) -> list[str]:
+def resources_to_stop(old: Cluster, new: Cluster, name: str) -> list[str]:
     """Return the resources of a group in `old` that have to stop: the changed or removed ones, and their dependents."""
     before = old.groups[name].resources
     after = new.groups[name].resources
@@ -109,7 +113,7 @@ def affected(old: Cluster, new: Cluster, name: str) -> list[str]:
         resource.name
         for resource in before
         if resource not in after
-        or any(value in old.files and old.files[value] != new.files.get(value) for value in resource.words)
+        or any(value in old.files and old.files[value] != new.files.get(value) for value in resource.param_values)
     }
     while True:
         dependents = {resource.name for resource in before if stopping.intersection(resource.needs)} - stopping
@@ -118,15 +122,15 @@ def affected(old: Cluster, new: Cluster, name: str) -> list[str]:
         stopping |= dependents
 
 
-def _looked_after(group: Group) -> Mapping[str, tuple[Watch, Steps]]:
+def _check_and_recovery_settings(group: Group) -> Mapping[str, tuple[Watch, Steps]]:
     return {resource.name: (resource.watch, resource.steps) for resource in group.resources}
 
 
-def _monitors(group: Group) -> Mapping[str, Monitor]:
+def _monitors_by_name(group: Group) -> Mapping[str, Monitor]:
     return {monitor.name: monitor for monitor in group.monitors}
 
 
-def _links(cluster: Cluster, other: Cluster) -> Mapping[str, Link]:
+def _comparable_links(cluster: Cluster, other: Cluster) -> Mapping[str, Link]:
     """Return the links of `cluster` without the parts that concern only nodes which `other` does not have."""
     links: dict[str, Link] = {}
     for name, link in cluster.links.items():
@@ -139,15 +143,15 @@ def _links(cluster: Cluster, other: Cluster) -> Mapping[str, Link]:
     return links
 
 
-def work(cluster: Cluster, group: Group) -> tuple[Group, Mapping[str, str]]:
+def group_workload(cluster: Cluster, group: Group) -> tuple[Group, Mapping[str, str]]:
     """Return the group without its placement and with sorted resources, and the contents of the files that it
     references.
     """
     resources = tuple(sorted(group.resources, key=lambda resource: resource.name))
-    values = {value for resource in resources for value in resource.words}
+    values = {value for resource in resources for value in resource.param_values}
     files = {name: cluster.files[name] for name in values if name in cluster.files}
     return replace(group, nodes=(), failback="", resources=resources), files
 
 
-def placing(group: Group) -> tuple[tuple[str, ...], str, Rules]:
+def placement_settings(group: Group) -> tuple[tuple[str, ...], str, Rules]:
     return group.nodes, group.failback, group.rules

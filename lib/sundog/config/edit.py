@@ -7,19 +7,19 @@ from functools import reduce
 from typing import Any
 
 from sundog.config.yaml_editor import CannotEdit as CannotEdit
-from sundog.config.yaml_editor import Change, root_of, value_of, with_new_entry, with_value, with_values
+from sundog.config.yaml_editor import Change, parse_root, value_of, with_new_entry, with_value, with_values
 
 _HOLDERS = ("quorum", "holders")
 
 
-def with_holder(text: str, name: str, spec: str) -> str:
+def with_quorum_device(text: str, name: str, spec: str) -> str:
     """Return the text with the quorum device `name`. `spec` is its value in YAML's flow style."""
     if "quorum" not in _values(text):
         text = f"{text.rstrip()}\n\nquorum:\n"
     return with_new_entry(text, (*_HOLDERS, name), spec)
 
 
-def without_holder(text: str, name: str) -> str:
+def without_quorum_device(text: str, name: str) -> str:
     """Return the text without the quorum device `name`. Raises CannotEdit if there is none."""
     if name not in _section(_values(text), *_HOLDERS):
         raise CannotEdit(
@@ -39,7 +39,7 @@ def with_node(text: str, name: str, spec: str, remark: str = "") -> str:
     return with_new_entry(text, ("nodes", name), spec, remark)
 
 
-def without_work(text: str, name: str) -> str:
+def with_node_retired(text: str, name: str) -> str:
     """Return the text in which the node `name` has no vote, and runs no group that another node can run."""
     values = _values(text)
     _require_node(values, name)
@@ -61,8 +61,8 @@ def without_node(text: str, name: str) -> str:
     return with_values(text, [*removals, *_removals_from_groups(values, name)])
 
 
-def removal_step(before: str, step: str, after: str) -> list[str]:
-    """Return the nodes that `after` removes, if `step` is `before` with those nodes `without_work`; else none."""
+def nodes_removed_by_step(before: str, step: str, after: str) -> list[str]:
+    """Return the nodes that `after` removes, if `step` is `before` with those nodes `with_node_retired`; else none."""
     staying = _node_names(after)
     removed = [name for name in _node_names(before) if name not in staying]
     choices = dict.fromkeys((tuple(removed), *((name,) for name in removed)))
@@ -70,11 +70,11 @@ def removal_step(before: str, step: str, after: str) -> list[str]:
     tokens = step.split()
     if tokens == before.split():
         return []
-    return removed if any(reduce(without_work, names, before).split() == tokens for names in choices) else []
+    return removed if any(reduce(with_node_retired, names, before).split() == tokens for names in choices) else []
 
 
 def _values(text: str) -> dict[str, Any]:
-    return _section(value_of(root_of(text)))
+    return _section(value_of(parse_root(text)))
 
 
 def _section(values: Any, *path: str) -> dict[str, Any]:

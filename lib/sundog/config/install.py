@@ -16,13 +16,13 @@ from sundog.errors import ConfigProblem, SundogError
 
 DIRECTORY = "/etc/sundog"
 FILE = "cluster.yaml"
-TRAVELLING = "files"
-BEFORE = "before"  # the subdirectory that holds the previous configuration
-ASIDE = "edited"  # the subdirectory to which manually edited files are moved
-BESIDE = ".new"
+FILES_SUBDIR = "files"
+PREVIOUS_SUBDIR = "before"  # the subdirectory that holds the previous configuration
+EDITED_SUBDIR = "edited"  # the subdirectory to which manually edited files are moved
+TEMP_SUFFIX = ".new"
 #: Lists the distributed files that have no copy next to cluster.yaml. No distributed file can have this name.
-_APART = f"{TRAVELLING}/apart~"
-PRIVATE = 0o600  # commands and zone files may contain confidential data
+_SHADOWED_LIST = f"{FILES_SUBDIR}/apart~"
+PRIVATE_MODE = 0o600  # commands and zone files may contain confidential data
 
 
 def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -> str:
@@ -30,92 +30,95 @@ def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -
 
     Raises ConfigProblem for a name that leads out of the directory, and SundogError if a file cannot be written.
     """
-    texts = places(source, files, directory)
+    texts = files_to_write(source, files, directory)
     try:
         for path, text in texts.items():
             os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
-            write(beside(path), text.encode(), PRIVATE)
+            write_synced(temp_path(path), text.encode(), PRIVATE_MODE)
         for path in texts:
-            put_in_place(path)
+            commit_temp_file(path)
     except OSError as error:
-        discard(texts)
-        remedy = f"run it as root, and {to_look_at(directory)}"
+        discard_temp_files(texts)
+        remedy = f"run it as root, and {write_failure_hint(directory)}"
         raise SundogError(f"{error.filename}: {error.strerror}", remedy) from error
     return os.path.join(directory, FILE)
 
 
-def places(source: str, files: Mapping[str, str], directory: str) -> dict[str, str]:
+def files_to_write(source: str, files: Mapping[str, str], directory: str) -> dict[str, str]:
     """Return the contents to write below `directory`, by path, with cluster.yaml last. Raises ConfigProblem."""
-    shadowed = [name for name, text in files.items() if not _is_free(directory, name, text)]
-    texts: dict[str, str] = {place(directory, name): text for name, text in files.items() if name not in shadowed}
-    texts.update((place(directory, f"{TRAVELLING}/{name}"), text) for name, text in files.items())
-    if shadowed or _apart(directory):
-        texts[os.path.join(directory, _APART)] = "\n".join(shadowed)
+    shadowed = [name for name, text in files.items() if not _can_overwrite(directory, name, text)]
+    texts: dict[str, str] = {path_inside(directory, name): text for name, text in files.items() if name not in shadowed}
+    texts.update((path_inside(directory, f"{FILES_SUBDIR}/{name}"), text) for name, text in files.items())
+    if shadowed or _shadowed_names(directory):
+        texts[os.path.join(directory, _SHADOWED_LIST)] = "\n".join(shadowed)
     texts[os.path.join(directory, FILE)] = source
     return texts
 
 
-def _is_free(directory: str, name: str, text: str) -> bool:
+def _can_overwrite(directory: str, name: str, text: str) -> bool:
     """Return whether the path next to cluster.yaml is unused, or holds the old or new version of the
     distributed file.
     """
-    path = place(directory, name)
-    distributed = place(directory, f"{TRAVELLING}/{name}")
-    existing = _bytes(path)
-    return not os.path.lexists(path) or existing is not None and existing in (text.encode(), _bytes(distributed))
+    path = path_inside(directory, name)
+    distributed = path_inside(directory, f"{FILES_SUBDIR}/{name}")
+    existing = _read_bytes(path)
+    return not os.path.lexists(path) or existing is not None and existing in (text.encode(), _read_bytes(distributed))
 
 
-def _bytes(path: str) -> Optional[bytes]:
+def _read_bytes(path: str) -> Optional[bytes]:
     with contextlib.suppress(OSError), open(path, "rb") as file:
         return file.read()
     return None
 
 
-def _apart(directory: str) -> Sequence[str]:
+def _shadowed_names(directory: str) -> Sequence[str]:
     """Return the names of the distributed files that have no copy next to cluster.yaml."""
-    return (_bytes(os.path.join(directory, _APART)) or b"").decode().splitlines()
+    return (_read_bytes(os.path.join(directory, _SHADOWED_LIST)) or b"").decode().splitlines()
 
 
-def named(directory: str, name: str) -> str:
+def resolve_file(directory: str, name: str) -> str:
     """Return the path of a file that the cluster.yaml in `directory` references.
 
     This is the copy next to cluster.yaml, or the one in `files` if that copy is missing or is an unrelated local file.
     """
     path = os.path.join(directory, name)
-    distributed = os.path.join(directory, TRAVELLING, name)
+    distributed = os.path.join(directory, FILES_SUBDIR, name)
     return (
-        distributed if name in _apart(directory) or not os.path.lexists(path) and os.path.exists(distributed) else path
+        distributed
+        if name in _shadowed_names(directory) or not os.path.lexists(path) and os.path.exists(distributed)
+        else path
     )
 
 
-def hidden(directory: str, names: Iterable[str]) -> Sequence[str]:
+def shadowed_files(directory: str, names: Iterable[str]) -> Sequence[str]:
     """Return the names for which a different, ignored file exists next to cluster.yaml."""
     return [
         name
         for name in names
-        if name in _apart(directory)
-        and _bytes(os.path.join(directory, name)) not in (None, _bytes(os.path.join(directory, TRAVELLING, name)))
+        if name in _shadowed_names(directory)
+        and _read_bytes(os.path.join(directory, name))
+        not in (None, _read_bytes(os.path.join(directory, FILES_SUBDIR, name)))
     ]
 
 
-def keep_private(directory: str, names: Iterable[str]) -> None:
+def restrict_permissions(directory: str, names: Iterable[str]) -> None:
     """Make the active, previous and edited configurations private. Earlier versions left them readable by all users.
 
     `names` are the files that the active configuration references.
     """
     copies = [
         os.path.join(parent, file)
-        for top in (TRAVELLING, BEFORE, ASIDE)
+        for top in (FILES_SUBDIR, PREVIOUS_SUBDIR, EDITED_SUBDIR)
         for parent, _, files in os.walk(os.path.join(directory, top))
         for file in files
     ]
-    for path in (os.path.join(directory, FILE), *(named(directory, name) for name in names), *copies):
+    for path in (os.path.join(directory, FILE), *(resolve_file(directory, name) for name in names), *copies):
         with contextlib.suppress(OSError):
             if os.stat(path).st_mode & 0o077:
-                os.chmod(path, PRIVATE)
+                os.chmod(path, PRIVATE_MODE)
 
 
-def place(directory: str, name: str) -> str:
+def path_inside(directory: str, name: str) -> str:
     """Return the path of a referenced file. Raises ConfigProblem if the name leads out of `directory`."""
     parts = [part for part in name.split("/") if part not in ("", ".")]
     if not parts or name.startswith("/") or ".." in parts:
@@ -123,27 +126,27 @@ def place(directory: str, name: str) -> str:
     return os.path.join(directory, *parts)
 
 
-def discard(paths: Iterable[str]) -> None:
+def discard_temp_files(paths: Iterable[str]) -> None:
     for path in paths:
-        if os.path.isfile(beside(path)):
-            os.unlink(beside(path))
+        if os.path.isfile(temp_path(path)):
+            os.unlink(temp_path(path))
 
 
-def write_whole(path: str, text: bytes, mode: int = PRIVATE) -> None:
+def write_atomically(path: str, text: bytes, mode: int = PRIVATE_MODE) -> None:
     """Replace a file atomically, so that a crash leaves either the old or the new contents."""
-    write(beside(path), text, mode)
-    put_in_place(path)
+    write_synced(temp_path(path), text, mode)
+    commit_temp_file(path)
 
 
-def beside(path: str) -> str:
+def temp_path(path: str) -> str:
     """Return the temporary path for a file's new contents.
 
     It includes the pid, because other processes may write the same file.
     """
-    return f"{path}.{os.getpid()}{BESIDE}"
+    return f"{path}.{os.getpid()}{TEMP_SUFFIX}"
 
 
-def write(path: str, text: bytes, mode: int) -> None:
+def write_synced(path: str, text: bytes, mode: int) -> None:
     """Write a file and flush it to disk."""
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, mode), "wb") as file:
         file.write(text)
@@ -151,12 +154,12 @@ def write(path: str, text: bytes, mode: int) -> None:
         os.fsync(file.fileno())
 
 
-def put_in_place(path: str) -> None:
-    os.replace(beside(path), path)
+def commit_temp_file(path: str) -> None:
+    os.replace(temp_path(path), path)
     sync_directory(os.path.dirname(path))
 
 
-def to_look_at(directory: str) -> str:
+def write_failure_hint(directory: str) -> str:
     """Return a remedy with the commands that show why a directory is not writable."""
     return f"check 'df -h {directory}' and 'ls -ld {directory}'"
 

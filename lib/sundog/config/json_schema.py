@@ -7,74 +7,74 @@ import re
 from typing import Mapping
 
 from sundog.config.fields import BadValue, Field, Word
-from sundog.config.sections.single import OF_CLUSTERS, SINGLE
+from sundog.config.sections.single import CLUSTER_ONLY_KEYS, SINGLE
 from sundog.config.shape import Integer, Key, ListOf, ListOrWord, Named, OnOff, Scalar, Section, Shape, Switch, Typed
 from sundog.json_types import Plain
 from sundog.kinds import usable
 
 DRAFT = "http://json-schema.org/draft-07/schema#"
 #: YAML's spellings of booleans, as text and as bool, because editors differ in which ones they convert.
-SWITCHES = ["on", "off", True, False, "yes", "no", "true", "false"]
+BOOLEAN_SPELLINGS = ["on", "off", True, False, "yes", "no", "true", "false"]
 #: Sample counts, ports, HTTP statuses, modes and fractions. A value type that accepts one of them accepts numbers.
 _NUMBERS = ("0", "1", "7", "64", "200", "644", "0644", "4096", "100000", "0.5", "1.2")
 
 
-def document(top: Section, title: str) -> Plain:
+def schema_document(top: Section, title: str) -> Plain:
     """Return the complete JSON Schema for a file whose top level is `top`."""
-    schema = {"$schema": DRAFT, "title": title, **section(top)}
-    return by_mode(schema) if "mode" in top.keys else schema
+    schema = {"$schema": DRAFT, "title": title, **section_schema(top)}
+    return with_mode_condition(schema) if "mode" in top.keys else schema
 
 
-def by_mode(root: Plain) -> Plain:
+def with_mode_condition(root: Plain) -> Plain:
     """Return the schema changed so that nodes and links are required only in cluster mode."""
 
     def extract_cluster_keys(schema: Plain) -> Plain:
         required = schema["required"]
-        schema["required"] = [key for key in required if key not in OF_CLUSTERS]
-        return {"required": [key for key in required if key in OF_CLUSTERS]}
+        schema["required"] = [key for key in required if key not in CLUSTER_ONLY_KEYS]
+        return {"required": [key for key in required if key in CLUSTER_ONLY_KEYS]}
 
     group = extract_cluster_keys(root["properties"]["groups"]["additionalProperties"])
     cluster_schema = {**extract_cluster_keys(root), "properties": {"groups": {"additionalProperties": group}}}
     return {**root, "if": {"required": ["mode"], "properties": {"mode": {"const": SINGLE}}}, "else": cluster_schema}
 
 
-def plain(shape: Shape) -> Plain:
+def shape_schema(shape: Shape) -> Plain:
     """Return the schema of one shape."""
     if isinstance(shape, Scalar):
-        return word(shape.kind)
+        return scalar_schema(shape.kind)
     if isinstance(shape, Integer):
         known = getattr(shape, "known", None)
         return {"enum": list(known)} if known else {"type": "integer", "minimum": shape.low, "maximum": shape.high}
     if isinstance(shape, ListOrWord):
-        return {"if": {"const": shape.word}, "else": plain(ListOf(shape.item, shape.least))}
+        return {"if": {"const": shape.word}, "else": shape_schema(ListOf(shape.item, shape.least))}
     if isinstance(shape, ListOf):
-        return {"type": "array", "items": plain(shape.item), "minItems": shape.least}
+        return {"type": "array", "items": shape_schema(shape.item), "minItems": shape.least}
     if isinstance(shape, Named):
-        return {"type": "object", "additionalProperties": plain(shape.item), "minProperties": shape.least}
+        return {"type": "object", "additionalProperties": shape_schema(shape.item), "minProperties": shape.least}
     if isinstance(shape, Typed):
-        return typed(shape)
+        return typed_section_schema(shape)
     if isinstance(shape, Switch):
-        return {"anyOf": [section(shape.section), {"enum": SWITCHES}]}
+        return {"anyOf": [section_schema(shape.section), {"enum": BOOLEAN_SPELLINGS}]}
     if isinstance(shape, OnOff):
-        return {"enum": SWITCHES}
-    return section(shape)
+        return {"enum": BOOLEAN_SPELLINGS}
+    return section_schema(shape)
 
 
-def word(kind: type[Field]) -> Plain:
+def scalar_schema(kind: type[Field]) -> Plain:
     """Return the schema of a scalar. An editor reads an unquoted value as a number or boolean if it looks like one."""
     if issubclass(kind, Word):
         numbers = [int(text) for text in kind.allowed if text.isdigit()]
         switches = [
             spelling
-            for spelling in SWITCHES
-            if kind.is_boolean and spelling not in kind.allowed and _takes(kind, spelling)
+            for spelling in BOOLEAN_SPELLINGS
+            if kind.is_boolean and spelling not in kind.allowed and _accepts(kind, spelling)
         ]
         return {"enum": [*kind.allowed, *numbers, *switches]}
-    numeric = any(_takes(kind, text) for text in (*_NUMBERS, *re.findall(r"[0-9]+", kind.example)))
+    numeric = any(_accepts(kind, text) for text in (*_NUMBERS, *re.findall(r"[0-9]+", kind.example)))
     return {"type": ["string", "number"] if numeric else "string", "description": f"{kind.kind}: {kind.example}"}
 
 
-def _takes(kind: type[Field], value: object) -> bool:
+def _accepts(kind: type[Field], value: object) -> bool:
     try:
         kind.parse(str(value).lower())
     except BadValue:
@@ -82,22 +82,22 @@ def _takes(kind: type[Field], value: object) -> bool:
     return True
 
 
-def section(shape: Section) -> Plain:
-    schema: Plain = {"type": "object", "properties": properties(shape.keys), "additionalProperties": False}
+def section_schema(shape: Section) -> Plain:
+    schema: Plain = {"type": "object", "properties": property_schemas(shape.keys), "additionalProperties": False}
     required = [name for name, key in shape.keys.items() if key.required]
     return {**schema, "required": required} if required else schema
 
 
-def properties(keys: Mapping[str, Key]) -> Plain:
+def property_schemas(keys: Mapping[str, Key]) -> Plain:
     schemas: Plain = {}
     for name, key in keys.items():
-        schema = plain(key.shape)
+        schema = shape_schema(key.shape)
         texts: list[str] = [text for text in (key.what, schema.get("description", "")) if text]
         schemas[name] = {**schema, "description": "; ".join(texts)} if texts else schema
     return schemas
 
 
-def typed(shape: Typed) -> Plain:
+def typed_section_schema(shape: Typed) -> Plain:
     """Return a schema that depends on `type`, so that an editor offers only the keys of the chosen type."""
     kinds = usable(shape.kinds)
     return {
@@ -107,7 +107,10 @@ def typed(shape: Typed) -> Plain:
         "allOf": [
             {
                 "if": {"required": ["type"], "properties": {"type": {"const": name}}},
-                "then": {**section(kind), "properties": {**properties(kind.keys), "type": {"const": name}}},
+                "then": {
+                    **section_schema(kind),
+                    "properties": {**property_schemas(kind.keys), "type": {"const": name}},
+                },
             }
             for name, kind in kinds.items()
         ],

@@ -10,12 +10,12 @@ from sundog.errors import ConfigProblem
 MAX_FILE_BYTES = 4 << 20
 #: The same limit in versions that do not support ledger format 3. Those versions do not start with a larger file.
 EARLIER_FILE_BYTES = 256 << 10
-#: The limit for all files together, in their transfer encoding: see `travelling_size`.
+#: The limit for all files together, in their transfer encoding: see `transfer_size`.
 MAX_TOTAL_BYTES = 16 << 20
 #: The limit for a message that can contain configurations. A merge in the console contains three, and a diff two.
 MAX_MESSAGE_BYTES = 4 * MAX_TOTAL_BYTES
-SHRINK = "remove comments or groups; see 'Size limits' in docs/reference/configuration.md"
-TOO_LARGE_IN_ALL = f"{FILE} and the files that it names are larger than {MAX_TOTAL_BYTES >> 20} MiB together"
+SHRINK_REMEDY = "remove comments or groups; see 'Size limits' in docs/reference/configuration.md"
+TOTAL_TOO_LARGE = f"{FILE} and the files that it names are larger than {MAX_TOTAL_BYTES >> 20} MiB together"
 
 
 class TooLarge(ConfigProblem):
@@ -27,7 +27,7 @@ def size_of(text: str) -> int:
     return len(text.encode(errors="replace"))
 
 
-def travelling_size(name: str, text: str) -> int:
+def transfer_size(name: str, text: str) -> int:
     """Return the size of a file and its name in JSON."""
     return len(json.dumps({name: text}))
 
@@ -36,19 +36,19 @@ def larger_than_limit(name: str) -> str:
     return f"{name} is larger than {MAX_FILE_BYTES >> 20} MiB"
 
 
-def texts(source: str, files: Mapping[str, str]) -> Mapping[str, str]:
+def all_texts(source: str, files: Mapping[str, str]) -> Mapping[str, str]:
     """Return the contents of cluster.yaml and its referenced files, by name."""
     return {**files, FILE: source}
 
 
-def must_fit(new: Mapping[str, str], old: Mapping[str, str]) -> None:
-    """Raise TooLarge if the `texts` grow past the total limit. An earlier version may have accepted more."""
-    new_size, old_size = (sum(travelling_size(*file) for file in contents.items()) for contents in (new, old))
+def require_total_fits(new: Mapping[str, str], old: Mapping[str, str]) -> None:
+    """Raise TooLarge if the `all_texts` grow past the total limit. An earlier version may have accepted more."""
+    new_size, old_size = (sum(transfer_size(*file) for file in contents.items()) for contents in (new, old))
     if new_size > max(MAX_TOTAL_BYTES, old_size):
-        raise TooLarge(TOO_LARGE_IN_ALL, SHRINK)
+        raise TooLarge(TOTAL_TOO_LARGE, SHRINK_REMEDY)
 
 
-def earlier_refusal(new: Mapping[str, str], old: Mapping[str, str] = {}) -> Optional[TooLarge]:
+def refusal_for_old_versions(new: Mapping[str, str], old: Mapping[str, str] = {}) -> Optional[TooLarge]:
     """Return an error if `new` has a file that would keep an earlier version from starting, unless `old` has it too."""
     for name, text in new.items():
         if size_of(text) > EARLIER_FILE_BYTES >= size_of(old.get(name, "")):
@@ -60,12 +60,12 @@ def earlier_refusal(new: Mapping[str, str], old: Mapping[str, str] = {}) -> Opti
     return None
 
 
-def must_suit_coordinator(source: str, files: Mapping[str, str], quorum: Callable[[], Mapping[str, Any]]) -> None:
+def require_coordinator_accepts(source: str, files: Mapping[str, str], quorum: Callable[[], Mapping[str, Any]]) -> None:
     """Raise TooLarge on behalf of a coordinator of an earlier version, which would accept the file and then fail to
     restart.
 
     `quorum` queries the coordinator. Only a coordinator that checks sizes itself reports the ledger's `format`.
     """
-    refusal = earlier_refusal(texts(source, files))
+    refusal = refusal_for_old_versions(all_texts(source, files))
     if refusal is not None and "format" not in quorum():
         raise refusal

@@ -1,6 +1,6 @@
 """Loads and validates cluster.yaml, and builds the `Cluster` model.
 
-`load` reads a file and `parse` reads a text; both raise on errors. `examine_file` and `examine` return all problems
+`load` reads a file and `parse` reads a text; both raise on errors. `validate_file` and `validate` return all problems
 instead.
 
 The argument `types` maps the name of each resource type to its parameter class (see config/schema.py). Files that the
@@ -13,10 +13,10 @@ from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.config import limits, schema, secrets, workload
 from sundog.config.fields import BadValue, quoted
-from sundog.config.install import FILE, hidden, named
+from sundog.config.install import FILE, resolve_file, shadowed_files
 from sundog.config.limits import MAX_FILE_BYTES
 from sundog.config.model import Cluster, Group, Recovery, Resource, Steps, Timing
-from sundog.config.problems import ERROR, WARNING, ConfigError, Mark, Problem
+from sundog.config.problems import ERROR, WARNING, ConfigError, Problem, SourcePosition
 from sundog.config.sections import (
     alerts,
     arbiter,
@@ -30,14 +30,14 @@ from sundog.config.sections import (
     recovery,
     single,
 )
-from sundog.config.shape import TOP, Record, Report
+from sundog.config.shape import TOP, ParsedSection, ProblemCollector
 from sundog.config.topology import Topology, check_votes
 from sundog.config.tree import compose
 
 DEFAULT_KEY_FILE = "/etc/sundog/key"
 
 
-class Reading(NamedTuple):
+class ValidationResult(NamedTuple):
     """The result of validating a configuration. `cluster` is None exactly if `problems` contains an error."""
 
     cluster: Optional[Cluster]
@@ -46,7 +46,7 @@ class Reading(NamedTuple):
 
 def load(path: str, types: Mapping[str, type]) -> Cluster:
     """Load the active configuration from `path`. Raises ConfigError with all problems."""
-    return required(examine_file(path, types, in_force=True))
+    return require_valid(validate_file(path, types, in_force=True))
 
 
 def parse(text: str, *, name: str, types: Mapping[str, type], files: Mapping[str, str]) -> Cluster:
@@ -60,29 +60,29 @@ def parse(text: str, *, name: str, types: Mapping[str, type], files: Mapping[str
             raise BadValue(f"file {quoted(file)} was not sent with the configuration", "apply both together")
         return files[file]
 
-    return required(examine(text, name=name, types=types, fetch=fetch, in_force=True))
+    return require_valid(validate(text, name=name, types=types, fetch=fetch, in_force=True))
 
 
-def examine_file(path: str, types: Mapping[str, type], in_force: bool = False) -> Reading:
+def validate_file(path: str, types: Mapping[str, type], in_force: bool = False) -> ValidationResult:
     """Validate the file at `path`. A missing or invalid file is reported in the result, and never raises."""
     try:
-        text = text_of(Path(path))
+        text = read_text_file(Path(path))
     except BadValue as error:
-        return Reading(None, (Problem(ERROR, path, Mark(1, 1), error.what, error.remedy),))
+        return ValidationResult(None, (Problem(ERROR, path, SourcePosition(1, 1), error.what, error.remedy),))
 
     def fetch(file: str) -> str:
-        return text_of(Path(named(str(Path(path).parent), file)))
+        return read_text_file(Path(resolve_file(str(Path(path).parent), file)))
 
-    result = examine(text, name=path, types=types, fetch=fetch, in_force=in_force)
+    result = validate(text, name=path, types=types, fetch=fetch, in_force=in_force)
     directory = str(Path(path).parent)
-    shadowed = hidden(directory, result.cluster.files) if result.cluster else ()
+    shadowed = shadowed_files(directory, result.cluster.files) if result.cluster else ()
     return result._replace(
         problems=result.problems
         + tuple(
             Problem(
                 WARNING,
                 path,
-                Mark(1, 1),
+                SourcePosition(1, 1),
                 f"{directory}/{name} is a local file and is ignored: the cluster uses {directory}/files/{name}",
                 "edit the cluster's file; remove the local one if it is a leftover",
             )
@@ -91,33 +91,33 @@ def examine_file(path: str, types: Mapping[str, type], in_force: bool = False) -
     )
 
 
-def examine(
+def validate(
     text: str, *, name: str, types: Mapping[str, type], fetch: workload.Fetch, in_force: bool = False
-) -> Reading:
+) -> ValidationResult:
     """Validate `text`, and build the model if there is no error.
 
     `fetch` returns the contents of a referenced file, or raises BadValue. Set `in_force` for the active configuration:
     settings that only earlier versions accepted are then warnings instead of errors.
     """
-    shape = schema.cluster(types)
-    report = Report(name, lru_cache(None)(lambda: schema.sections(shape)), in_force)
+    shape = schema.cluster_shape(types)
+    report = ProblemCollector(name, lru_cache(None)(lambda: schema.key_locations(shape)), in_force)
     try:
         tree = compose(text, name)
         top = single.shape_for(tree, shape).read(tree, report, TOP)
     except ConfigError as error:
-        return Reading(None, error.problems)
+        return ValidationResult(None, error.problems)
     files: Mapping[str, str] = {}
     if top is not None:
-        single.complete(top, report)
-        placement.expand(top)
+        single.add_implicit_node(top, report)
+        placement.expand_any_nodes(top)
         placement.check(top, report)
         topology = Topology(top)
         topology.check(report)
         paths.check(top, report)
         try:
-            files = workload.check(top, topology, bounded(fetch, text, in_force), report)
+            files = workload.check(top, topology, with_size_limits(fetch, text, in_force), report)
         except limits.TooLarge as error:
-            return Reading(None, (Problem(ERROR, name, Mark(1, 1), error.what, error.remedy),))
+            return ValidationResult(None, (Problem(ERROR, name, SourcePosition(1, 1), error.what, error.remedy),))
         check_votes(top, report)
         arbiter.check(top, report)
         protection.check(top, report)
@@ -129,38 +129,38 @@ def examine(
         secrets.check(top, report)
     problems = tuple(sorted(dict.fromkeys(report.problems), key=lambda problem: problem.mark))
     if top is None or report.failed:
-        return Reading(None, problems)
-    return Reading(build(top, types, text, files), problems)
+        return ValidationResult(None, problems)
+    return ValidationResult(build_cluster(top, types, text, files), problems)
 
 
-def bounded(fetch: workload.Fetch, source: str, in_force: bool) -> workload.Fetch:
+def with_size_limits(fetch: workload.Fetch, source: str, in_force: bool) -> workload.Fetch:
     """Wrap `fetch` so that it enforces the size limits, wherever the files come from.
 
     The wrapper also raises TooLarge.
     """
-    total = limits.travelling_size(FILE, source)
+    total = limits.transfer_size(FILE, source)
 
     def fetch_bounded(file: str) -> str:
         nonlocal total
         text = fetch(file)
         if limits.size_of(text) > MAX_FILE_BYTES:
             raise BadValue(limits.larger_than_limit(f"file {quoted(file)}"), "is it the right file?")
-        total += limits.travelling_size(file, text)
+        total += limits.transfer_size(file, text)
         if total > limits.MAX_TOTAL_BYTES and not in_force:
-            raise limits.TooLarge(limits.TOO_LARGE_IN_ALL, limits.SHRINK)
+            raise limits.TooLarge(limits.TOTAL_TOO_LARGE, limits.SHRINK_REMEDY)
         return text
 
     return fetch_bounded
 
 
-def required(reading: Reading) -> Cluster:
+def require_valid(reading: ValidationResult) -> Cluster:
     """Return the cluster of a validation result. Raises ConfigError if there were errors."""
     if reading.cluster is None:
         raise ConfigError(reading.problems)
     return reading.cluster
 
 
-def text_of(path: Path) -> str:
+def read_text_file(path: Path) -> str:
     """Return the text of a UTF-8 file. Raises BadValue."""
     try:
         with open(path, "rb") as file:  # read up to the limit, because a pipe or a device reports no size
@@ -178,73 +178,77 @@ def text_of(path: Path) -> str:
         ) from error
 
 
-def build(top: Record, types: Mapping[str, type], text: str, files: Mapping[str, str]) -> Cluster:
+def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, files: Mapping[str, str]) -> Cluster:
     """Build the model from a configuration that has no errors."""
     section = top.record("recovery")
-    steps = recovery.steps(section, Steps())
+    steps = recovery.build_recovery_policy(section, Steps())
     timing = Timing(top.record("timing").value("timeout").seconds) if "timeout" in top.record("timing") else Timing()
     return Cluster(
-        name=plain(top.value("cluster")),
-        key_file=plain(top.value("key_file", DEFAULT_KEY_FILE)),
-        nodes=holders.nodes_of(top),
+        name=model_value(top.value("cluster")),
+        key_file=model_value(top.value("key_file", DEFAULT_KEY_FILE)),
+        nodes=holders.build_nodes(top),
         links=paths.build(top.record("links")),
-        groups=placement.resolved(
-            {name: group_of(name, spec, types, steps) for name, spec in top.record("groups").records()}
+        groups=placement.resolve_rules(
+            {name: build_group(name, spec, types, steps) for name, spec in top.record("groups").records()}
         ),
         timing=timing,
-        holders=holders.holders_of(top),
+        holders=holders.build_quorum_devices(top),
         recovery=Recovery(
             section.value("window").seconds if "window" in section else Recovery.window_s,
-            plain(section.value("on_stop_failed", "block" if single.is_on(top) else Recovery.on_stop_failed)),
-            plain(section.value("fencing", Recovery.fencing)),
+            model_value(
+                section.value("on_stop_failed", "block" if single.is_single_mode(top) else Recovery.on_stop_failed)
+            ),
+            model_value(section.value("fencing", Recovery.fencing)),
         ),
         arbiter=arbiter.build(top.record("quorum")),
-        on_double_owner=plain(top.value("on_double_owner", Cluster.on_double_owner)),
+        on_double_owner=model_value(top.value("on_double_owner", Cluster.on_double_owner)),
         protection=protection.build(top.record("protection"), timing.timeout_s),
-        fence=fencing.levels_of(top),
-        networks={name: plain(found.value) for name, found in top.record("networks").items()},
+        fence=fencing.build_levels(top),
+        networks={name: model_value(found.value) for name, found in top.record("networks").items()},
         cluster_links=cluster_links.build(top.record("cluster_links")),
         alerts=alerts.build(top.record("alerts")),
         monitors=monitors.build(top.record("monitors")),
-        single=single.is_on(top),
+        single=single.is_single_mode(top),
         source=text,
         files=files,
     )
 
 
-def group_of(name: str, spec: Record, types: Mapping[str, type], inherited: Steps) -> Group:
-    steps = recovery.steps(spec.record("recovery"), inherited)
+def build_group(name: str, spec: ParsedSection, types: Mapping[str, type], inherited: Steps) -> Group:
+    steps = recovery.build_recovery_policy(spec.record("recovery"), inherited)
     resources = tuple(
-        resource_of(resource, params, types, steps) for resource, params in spec.record("resources").records()
+        build_resource(resource, params, types, steps) for resource, params in spec.record("resources").records()
     )
     return Group(
         name,
-        plain(spec.value("nodes")),
+        model_value(spec.value("nodes")),
         resources,
-        plain(spec.value("failback", Group.failback)),
+        model_value(spec.value("failback", Group.failback)),
         monitors.build(spec.record("monitors"), resources),
         placement.build(spec),
     )
 
 
-def resource_of(name: str, params: Record, types: Mapping[str, type], inherited: Steps) -> Resource:
-    kind = plain(params.value("type"))
-    type_params = {key: bare(found.value) for key, found in params.items() if key not in schema.OWN}
+def build_resource(name: str, params: ParsedSection, types: Mapping[str, type], inherited: Steps) -> Resource:
+    kind = model_value(params.value("type"))
+    type_params = {
+        key: param_value(found.value) for key, found in params.items() if key not in schema.COMMON_RESOURCE_KEYS
+    }
     return Resource(
         name,
         kind,
-        plain(params.value("needs", ())),
+        model_value(params.value("needs", ())),
         types[kind](**type_params),
-        recovery.watch(params),
-        recovery.steps(params.record("recovery"), inherited),
+        recovery.build_check_settings(params),
+        recovery.build_recovery_policy(params.record("recovery"), inherited),
     )
 
 
-def bare(value: Any) -> Any:
+def param_value(value: Any) -> Any:
     """Return a value for a parameter class, with its value type but without source positions."""
     return tuple(found.value for found in value) if isinstance(value, tuple) else value
 
 
-def plain(value: Any) -> Any:
+def model_value(value: Any) -> Any:
     """Return a value for the model: a plain str, or a tuple of them."""
     return tuple(str(found.value) for found in value) if isinstance(value, tuple) else str(value)

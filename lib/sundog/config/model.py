@@ -216,7 +216,7 @@ class Resource:
     separator: str = field(default=fmris.COMMA, compare=False)
 
     @property
-    def words(self) -> tuple[Any, ...]:
+    def param_values(self) -> tuple[Any, ...]:
         """The values of the parameters that are set, with lists flattened."""
         values = self.params if isinstance(self.params, tuple) else vars(self.params).values()
         return tuple(
@@ -224,7 +224,7 @@ class Resource:
         )
 
     @property
-    def settles_s(self) -> float:
+    def startup_timeout_s(self) -> float:
         """The resource's `timeout`, or 0 if it has none.
 
         For this long after its start, plus a few health checks, the resource may still be coming up.
@@ -235,11 +235,13 @@ class Resource:
     @property
     def holds(self) -> tuple[str, ...]:
         """The exclusive resources of this resource, in the form of `Group.holds`."""
-        return tuple(f"{value.exclusive} {value.identity}" for value in self.words if getattr(value, "exclusive", ""))
+        return tuple(
+            f"{value.exclusive} {value.identity}" for value in self.param_values if getattr(value, "exclusive", "")
+        )
 
-    def held_names(self, kind: str) -> tuple[str, ...]:
+    def exclusive_names(self, kind: str) -> tuple[str, ...]:
         """Return the names of this resource's exclusive values of one category, such as "pool"."""
-        return tuple(str(value) for value in self.words if getattr(value, "exclusive", "") == kind)
+        return tuple(str(value) for value in self.param_values if getattr(value, "exclusive", "") == kind)
 
     def instance(self, group: str) -> str:
         return fmris.resource_fmri(self.type, group, self.name, self.separator)
@@ -281,7 +283,7 @@ class Rules:
     depth: int = 0  # length of its longest chain of `after`
 
     @property
-    def independent(self) -> bool:
+    def is_independent(self) -> bool:
         """Whether the group can start regardless of where other groups run."""
         return not (self.uses or self.together or self.apart or self.after)
 
@@ -310,7 +312,7 @@ class Group:
     @property
     def pools(self) -> tuple[str, ...]:
         """The names of the group's ZFS pools."""
-        return tuple(pool for resource in self.resources for pool in resource.held_names("pool"))
+        return tuple(pool for resource in self.resources for pool in resource.exclusive_names("pool"))
 
 
 @dataclass(frozen=True)
@@ -320,7 +322,7 @@ class Alert:
     name: str
     type: str
     params: Any  # an instance of the type's parameter class
-    when: tuple[str, ...] = ()  # the conditions to report (`News`); empty for all
+    when: tuple[str, ...] = ()  # the conditions to report (`AlertCondition`); empty for all
     groups: tuple[str, ...] = ()  # the groups to report on; empty for all groups and the hosts
     ping_s: float = 0.0  # if not 0, the recipient gets only a ping at this interval
 
@@ -406,7 +408,7 @@ class Cluster:
         )
 
     @property
-    def beating(self) -> Mapping[str, DiskHolder]:
+    def heartbeat_disks(self) -> Mapping[str, DiskHolder]:
         """The partitions that are heartbeat links but not quorum disks.
 
         They are read and written alike, but do not vote.

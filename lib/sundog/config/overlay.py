@@ -18,7 +18,7 @@ _ADDRESS = r"(?<![\w.])(?:\d{1,3}\.){3}\d{1,3}(?!\w|\.\d)|(?<![\w:])(?:[0-9a-fA-
 Network = Union[IPv4Network, IPv6Network]
 
 
-class Result(NamedTuple):
+class OverlayResult(NamedTuple):
     """The adapted configuration. `kept` lists the addresses, outside comment lines, that the overlay does not cover."""
 
     source: str
@@ -38,26 +38,26 @@ class Overlay:
         self._kept: set[str] = set()
         for key, value in self._pairs(compose(text, name, f"its keys are {', '.join(KEYS)}")):
             if key.value not in KEYS:
-                raise self._wrong(key, f"unknown key {key.value!r}", f"an overlay has {', '.join(KEYS)}")
+                raise self._error_at(key, f"unknown key {key.value!r}", f"an overlay has {', '.join(KEYS)}")
             if key.value == "cluster":
                 self._cluster = self._word(value)
             else:
                 for old, new in self._pairs(value):
                     (self._add_name if key.value == "names" else self._add_network)(old, new)
 
-    def over(self, source: str, files: Mapping[str, str]) -> Result:
+    def apply_to(self, source: str, files: Mapping[str, str]) -> OverlayResult:
         """Apply the overlay to a valid configuration and its referenced files."""
-        text = self._replaced(source)
-        others = {self._replaced(name): self._replaced(content) for name, content in files.items()}
+        text = self._replace_all(source)
+        others = {self._replace_all(name): self._replace_all(content) for name, content in files.items()}
         for unused in self._unused.values():
-            raise self._wrong(
+            raise self._error_at(
                 unused, f"the configuration does not contain {unused.value}", "correct it, or remove the line"
             )
         for key, value in compose(text, "cluster.yaml").value:
             if key.value == "cluster" and self._cluster:
                 text = text[: value.start_mark.index] + self._cluster + text[value.end_mark.index :]
         used = re.findall(_ADDRESS, re.sub(r"(?m)^\s*#.*", "", "\n".join((source, *files.values()))))
-        return Result(text, others, sorted(self._kept.intersection(used)))
+        return OverlayResult(text, others, sorted(self._kept.intersection(used)))
 
     def _add_name(self, old: Node, new: Node) -> None:
         self._names[old.value] = self._word(new)
@@ -67,21 +67,21 @@ class Overlay:
         try:
             before, after = ip_network(old.value), ip_network(self._word(new))
         except ValueError as error:
-            raise self._wrong(old, str(error), "write 10.0.0.0/24 for a network, 10.0.0.9 for an address") from error
+            raise self._error_at(old, str(error), "write 10.0.0.0/24 for a network, 10.0.0.9 for an address") from error
         if (before.version, before.prefixlen) != (after.version, after.prefixlen):
-            raise self._wrong(old, f"{before} and {after} differ in size", "give both the same prefix length")
+            raise self._error_at(old, f"{before} and {after} differ in size", "give both the same prefix length")
         self._networks[before] = after
         self._unused[before] = old
 
-    def _replaced(self, text: str) -> str:
+    def _replace_all(self, text: str) -> str:
         names = (rf"(?<![\w-]){re.escape(name)}(?![\w-])" for name in sorted(self._names, key=len, reverse=True))
-        return re.sub("|".join((*names, _ADDRESS)), lambda match: self._counterpart(match[0]), text)
+        return re.sub("|".join((*names, _ADDRESS)), lambda match: self._replacement_for(match[0]), text)
 
-    def _counterpart(self, word: str) -> str:
+    def _replacement_for(self, word: str) -> str:
         if word in self._names:
             self._unused.pop(word, None)
             return self._names[word]
-        address = _address(word)
+        address = _parse_address(word)
         if address is None:
             return word
         network = max(
@@ -97,24 +97,24 @@ class Overlay:
 
     def _pairs(self, node: Node) -> list[tuple[Node, Node]]:
         if not isinstance(node, MappingNode):
-            raise self._wrong(node, "a mapping is expected", "write 'old: new' on each line")
+            raise self._error_at(node, "a mapping is expected", "write 'old: new' on each line")
         seen = set()
         for key, _ in node.value:
             if self._word(key) in seen:
-                raise self._wrong(key, f"{key.value} is given twice", "keep one")
+                raise self._error_at(key, f"{key.value} is given twice", "keep one")
             seen.add(key.value)
         return list(node.value)
 
     def _word(self, node: Node) -> str:
         if not isinstance(node, ScalarNode) or not re.fullmatch(r"[\w./:@+-]+", node.value):
-            raise self._wrong(node, "a single word is expected", "use letters, digits and . / : @ + - _")
+            raise self._error_at(node, "a single word is expected", "use letters, digits and . / : @ + - _")
         return str(node.value)
 
-    def _wrong(self, node: Node, what: str, remedy: str) -> ConfigProblem:
+    def _error_at(self, node: Node, what: str, remedy: str) -> ConfigProblem:
         return ConfigProblem(f"{self._name}:{node.start_mark.line + 1}: {what}", remedy)
 
 
-def _address(word: str) -> Optional[Union[IPv4Address, IPv6Address]]:
+def _parse_address(word: str) -> Optional[Union[IPv4Address, IPv6Address]]:
     """Return the IP address, or None for text that only resembles one, such as a time of day or a MAC address."""
     try:
         return ip_address(word)

@@ -9,7 +9,7 @@ WARNING = "warning"
 RISK = "risk"
 
 
-class Mark(NamedTuple):
+class SourcePosition(NamedTuple):
     """A position in the file. Lines and columns count from 1."""
 
     line: int
@@ -21,7 +21,7 @@ class Problem(NamedTuple):
 
     severity: str
     file: str
-    mark: Mark
+    mark: SourcePosition
     text: str
     remedy: str = ""
 

@@ -22,7 +22,7 @@ from sundog.config.sections import (
     recovery,
     single,
 )
-from sundog.config.sections.holders import HOLDER, ZOOKEEPER, LedgerKeeper
+from sundog.config.sections.holders import QUORUM_DEVICE, ZOOKEEPER, LedgerBackend
 from sundog.config.shape import Integer, Key, ListOf, Named, Scalar, Section, Shape, Switch, Typed
 from sundog.kinds import ALERTS, FENCES, MONITORS, ByType, Family, usable
 
@@ -49,7 +49,7 @@ NODE = Section(
         ),
     }
 )
-QUORUM = Section({"holders": Key(Named(HOLDER)), **arbiter.KEYS})
+QUORUM = Section({"holders": Key(Named(QUORUM_DEVICE)), **arbiter.KEYS})
 RECOVERY = Section(
     {
         "window": Key(Scalar(Duration)),
@@ -59,13 +59,13 @@ RECOVERY = Section(
     }
 )
 #: The keys that every resource has, whatever its type.
-OWN = ("type", "needs", "watch", "recovery")
+COMMON_RESOURCE_KEYS = ("type", "needs", "watch", "recovery")
 #: The maximum number of sections that a message suggests for a misplaced key.
-MOST_PLACES = 3
+MAX_SUGGESTED_SECTIONS = 3
 TIMING = Section({"timeout": Key(Scalar(Timeout))})
 
 
-class Types(ByType[Section]):
+class PluginSections(ByType[Section]):
     """The sections of the types in a plugin category.
 
     A type's module is imported only when the configuration uses the type, which keeps the coordinator small.
@@ -76,15 +76,15 @@ class Types(ByType[Section]):
             module = family.module(name)
             if hasattr(module, "KEYS"):
                 return Section({"type": Key(Scalar(Name), required=True), **module.KEYS, **common(name)})
-            return section_of(module.Params, common(name))
+            return params_section(module.Params, common(name))
 
         super().__init__(family.names(), section)
 
 
-def cluster(types: Mapping[str, type]) -> Section:
+def cluster_shape(types: Mapping[str, type]) -> Section:
     """Return the shape of the whole file, with `types` as its resource types."""
-    resource = Typed(ByType(types, lambda name: parameters(types[name])))
-    monitor = Typed(Types(MONITORS, lambda _: monitors.KEYS))
+    resource = Typed(ByType(types, lambda name: resource_section(types[name])))
+    monitor = Typed(PluginSections(MONITORS, lambda _: monitors.KEYS))
     group = Section(
         {
             **placement.KEYS,
@@ -105,41 +105,43 @@ def cluster(types: Mapping[str, type]) -> Section:
             "recovery": Key(RECOVERY),
             "protection": Key(protection.SECTION),
             "groups": Key(Named(group)),
-            "ledger": Key(Scalar(LedgerKeeper)),
+            "ledger": Key(Scalar(LedgerBackend)),
             "zookeeper": Key(ZOOKEEPER),
-            "fence": Key(Named(ListOf(Typed(Types(FENCES, fencing.common)), least=1))),
+            "fence": Key(Named(ListOf(Typed(PluginSections(FENCES, fencing.common_keys)), least=1))),
             "on_double_owner": Key(Scalar(arbiter.OnDoubleOwner)),
             "mode": Key(Scalar(single.Mode)),
             "monitors": Key(Named(monitor)),
             "cluster_links": Key(cluster_links.SECTION),
-            "alerts": Key(Named(Typed(Types(ALERTS, lambda _: alerts.KEYS)))),
+            "alerts": Key(Named(Typed(PluginSections(ALERTS, lambda _: alerts.KEYS)))),
         }
     )
 
 
-def parameters(params: type) -> Section:
+def resource_section(params: type) -> Section:
     """Return the section of a resource type."""
-    return section_of(
+    return params_section(
         params, {"needs": Key(ListOf(Scalar(Name))), "watch": Key(recovery.WATCH), "recovery": Key(recovery.RECOVERY)}
     )
 
 
-def section_of(params: type, own: Mapping[str, Key]) -> Section:
+def params_section(params: type, own: Mapping[str, Key]) -> Section:
     """Return the section of any type: the common keys in `own`, and the fields of its parameter class."""
     keys = {"type": Key(Scalar(Name), required=True), **own}
-    defaults = defaults_of(params)
+    defaults = field_defaults(params)
     for name, hint in typing.get_type_hints(params, include_extras=True).items():
         if typing.get_origin(hint) is ClassVar:
             continue
         if name in (*keys, "group", "resource"):
             raise TypeError(f"{params.__name__}.{name}: the name is reserved")
         keys[name] = Key(
-            shape_of(hint, f"{params.__name__}.{name}"), name not in defaults, *getattr(hint, "__metadata__", ())
+            shape_for_annotation(hint, f"{params.__name__}.{name}"),
+            name not in defaults,
+            *getattr(hint, "__metadata__", ()),
         )
     return Section(keys)
 
 
-def defaults_of(params: Any) -> dict[str, Any]:
+def field_defaults(params: Any) -> dict[str, Any]:
     if hasattr(params, "_field_defaults"):
         return dict(params._field_defaults)
     import dataclasses
@@ -152,16 +154,16 @@ def defaults_of(params: Any) -> dict[str, Any]:
     }
 
 
-def shape_of(hint: Any, where: str) -> Shape:
+def shape_for_annotation(hint: Any, where: str) -> Shape:
     """Return the shape for a type annotation. Raises TypeError if a configuration cannot express the type."""
     origin = typing.get_origin(hint)
     args = typing.get_args(hint)
     if origin is Annotated:
-        return shape_of(args[0], where)
+        return shape_for_annotation(args[0], where)
     if origin is Union and len(args) == 2 and args[1] is type(None):
-        return shape_of(args[0], where)
+        return shape_for_annotation(args[0], where)
     if origin is tuple and len(args) == 2 and args[1] is Ellipsis:
-        return ListOf(shape_of(args[0], where))
+        return ListOf(shape_for_annotation(args[0], where))
     if isinstance(hint, type) and hint is not bool and issubclass(hint, int):
         return Integer(*getattr(hint, "bounds", ()))
     if hint is str:
@@ -171,7 +173,7 @@ def shape_of(hint: Any, where: str) -> Shape:
     raise TypeError(f"{where}: {hint!r} is not a supported value type")
 
 
-def sections(top: Section) -> dict[str, str]:
+def key_locations(top: Section) -> dict[str, str]:
     """Return the sections in which each key is valid, so that a misplaced key can be told from a misspelt one."""
     places: dict[str, list[str]] = {}
 
@@ -190,5 +192,7 @@ def sections(top: Section) -> dict[str, str]:
 
     visit(top, "")
     return {
-        key: " or ".join(list(dict.fromkeys(paths))[:MOST_PLACES]) for key, paths in places.items() if key not in OWN
+        key: " or ".join(list(dict.fromkeys(paths))[:MAX_SUGGESTED_SECTIONS])
+        for key, paths in places.items()
+        if key not in COMMON_RESOURCE_KEYS
     }

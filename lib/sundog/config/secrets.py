@@ -8,21 +8,22 @@ from typing import Any, Iterator
 from sundog.config.fields import AbsPath, Command, FileName, quoted
 from sundog.config.install import DIRECTORY
 from sundog.config.problems import WARNING
-from sundog.config.shape import Found, Record, Report
-from sundog.config.workload import Place, words, words_of
+from sundog.config.shape import LocatedValue, ParsedSection, ProblemCollector
+from sundog.config.workload import ResourceValue, resource_values, values_of_resource
 
-_NAMED = r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|api[-_]?key)"
+_SECRET_NAME = r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|api[-_]?key)"
 #: The start of a literal value. A variable, a command substitution or a file reference is not a secret itself.
-_GIVEN = r"['\"]?(?!['\"$`/<@]|file:|env:)[^\s'\"]"
+_LITERAL_VALUE = r"['\"]?(?!['\"$`/<@]|file:|env:)[^\s'\"]"
 _PASSWORD = re.compile(
-    rf"{_NAMED}={_GIVEN}|(?:^|\s)--?[\w-]*{_NAMED}\s+(?!-){_GIVEN}|://[^\s/:@]+:(?!\$)[^\s/@]+@", re.IGNORECASE
+    rf"{_SECRET_NAME}={_LITERAL_VALUE}|(?:^|\s)--?[\w-]*{_SECRET_NAME}\s+(?!-){_LITERAL_VALUE}|://[^\s/:@]+:(?!\$)[^\s/@]+@",
+    re.IGNORECASE,
 )
 
 
-def check(top: Record, report: Report) -> None:
+def check(top: ParsedSection, report: ProblemCollector) -> None:
     """Warn of passwords in commands, and refuse a distributed file that is also used as a host's local file."""
     local_paths = {str(found.value): found.mark.line for found in scalars(top) if isinstance(found.value, AbsPath)}
-    for place in (*words(top), *_of_monitors(top)):
+    for place in (*resource_values(top), *_monitor_values(top)):
         owner = f"{place.group}.{place.resource}"
         if isinstance(place.word, Command) and _PASSWORD.search(place.word):
             report.say(
@@ -42,16 +43,16 @@ def check(top: Record, report: Report) -> None:
             )
 
 
-def _of_monitors(top: Record) -> Iterator[Place]:
+def _monitor_values(top: ParsedSection) -> Iterator[ResourceValue]:
     for group, spec in top.record("groups").records():
         for monitor, params in spec.record("monitors").records():
-            yield from words_of(group, monitor, params)
+            yield from values_of_resource(group, monitor, params)
 
 
-def scalars(value: Any) -> Iterator[Found]:
+def scalars(value: Any) -> Iterator[LocatedValue]:
     """Yield all scalar values in a record or list, recursively."""
-    for found in value.values() if isinstance(value, Record) else value:
-        if isinstance(found.value, (Record, tuple)):
+    for found in value.values() if isinstance(value, ParsedSection) else value:
+        if isinstance(found.value, (ParsedSection, tuple)):
             yield from scalars(found.value)
         else:
             yield found

@@ -10,7 +10,7 @@ from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Seque
 from yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 from sundog.config.fields import BadValue, Field, Name, quoted
-from sundog.config.problems import ERROR, WARNING, Mark, Problem
+from sundog.config.problems import ERROR, WARNING, Problem, SourcePosition
 from sundog.errors import SundogError
 
 TOP = "the file"
@@ -21,39 +21,39 @@ NULL = "tag:yaml.org,2002:null"
 TEXT = "tag:yaml.org,2002:str"
 
 
-class Found(NamedTuple):
+class LocatedValue(NamedTuple):
     """A valid value and its position. `key` is the position of its key, or of the value itself if it has no key."""
 
     value: Any
-    mark: Mark
-    key: Mark
+    mark: SourcePosition
+    key: SourcePosition
 
 
-class Record(dict[str, Found]):
+class ParsedSection(dict[str, LocatedValue]):
     """The values of a section or of a mapping of names. A key whose value is invalid appears only in `names`."""
 
-    def __init__(self, mark: Mark) -> None:
+    def __init__(self, mark: SourcePosition) -> None:
         super().__init__()
         self.mark = mark
-        self.names: dict[str, Mark] = {}
+        self.names: dict[str, SourcePosition] = {}
 
     def value(self, key: str, default: Any = None) -> Any:
         return self[key].value if key in self else default
 
-    def record(self, key: str) -> "Record":
+    def record(self, key: str) -> "ParsedSection":
         """Return the record under `key`, or an empty record if there is none."""
         found = self.value(key)
-        return found if isinstance(found, Record) else Record(self.mark)
+        return found if isinstance(found, ParsedSection) else ParsedSection(self.mark)
 
-    def records(self) -> Iterator[tuple[str, "Record"]]:
-        return ((name, found.value) for name, found in self.items() if isinstance(found.value, Record))
-
-
-def mark_of(node: Node) -> Mark:
-    return Mark(node.start_mark.line + 1, node.start_mark.column + 1)
+    def records(self) -> Iterator[tuple[str, "ParsedSection"]]:
+        return ((name, found.value) for name, found in self.items() if isinstance(found.value, ParsedSection))
 
 
-def kind_of(node: Node) -> str:
+def mark_of(node: Node) -> SourcePosition:
+    return SourcePosition(node.start_mark.line + 1, node.start_mark.column + 1)
+
+
+def describe_node(node: Node) -> str:
     """Describe a YAML node for an error message."""
     if isinstance(node, MappingNode):
         return "a mapping"
@@ -67,7 +67,7 @@ def is_plain(node: Node, *tags: str) -> bool:
     return isinstance(node, ScalarNode) and node.style is None and node.tag in tags
 
 
-def cut_off(node: Node) -> set[Node]:
+def values_split_at_comma(node: Node) -> set[Node]:
     """Return the values whose key is the rest of the value before it, as in {options: noatime,logging}."""
     return {
         value
@@ -79,7 +79,7 @@ def cut_off(node: Node) -> set[Node]:
     }
 
 
-class Report:
+class ProblemCollector:
     """Collects the problems of one file.
 
     `in_force` means that the configuration is already active, and may have been accepted by an earlier version.
@@ -91,10 +91,10 @@ class Report:
         self.elsewhere = elsewhere  # maps each key to its sections, to tell a misplaced key from a misspelt one
         self.problems: list[Problem] = []
 
-    def say(self, mark: Mark, text: str, remedy: str = "", severity: str = ERROR) -> None:
+    def say(self, mark: SourcePosition, text: str, remedy: str = "", severity: str = ERROR) -> None:
         self.problems.append(Problem(severity, self.file, mark, text, remedy))
 
-    def refuse(self, mark: Mark, text: str, remedy: str = "") -> None:
+    def refuse(self, mark: SourcePosition, text: str, remedy: str = "") -> None:
         """Report a setting that earlier versions accepted.
 
         It is an error in a new configuration. In the active one it is a warning, so that the coordinator still starts.
@@ -112,14 +112,16 @@ class Scalar:
 
     kind: type[Field]
 
-    def read(self, node: Node, report: Report, path: str) -> Optional[Field]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[Field]:
         if not isinstance(node, ScalarNode) or is_plain(node, NULL):
-            report.say(mark_of(node), f"{path} is {kind_of(node)}, not {self.kind.kind}", f"write {self.kind.hint()}")
+            report.say(
+                mark_of(node), f"{path} is {describe_node(node)}, not {self.kind.kind}", f"write {self.kind.hint()}"
+            )
             return None
         if is_plain(node, BOOL) and not self.kind.is_boolean:
             report.say(
                 mark_of(node),
-                f"{path} is {kind_of(node)}, which YAML reads as a boolean",
+                f"{path} is {describe_node(node)}, which YAML reads as a boolean",
                 "put it in quotes if it is meant as text",
             )
             return None
@@ -137,11 +139,11 @@ class Integer:
     low: int = 0
     high: int = 2**31 - 1
 
-    def read(self, node: Node, report: Report, path: str) -> Optional[int]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[int]:
         text = node.value if isinstance(node, ScalarNode) and node.style is None else ""
         digits = text[1:] if text.startswith("-") else text
         if not digits.isdecimal() or not digits.isascii() or len(digits) > 12:
-            report.say(mark_of(node), f"{path} is {kind_of(node)}, not a whole number", f"write {self.bounds}")
+            report.say(mark_of(node), f"{path} is {describe_node(node)}, not a whole number", f"write {self.bounds}")
             return None
         if not self.low <= int(text) <= self.high:
             report.say(mark_of(node), f"{path} is {text}, which is out of range", f"write {self.bounds}")
@@ -155,17 +157,17 @@ class Integer:
 
 @dataclass(frozen=True)
 class ListOf:
-    """A list of items of one shape. The result is a tuple of `Found`, without the invalid items."""
+    """A list of items of one shape. The result is a tuple of `LocatedValue`, without the invalid items."""
 
     item: "Shape"
     least: int = 0
 
-    def read(self, node: Node, report: Report, path: str) -> Optional[tuple[Found, ...]]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[tuple[LocatedValue, ...]]:
         if not isinstance(node, SequenceNode):
             remedy = f"write [{node.value}]" if isinstance(node, ScalarNode) and node.tag != NULL else "write [a, b]"
             if isinstance(node, MappingNode):
                 remedy = "put it in brackets, [{key: value}], or a '- ' before it"
-            report.say(mark_of(node), f"{path} is {kind_of(node)}, not a list", remedy)
+            report.say(mark_of(node), f"{path} is {describe_node(node)}, not a list", remedy)
             return None
         if len(node.value) < self.least:
             report.say(mark_of(node), f"{path} is an empty list", "add at least one item")
@@ -174,7 +176,7 @@ class ListOf:
         for child in node.value:
             value = self.item.read(child, report, path)
             if value is not None:
-                items.append(Found(value, mark_of(child), mark_of(child)))
+                items.append(LocatedValue(value, mark_of(child), mark_of(child)))
         return tuple(items)
 
 
@@ -184,7 +186,7 @@ class ListOrWord(ListOf):
 
     word: str = ""
 
-    def read(self, node: Node, report: Report, path: str) -> Optional[tuple[Found, ...]]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[tuple[LocatedValue, ...]]:
         if isinstance(node, ScalarNode) and node.value.lower() == self.word:
             return ()
         return super().read(node, report, path) or None
@@ -201,7 +203,7 @@ class Key:
 
 
 #: Common synonyms, each with the key to suggest in any section that has that key.
-_ALIKE = {
+_KEY_SYNONYMS = {
     "timeout": "within",
     "interval": "every",
     "host": "server",
@@ -220,12 +222,12 @@ class Section:
     keys: Mapping[str, Key]
     meant: Mapping[str, str] = field(default_factory=dict)
 
-    def read(self, node: Node, report: Report, path: str) -> Optional[Record]:
-        pairs = mapping(node, report, path, f"with {', '.join(self.keys)}")
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
+        pairs = read_mapping(node, report, path, f"with {', '.join(self.keys)}")
         if pairs is None:
             return None
-        record = Record(mark_of(node))
-        rests = cut_off(node)
+        record = ParsedSection(mark_of(node))
+        rests = values_split_at_comma(node)
         for key, key_mark, child in pairs:
             record.names[key] = key_mark
             known = self.keys.get(key)
@@ -233,26 +235,26 @@ class Section:
                 remedy = QUOTE_COMMAS if child in rests else self.remedy(key, report, path)
                 report.say(key_mark, f"unknown key {quoted(key)} in {path}", remedy)
                 continue
-            value = known.shape.read(child, report, joined(path, key))
+            value = known.shape.read(child, report, join_key_path(path, key))
             if value is not None:
-                record[key] = Found(value, mark_of(child), key_mark)
+                record[key] = LocatedValue(value, mark_of(child), key_mark)
         for key, known in self.keys.items():
             if known.required and key not in record.names:
                 report.say(record.mark, f"{path} has no {quoted(key)}", f"add '{key}: …'")
         return record
 
-    def remedy(self, key: str, report: Report, path: str) -> str:
+    def remedy(self, key: str, report: ProblemCollector, path: str) -> str:
         """Return the remedy for an unknown key, with a suggestion if there is a likely one."""
         if key in self.meant:
-            return f"did you mean '{self.meant[key]}'? {allowed(self.keys)}"
-        if _ALIKE.get(key) in self.keys:
-            return f"did you mean '{_ALIKE[key]}'? {allowed(self.keys)}"
+            return f"did you mean '{self.meant[key]}'? {allowed_keys_hint(self.keys)}"
+        if _KEY_SYNONYMS.get(key) in self.keys:
+            return f"did you mean '{_KEY_SYNONYMS[key]}'? {allowed_keys_hint(self.keys)}"
         if key in report.elsewhere():
             place = report.elsewhere()[key]
             whole = f"{place} of the whole cluster" if path.endswith(f".{place}") else place
-            return f"it belongs in {whole}; {allowed(self.keys)}"
-        near = nearest(key, self.keys)
-        return (f"did you mean '{near}'? " if near else "") + allowed(self.keys)
+            return f"it belongs in {whole}; {allowed_keys_hint(self.keys)}"
+        near = closest_match(key, self.keys)
+        return (f"did you mean '{near}'? " if near else "") + allowed_keys_hint(self.keys)
 
 
 @dataclass(frozen=True)
@@ -263,11 +265,11 @@ class Named:
     least: int = 0
     names: type[Field] = Name
 
-    def read(self, node: Node, report: Report, path: str) -> Optional[Record]:
-        pairs = mapping(node, report, path, "of names")
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
+        pairs = read_mapping(node, report, path, "of names")
         if pairs is None:
             return None
-        record = Record(mark_of(node))
+        record = ParsedSection(mark_of(node))
         if len(pairs) < self.least:
             report.say(record.mark, f"{path} is empty", "add at least one entry")
         for key, key_mark, child in pairs:
@@ -277,9 +279,9 @@ class Named:
                 report.say(key_mark, f"{path}: {error.what}", error.remedy)
                 continue
             record.names[key] = key_mark
-            value = self.item.read(child, report, joined(path, key))
+            value = self.item.read(child, report, join_key_path(path, key))
             if value is not None:
-                record[key] = Found(value, mark_of(child), key_mark)
+                record[key] = LocatedValue(value, mark_of(child), key_mark)
         return record
 
 
@@ -289,8 +291,8 @@ class Typed:
 
     kinds: Mapping[str, Section]
 
-    def read(self, node: Node, report: Report, path: str) -> Optional[Record]:
-        pairs = mapping(node, report, path, "with 'type'")
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
+        pairs = read_mapping(node, report, path, "with 'type'")
         if pairs is None:
             return None
         kind = next((child for key, _, child in pairs if key == "type"), None)
@@ -307,11 +309,11 @@ class Typed:
             return None
         return section.read(node, report, path)
 
-    def refuse(self, kind: Node, report: Report, path: str) -> None:
-        near = nearest(kind.value, self.kinds) if isinstance(kind, ScalarNode) else ""
+    def refuse(self, kind: Node, report: ProblemCollector, path: str) -> None:
+        near = closest_match(kind.value, self.kinds) if isinstance(kind, ScalarNode) else ""
         report.say(
             mark_of(kind),
-            f"{path}: unknown type {kind_of(kind)}",
+            f"{path}: unknown type {describe_node(kind)}",
             (f"did you mean '{near}'? " if near else "") + f"known types are {', '.join(self.kinds)}",
         )
 
@@ -322,15 +324,15 @@ class Switch:
 
     section: Section
 
-    def read(self, node: Node, report: Report, path: str) -> Union[Record, str, None]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Union[ParsedSection, str, None]:
         if isinstance(node, ScalarNode):
             if node.value.lower() in ("off", "no", "false"):
                 return OFF
             if node.value.lower() in ("on", "yes", "true"):
-                return Record(mark_of(node))
+                return ParsedSection(mark_of(node))
             report.say(
                 mark_of(node),
-                f"{path} is {kind_of(node)}, neither off nor a mapping",
+                f"{path} is {describe_node(node)}, neither off nor a mapping",
                 f"write off, or {{{', '.join(f'{key}: …' for key in self.section.keys)}}}",
             )
             return None
@@ -341,24 +343,28 @@ class Switch:
 class OnOff:
     """`on` or `off`, in any of YAML's spellings. The result is OFF or "on"."""
 
-    def read(self, node: Node, report: Report, path: str) -> Optional[str]:
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[str]:
         word = node.value.lower() if isinstance(node, ScalarNode) else ""
         if word in ("off", "no", "false", "on", "yes", "true"):
             return OFF if word in ("off", "no", "false") else "on"
-        report.say(mark_of(node), f"{path} is {kind_of(node)}, neither on nor off", "write on or off")
+        report.say(mark_of(node), f"{path} is {describe_node(node)}, neither on nor off", "write on or off")
         return None
 
 
 Shape = Union[Scalar, Integer, ListOf, Section, Named, Typed, Switch, OnOff]
 
 
-def mapping(node: Node, report: Report, path: str, expected: str) -> Optional[list[tuple[str, Mark, Node]]]:
+def read_mapping(
+    node: Node, report: ProblemCollector, path: str, expected: str
+) -> Optional[list[tuple[str, SourcePosition, Node]]]:
     """Return the entries of a mapping, each key once. If the node is not a mapping, report that and return None."""
     if not isinstance(node, MappingNode):
-        report.say(mark_of(node), f"{path} is {kind_of(node)}, not a mapping {expected}", "write 'key: value' below it")
+        report.say(
+            mark_of(node), f"{path} is {describe_node(node)}, not a mapping {expected}", "write 'key: value' below it"
+        )
         return None
-    first: dict[str, Mark] = {}
-    pairs: list[tuple[str, Mark, Node]] = []
+    first: dict[str, SourcePosition] = {}
+    pairs: list[tuple[str, SourcePosition, Node]] = []
     for key, value in node.value:
         mark = mark_of(key)
         if isinstance(key, ScalarNode) and ":" in key.value and is_plain(key, TEXT) and is_plain(value, NULL):
@@ -368,7 +374,7 @@ def mapping(node: Node, report: Report, path: str, expected: str) -> Optional[li
             key, value = (ScalarNode(TEXT, text, key.start_mark, key.end_mark) for text in (name, rest))
         if not isinstance(key, ScalarNode) or is_plain(key, BOOL, NULL):
             report.say(
-                mark, f"{path} has a key that is {kind_of(key)}", "put the key in quotes, if it is meant as text"
+                mark, f"{path} has a key that is {describe_node(key)}", "put the key in quotes, if it is meant as text"
             )
         elif key.value in first:
             report.say(
@@ -380,15 +386,15 @@ def mapping(node: Node, report: Report, path: str, expected: str) -> Optional[li
     return pairs
 
 
-def joined(path: str, key: str) -> str:
+def join_key_path(path: str, key: str) -> str:
     return key if path == TOP else f"{path}.{key}"
 
 
-def allowed(keys: Mapping[str, Key]) -> str:
+def allowed_keys_hint(keys: Mapping[str, Key]) -> str:
     return f"allowed here: {', '.join(keys)}"
 
 
-def nearest(word: str, known: Union[Sequence[str], Mapping[str, Any]]) -> str:
+def closest_match(word: str, known: Union[Sequence[str], Mapping[str, Any]]) -> str:
     """Return the known word that is most similar to `word`, or an empty string if none is close."""
     import difflib
 

@@ -6,8 +6,8 @@ NFS refuses to share a directory above or below an active share of the same file
 from typing import Callable, Iterable, Iterator, NamedTuple
 
 from sundog.config.fields import TablePath
-from sundog.config.problems import WARNING, Mark
-from sundog.config.shape import Record, Report
+from sundog.config.problems import WARNING, SourcePosition
+from sundog.config.shape import ParsedSection, ProblemCollector
 
 PROTOCOLS = {"nfs-share": "nfs", "smb-share": "smb"}
 
@@ -17,26 +17,28 @@ class SharedPath(NamedTuple):
     resource: str
     protocol: str
     path: TablePath
-    mark: Mark
+    mark: SourcePosition
 
     def __str__(self) -> str:
         return f"{self.path} of {self.group}.{self.resource}"
 
 
-def check_nesting(top: Record, boundaries: set[str], needs: Callable[[str, Record], set[str]], report: Report) -> None:
+def check_nesting(
+    top: ParsedSection, boundaries: set[str], needs: Callable[[str, ParsedSection], set[str]], report: ProblemCollector
+) -> None:
     """Warn of shares that lie inside one another.
 
     This is not an error, because the directories may be on different file systems that the configuration does not show.
     `boundaries` are the mount points that it does show. `needs` returns all dependencies of a resource in a group.
     """
     groups = top.record("groups")
-    for pair in nested(list(shared_paths(groups))):
+    for pair in nested_pairs(list(shared_paths(groups))):
         outer, inner = pair
         if "nfs" not in (outer.protocol, inner.protocol):
             continue
         if any(is_inside(place, outer.path) and is_inside(f"{inner.path}/", place) for place in boundaries):
             continue
-        if not nodes(groups, outer.group) & nodes(groups, inner.group):
+        if not group_nodes(groups, outer.group) & group_nodes(groups, inner.group):
             continue
         where = "" if outer.group == inner.group else " on a node that runs both groups"
         what = f"{inner} is inside {outer}: if both are on one file system, "
@@ -63,7 +65,7 @@ def check_nesting(top: Record, boundaries: set[str], needs: Callable[[str, Recor
         )
 
 
-def nested(shares: list[SharedPath]) -> Iterator[tuple[SharedPath, SharedPath]]:
+def nested_pairs(shares: list[SharedPath]) -> Iterator[tuple[SharedPath, SharedPath]]:
     """Yield each pair of a share and a share inside it."""
     by_path: dict[str, list[SharedPath]] = {}
     for share in shares:
@@ -73,7 +75,7 @@ def nested(shares: list[SharedPath]) -> Iterator[tuple[SharedPath, SharedPath]]:
         yield from ((outer, inner) for path in above for outer in by_path.get(path, ()))
 
 
-def shared_paths(groups: Record) -> Iterable[SharedPath]:
+def shared_paths(groups: ParsedSection) -> Iterable[SharedPath]:
     for group, spec in groups.records():
         for resource, params in spec.record("resources").records():
             protocol = PROTOCOLS.get(params.value("type", ""))
@@ -86,5 +88,5 @@ def is_inside(path: str, directory: str) -> bool:
     return path.startswith(f"{directory}/")
 
 
-def nodes(groups: Record, group: str) -> set[str]:
+def group_nodes(groups: ParsedSection, group: str) -> set[str]:
     return {str(found.value) for found in groups.record(group).value("nodes", ())}

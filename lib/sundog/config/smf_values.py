@@ -10,20 +10,20 @@ from sundog.words import EXPANDED_BY_SHELL, encode_value, format_param
 MAX_VALUE_BYTES = 1022
 
 
-def written(value: Any) -> str:
+def property_value(value: Any) -> str:
     """Return a parameter as an SMF property value. A referenced file is given by its path on the host."""
-    return encode_value(format_param(placed(value)))
+    return encode_value(format_param(with_host_paths(value)))
 
 
-def placed(value: Any) -> Any:
+def with_host_paths(value: Any) -> Any:
     if isinstance(value, tuple):
-        return tuple(map(placed, value))
+        return tuple(map(with_host_paths, value))
     return f"{CARRIED}/{value}" if isinstance(value, FileName) else value
 
 
-def too_long(key: str, value: Any) -> Optional[tuple[str, str]]:
+def length_problem(key: str, value: Any) -> Optional[tuple[str, str]]:
     """Return the problem and its remedy if the parameter is too long for svccfg. `key` names it in the message."""
-    text = written(value)
+    text = property_value(value)
     size = len(text.encode(errors="replace")) + text.count('"') + text.count("\\")
     if size <= MAX_VALUE_BYTES:
         return None

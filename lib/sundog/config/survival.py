@@ -9,7 +9,7 @@ from sundog.config.model import Cluster, DiskHolder, PingArbiter, ZooKeeperHolde
 from sundog.config.sections import arbiter
 
 STOPS = "every group stops"
-ASSUMED = (
+ASSUMPTIONS = (
     "the clocks of any two hosts run at the same rate, to within 5 %",
     "a host's clock keeps running while the host is paused, or a fence device makes sure that it is off",
     "uadmin(2) resets a host whose lease has expired",
@@ -17,13 +17,15 @@ ASSUMED = (
     "only hosts of the cluster have its key",
     "only Sundog imports the pools and configures the addresses of groups",
 )
-OF_A_FENCE = (
+FENCE_ASSUMPTION = (
     "a host is off when its fence device reports off, and a disk without a node's key refuses that node's writes"
 )
-OF_A_DISK = "a read of a shared partition returns the latest write: no cache without a battery"
-OF_PING = "when two nodes cannot reach each other, at most one of them reaches the targets"
+DISK_ASSUMPTION = "a read of a shared partition returns the latest write: no cache without a battery"
+PING_ASSUMPTION = "when two nodes cannot reach each other, at most one of them reaches the targets"
 
-Said = tuple[str, tuple[str, ...], tuple[str, ...]]  # the fields `votes`, `protects` and `leaves` of `Survival`
+ToleranceText = tuple[
+    str, tuple[str, ...], tuple[str, ...]
+]  # the fields `votes`, `protects` and `leaves` of `FaultTolerance`
 
 
 class Voter(NamedTuple):
@@ -34,7 +36,7 @@ class Voter(NamedTuple):
         return {"node": self.name, "ping": "ping arbiter"}.get(self.kind, f"{self.kind} {self.name}")
 
 
-class Survival(NamedTuple):
+class FaultTolerance(NamedTuple):
     """The failures that a cluster tolerates (`protects`) and does not tolerate (`leaves`), and the assumptions.
 
     `votes` is a sentence that lists the voters.
@@ -55,7 +57,7 @@ class Survival(NamedTuple):
         return len(self.voters) - self.majority
 
     def lines(self) -> tuple[str, ...]:
-        owners = "possible as described above, otherwise excluded" if OF_PING in self.assumes else "excluded"
+        owners = "possible as described above, otherwise excluded" if PING_ASSUMPTION in self.assumes else "excluded"
         return (
             f"votes: {self.votes}",
             f"protects from: {'; '.join(self.protects)}",
@@ -86,55 +88,60 @@ def voters(cluster: Cluster) -> tuple[Voter, ...]:
     )
 
 
-def survival(cluster: Cluster) -> Survival:
+def describe_fault_tolerance(cluster: Cluster) -> FaultTolerance:
     """Describe the fault tolerance of a cluster's quorum configuration."""
     all_voters = voters(cluster)
-    assumed = (*ASSUMED, OF_A_FENCE) if cluster.fence else ASSUMED
+    assumed = (*ASSUMPTIONS, FENCE_ASSUMPTION) if cluster.fence else ASSUMPTIONS
     ensemble = next((device for device in cluster.holders.values() if isinstance(device, ZooKeeperHolder)), None)
     if ensemble is not None:
-        return Survival(all_voters, *_of_an_ensemble(len(ensemble.servers)), assumed)
+        return FaultTolerance(all_voters, *_describe_ensemble(len(ensemble.servers)), assumed)
     if cluster.arbiter is not None:
-        return Survival(all_voters, *_of_ping(all_voters, cluster.arbiter), (*assumed, OF_PING))
+        return FaultTolerance(all_voters, *_describe_ping(all_voters, cluster.arbiter), (*assumed, PING_ASSUMPTION))
     disks = any(isinstance(holder, DiskHolder) for holder in cluster.holders.values())
-    return Survival(all_voters, *_of_majorities(cluster, all_voters), (*assumed, OF_A_DISK) if disks else assumed)
+    return FaultTolerance(
+        all_voters, *_describe_majority(cluster, all_voters), (*assumed, DISK_ASSUMPTION) if disks else assumed
+    )
 
 
-def fragile(cluster: Cluster) -> list[str]:
+def no_redundancy_warnings(cluster: Cluster) -> list[str]:
     """Return a warning if the cluster has several nodes, and its votes tolerate no failure."""
     all_voters = voters(cluster)
     if len(cluster.nodes) < 2 or len(all_voters) > 2 or any(voter.kind == "zookeeper" for voter in all_voters):
         return []
     return [
-        f"{len(all_voters)} vote{'s' * (len(all_voters) > 1)}: if {listed(list(map(str, all_voters)), 'or')} fails, "
+        f"{len(all_voters)} vote{'s' * (len(all_voters) > 1)}: if "
+        f"{join_with_conjunction(list(map(str, all_voters)), 'or')} fails, "
         "the cluster "
         f"has no quorum and {STOPS}; add a vote with 'sundog quorum add', or another node"
     ]
 
 
-def _of_majorities(cluster: Cluster, all_voters: tuple[Voter, ...]) -> Said:
+def _describe_majority(cluster: Cluster, all_voters: tuple[Voter, ...]) -> ToleranceText:
     count = len(all_voters)
     names = list(map(str, all_voters))
     majority = count // 2 + 1
     voteless = [node.name for node in cluster.nodes.values() if not node.votes]
     protects = [f"the loss of {_any(count - majority)} of them"] if count > majority else []
     if voteless:
-        protects.append(f"the loss of {listed(voteless)}, which {'has' if len(voteless) == 1 else 'have'} no vote")
-    votes = f"{listed(names)}; {majority} of {count} are a majority"
+        protects.append(
+            f"the loss of {join_with_conjunction(voteless)}, which {'has' if len(voteless) == 1 else 'have'} no vote"
+        )
+    votes = f"{join_with_conjunction(names)}; {majority} of {count} are a majority"
     if count == 1:
         votes = f"{names[0]}; it is the majority by itself"
         leaves = f"the loss of {names[0]}, the only vote"
     elif count == majority:
-        leaves = f"the loss of {listed(names, 'or')}"
+        leaves = f"the loss of {join_with_conjunction(names, 'or')}"
     else:
         leaves = f"the loss of {count - majority + 1} of them at once"
         outside = [str(voter) for voter in all_voters if voter.kind != "node"]
         if outside and count - majority == 1:
-            leaves += f", such as a node and the path of the other to {listed(outside, 'or')}"
+            leaves += f", such as a node and the path of the other to {join_with_conjunction(outside, 'or')}"
         leaves += ", or a split into equal halves" * (count % 2 == 0)
-    return votes, tuple(protects) or ("no failure of a vote",), (f"{leaves}: {STOPS}", *_alone_with_disks(all_voters))
+    return votes, tuple(protects) or ("no failure of a vote",), (f"{leaves}: {STOPS}", *_disk_majority_risk(all_voters))
 
 
-def _alone_with_disks(all_voters: tuple[Voter, ...]) -> tuple[str, ...]:
+def _disk_majority_risk(all_voters: tuple[Voter, ...]) -> tuple[str, ...]:
     """Describe the risk of too many quorum disks: an isolated leader keeps quorum through them, against all other
     nodes.
     """
@@ -143,12 +150,13 @@ def _alone_with_disks(all_voters: tuple[Voter, ...]) -> tuple[str, ...]:
     if nodes < 3 or 1 + len(disks) <= len(all_voters) // 2:
         return ()
     return (
-        f"a network failure that isolates the leader: with {listed(disks)} it keeps quorum, and takes over the other "
+        f"a network failure that isolates the leader: with {join_with_conjunction(disks)} it keeps quorum, and takes "
+        "over the other "
         "nodes' groups; fewer disks avoid that",
     )
 
 
-def _of_an_ensemble(servers: int) -> Said:
+def _describe_ensemble(servers: int) -> ToleranceText:
     majority = servers // 2 + 1
     protects: list[str] = ["the loss of all nodes but one"]
     if servers == 1:
@@ -162,7 +170,7 @@ def _of_an_ensemble(servers: int) -> Said:
     return f"ZooKeeper alone, {votes}; no node votes", tuple(protects), (f"the loss of {lost}: {STOPS}",)
 
 
-def _of_ping(all_voters: tuple[Voter, ...], ping: PingArbiter) -> Said:
+def _describe_ping(all_voters: tuple[Voter, ...], ping: PingArbiter) -> ToleranceText:
     nodes = [voter.name for voter in all_voters if voter.kind == "node"]
     targets = f"{len(ping.targets)} target{'s' if len(ping.targets) > 1 else ''}"
     return (
@@ -184,5 +192,5 @@ def _any(count: int) -> str:
     return "any one" if count == 1 else f"any {count}"
 
 
-def listed(words: list[str], last: str = "and") -> str:
+def join_with_conjunction(words: list[str], last: str = "and") -> str:
     return f" {last} ".join([", ".join(words[:-1]), words[-1]]) if len(words) > 1 else "".join(words)

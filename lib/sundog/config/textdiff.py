@@ -40,7 +40,7 @@ class LineMatcher(SequenceMatcher):  # type: ignore[type-arg]
         return [*blocks, Match(len(old), len(new), 0)]
 
 
-def unified(old: str, new: str, old_name: str, new_name: str, context: int = 3) -> Iterator[str]:
+def unified_diff(old: str, new: str, old_name: str, new_name: str, context: int = 3) -> Iterator[str]:
     """Yield the lines that `diff -u` prints."""
     before = old.splitlines()
     after = new.splitlines()
@@ -62,14 +62,16 @@ def _equal_lines(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
     """Yield the index pairs of the unchanged lines, in order."""
     left = right = 0
     for end in (*_anchors(old, new), (len(old), len(new))):
-        yield from ((left + one, right + other) for one, other in _in_piece(old[left : end[0]], new[right : end[1]]))
+        yield from (
+            (left + one, right + other) for one, other in _equal_lines_in_piece(old[left : end[0]], new[right : end[1]])
+        )
         if end[0] < len(old):
             yield end
         left = end[0] + 1
         right = end[1] + 1
 
 
-def _in_piece(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
+def _equal_lines_in_piece(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
     """Yield the index pairs of a piece's unchanged lines. In a large piece, only the common prefix and suffix count."""
     shorter = min(len(old), len(new))
     head = next((count for count in range(shorter) if old[count] != new[count]), shorter)

@@ -13,40 +13,40 @@ LONGEST_SHUTDOWN_S = 23 * 3600
 
 
 def start_s(resource: Resource) -> float:
-    return resource.settles_s
+    return resource.startup_timeout_s
 
 
 def stop_s(resource: Resource) -> float:
     stop_timeout = getattr(resource.params, "stop_timeout", None)
-    return resource.settles_s if stop_timeout is None else float(stop_timeout.seconds)
+    return resource.startup_timeout_s if stop_timeout is None else float(stop_timeout.seconds)
 
 
 def restart_s(group: Group) -> float:
     """Return the time allowed for a stop and a start of the group."""
-    return _longest_chain(group, stop_s) + _longest_chain(group, start_s)
+    return _longest_resource_chain(group, stop_s) + _longest_resource_chain(group, start_s)
 
 
-def in_turn_s(cluster: Cluster, names: Iterable[str]) -> float:
+def ordered_restart_s(cluster: Cluster, names: Iterable[str]) -> float:
     """Return the time allowed for a stop and a start of these groups, which wait for each other as `after` requires."""
-    return _longest_order([cluster.groups[name] for name in names if name in cluster.groups], restart_s)
+    return _longest_group_chain([cluster.groups[name] for name in names if name in cluster.groups], restart_s)
 
 
 def shutdown_s(cluster: Cluster) -> float:
     """Return the time that a node may take to stop its groups at shutdown: `protection.shutdown`, or its default."""
     if cluster.protection.is_shutdown_given:
         return cluster.protection.shutdown_s
-    stops_s = _longest_order(cluster.groups.values(), lambda group: _longest_chain(group, stop_s))
+    stops_s = _longest_group_chain(cluster.groups.values(), lambda group: _longest_resource_chain(group, stop_s))
     return min(cluster.protection.shutdown_s + stops_s, LONGEST_SHUTDOWN_S)
 
 
-def _longest_order(groups: Iterable[Group], seconds: Callable[[Group], float]) -> float:
+def _longest_group_chain(groups: Iterable[Group], seconds: Callable[[Group], float]) -> float:
     total: dict[str, float] = {}
     for group in sorted(groups, key=lambda item: item.rules.depth):
         total[group.name] = seconds(group) + max((total.get(name, 0.0) for name in group.rules.after), default=0.0)
     return max(total.values(), default=0.0)
 
 
-def _longest_chain(group: Group, seconds: Callable[[Resource], float]) -> float:
+def _longest_resource_chain(group: Group, seconds: Callable[[Resource], float]) -> float:
     """Return the time of the longest dependency chain. Resources that do not depend on each other run in parallel."""
     if not any(map(seconds, group.resources)):
         return 0.0

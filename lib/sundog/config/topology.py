@@ -7,10 +7,10 @@ import ipaddress
 from itertools import combinations
 from typing import NamedTuple, Optional, Union
 
-from sundog.config.problems import WARNING, Mark
+from sundog.config.problems import WARNING, SourcePosition
 from sundog.config.sections import arbiter, paths
-from sundog.config.sections.holders import by_ensemble, check_holders, votes_of
-from sundog.config.shape import Record, Report
+from sundog.config.sections.holders import check_quorum_devices, count_votes, uses_zookeeper
+from sundog.config.shape import ParsedSection, ProblemCollector
 
 Net = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]
 
@@ -18,14 +18,14 @@ Net = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]
 class NamedNet(NamedTuple):
     name: str
     net: Net
-    mark: Mark
+    mark: SourcePosition
     has_link: bool
 
 
 class Topology:
     """The networks of a configuration, and the addresses that each node has in them."""
 
-    def __init__(self, top: Record) -> None:
+    def __init__(self, top: ParsedSection) -> None:
         self.top = top
         self.nets: list[NamedNet] = []
         for name, link in top.record("links").records():
@@ -35,25 +35,25 @@ class Topology:
         for name, found in top.record("networks").items():
             self.nets.append(NamedNet(name, ipaddress.ip_network(found.value), found.mark, False))
         #: False if a network was invalid. An address that matches no network may then belong to the invalid one.
-        self.whole = all(
+        self.is_complete = all(
             "network" in link for _, link in top.record("links").records() if link.value("type") == "lan"
         ) and len(top.record("networks")) == len(top.record("networks").names)
         #: (node, network) -> the node's addresses in it
-        self.seats: dict[tuple[str, str], list[str]] = {}
+        self.node_addresses: dict[tuple[str, str], list[str]] = {}
 
     def network_of(self, address: str) -> Optional[NamedNet]:
         ip = ipaddress.ip_address(address)
         return next((net for net in self.nets if ip in net.net), None)
 
-    def described(self) -> str:
+    def describe_networks(self) -> str:
         return ", ".join(f"{net.name} {net.net}" for net in self.nets) or "there is none"
 
-    def check(self, report: Report) -> None:
+    def check(self, report: ProblemCollector) -> None:
         self.check_networks(report)
         self.check_addresses(report)
-        self.check_meetings(report)
+        self.check_connectivity(report)
 
-    def check_networks(self, report: Report) -> None:
+    def check_networks(self, report: ProblemCollector) -> None:
         links = self.top.record("links")
         networks = self.top.record("networks")
         for name, mark in networks.names.items():
@@ -69,11 +69,11 @@ class Topology:
                     "give every link and network its own addresses",
                 )
 
-    def check_addresses(self, report: Report) -> None:
+    def check_addresses(self, report: ProblemCollector) -> None:
         """Check that every address is unique and in a network, and that a node has at most one address in
         each network.
         """
-        owners: dict[str, tuple[str, Mark]] = {}
+        owners: dict[str, tuple[str, SourcePosition]] = {}
         for node, spec in self.top.record("nodes").records():
             for address, mark, _ in spec.value("addresses", ()):
                 if address.identity in owners:
@@ -84,19 +84,19 @@ class Topology:
                         "give every node its own addresses",
                     )
                 owners[address.identity] = (node, mark)
-                self.seat(node, address, mark, report)
+                self.assign_address(node, address, mark, report)
 
-    def seat(self, node: str, address: str, mark: Mark, report: Report) -> None:
+    def assign_address(self, node: str, address: str, mark: SourcePosition, report: ProblemCollector) -> None:
         net = self.network_of(address)
         if net is None:
-            if self.whole:
+            if self.is_complete:
                 report.say(
                     mark,
-                    f"address {address} of node {node} is in no link's network ({self.described()})",
+                    f"address {address} of node {node} is in no link's network ({self.describe_networks()})",
                     "correct it, or add its network under links or networks",
                 )
             return
-        addresses = self.seats.setdefault((node, net.name), [])
+        addresses = self.node_addresses.setdefault((node, net.name), [])
         if addresses:
             report.say(
                 mark,
@@ -105,28 +105,28 @@ class Topology:
             )
         addresses.append(address)
 
-    def check_meetings(self, report: Report) -> None:
+    def check_connectivity(self, report: ProblemCollector) -> None:
         """Check that every two nodes share a link, and that there is more than one link."""
         links = [net.name for net in self.nets if net.has_link]
         nodes = {name: spec for name, spec in self.top.record("nodes").records() if "addresses" in spec}
-        node_links = {node: {link for link in links if (node, link) in self.seats} for node in nodes}
+        node_links = {node: {link for link in links if (node, link) in self.node_addresses} for node in nodes}
         for one, other in combinations(nodes, 2):
-            if links and self.whole and not node_links[one] & node_links[other]:
+            if links and self.is_complete and not node_links[one] & node_links[other]:
                 report.say(
                     nodes[other]["addresses"].mark,
                     f"nodes {one} and {other} have no link in common",
                     "give both an address in one link's network",
                 )
         if "links" in self.top:
-            paths.check_enough(self.top, report, len(links))
+            paths.check_redundancy(self.top, report, len(links))
 
 
-def check_votes(top: Record, report: Report) -> None:
+def check_votes(top: ParsedSection, report: ProblemCollector) -> None:
     """Check that there are enough votes, and warn of an even number."""
-    check_holders(top, report)
+    check_quorum_devices(top, report)
     nodes = top.record("nodes")
-    votes = votes_of(top) + arbiter.is_asked(top.record("quorum"))
-    if not nodes or len(nodes) < len(nodes.names) or by_ensemble(top):
+    votes = count_votes(top) + arbiter.is_configured(top.record("quorum"))
+    if not nodes or len(nodes) < len(nodes.names) or uses_zookeeper(top):
         return
     if votes == 0:
         report.say(top["nodes"].key, "the cluster has no votes", "give a node a vote, or add a quorum disk or witness")

@@ -11,17 +11,17 @@ import yaml
 from yaml.nodes import Node
 
 from sundog.config import limits
-from sundog.config.problems import ERROR, ConfigError, Mark, Problem
+from sundog.config.problems import ERROR, ConfigError, Problem, SourcePosition
 
 MAX_DEPTH = 20
-BEGIN = "begin with 'cluster: NAME'; see docs/reference/configuration.md"
+EMPTY_FILE_REMEDY = "begin with 'cluster: NAME'; see docs/reference/configuration.md"
 
 
-class Refusal(yaml.MarkedYAMLError):
+class UnsupportedYaml(yaml.MarkedYAMLError):
     """Well-formed YAML that a configuration may not use."""
 
 
-class Composer(yaml.SafeLoader):
+class RestrictedComposer(yaml.SafeLoader):
     """PyYAML's composer, restricted to the features that a hand-written file needs."""
 
     def __init__(self, text: str) -> None:
@@ -31,60 +31,64 @@ class Composer(yaml.SafeLoader):
     def compose_node(self, parent: Optional[Node], index: Any) -> Node:
         event = self.peek_event()  # type: ignore[no-untyped-call]
         if isinstance(event, yaml.AliasEvent) or getattr(event, "anchor", None):
-            raise Refusal(None, None, "anchors and aliases are not supported; write the value out", event.start_mark)
+            raise UnsupportedYaml(
+                None, None, "anchors and aliases are not supported; write the value out", event.start_mark
+            )
         if getattr(event, "tag", None):
-            raise Refusal(None, None, "tags are not supported; remove the tag", event.start_mark)
+            raise UnsupportedYaml(None, None, "tags are not supported; remove the tag", event.start_mark)
         if self.depth >= MAX_DEPTH:
-            raise Refusal(None, None, f"the file is nested more than {MAX_DEPTH} levels deep", event.start_mark)
+            raise UnsupportedYaml(None, None, f"the file is nested more than {MAX_DEPTH} levels deep", event.start_mark)
         self.depth += 1
         node = super().compose_node(parent, index)
         self.depth -= 1
         return node
 
 
-def compose(text: str, name: str, begin: str = BEGIN) -> Node:
+def compose(text: str, name: str, begin: str = EMPTY_FILE_REMEDY) -> Node:
     """Parse `text` and return its root node. Raises ConfigError.
 
     `name` is the file name to use in messages, and `begin` is the remedy for an empty file.
     """
 
-    def fail(mark: Mark, what: str, remedy: str = "") -> ConfigError:
+    def fail(mark: SourcePosition, what: str, remedy: str = "") -> ConfigError:
         return ConfigError((Problem(ERROR, name, mark, what, remedy),))
 
     if limits.size_of(text) > limits.MAX_FILE_BYTES:
-        raise fail(Mark(1, 1), limits.larger_than_limit("the file"), limits.SHRINK)
+        raise fail(SourcePosition(1, 1), limits.larger_than_limit("the file"), limits.SHRINK_REMEDY)
     try:
-        root = Composer(text).get_single_node()
+        root = RestrictedComposer(text).get_single_node()
     except yaml.reader.ReaderError as error:
         raise fail(
-            place(text, error.position),
+            position_of_index(text, error.position),
             f"character {ascii(text[error.position])[1:-1]} is not allowed in YAML",
             "remove it",
         ) from error
     except yaml.MarkedYAMLError as error:
-        found = None if isinstance(error, Refusal) else pasted(text)
-        mark, what, remedy = found or (mark_of(error), *explained(error))
+        found = None if isinstance(error, UnsupportedYaml) else find_paste_artifact(text)
+        mark, what, remedy = found or (position_of_error(error), *explain_yaml_error(error))
         raise fail(mark, what, remedy) from error
     except (ValueError, OverflowError) as error:
         # The scanner passes \U escapes and version numbers to chr() and int() without checking them.
-        raise fail(Mark(1, 1), f"the file is not YAML ({error})", "look for a '\\U' or '%YAML' in it") from error
+        raise fail(
+            SourcePosition(1, 1), f"the file is not YAML ({error})", "look for a '\\U' or '%YAML' in it"
+        ) from error
     if root is None:
-        raise fail(Mark(1, 1), "the file is empty", begin)
+        raise fail(SourcePosition(1, 1), "the file is empty", begin)
     return root
 
 
-def place(text: str, index: int) -> Mark:
+def position_of_index(text: str, index: int) -> SourcePosition:
     before = text[:index]
-    return Mark(before.count("\n") + 1, index - before.rfind("\n"))
+    return SourcePosition(before.count("\n") + 1, index - before.rfind("\n"))
 
 
-def mark_of(error: yaml.MarkedYAMLError) -> Mark:
+def position_of_error(error: yaml.MarkedYAMLError) -> SourcePosition:
     mark = error.problem_mark or error.context_mark
-    return Mark(mark.line + 1, mark.column + 1) if mark else Mark(1, 1)
+    return SourcePosition(mark.line + 1, mark.column + 1) if mark else SourcePosition(1, 1)
 
 
 #: Text that is not YAML and typically comes from a web page, a word processor or git.
-PASTED = (
+PASTE_ARTIFACTS = (
     (
         re.compile(r"^(?:<{7}|={7}|>{7})(?= |$)", re.MULTILINE),
         "unresolved git merge conflict",
@@ -98,17 +102,17 @@ PASTED = (
 )
 
 
-def pasted(text: str) -> Optional[tuple[Mark, str, str]]:
+def find_paste_artifact(text: str) -> Optional[tuple[SourcePosition, str, str]]:
     """Return the position, problem and remedy of a paste artifact. The parser often reports such an error elsewhere."""
-    for pattern, what, remedy in PASTED:
+    for pattern, what, remedy in PASTE_ARTIFACTS:
         match = pattern.search(text)
         if match:
-            return place(text, match.start(match.lastindex or 0)), what, remedy
+            return position_of_index(text, match.start(match.lastindex or 0)), what, remedy
     return None
 
 
 #: A fragment of PyYAML's error message -> a plainer message and its remedy.
-PLAINLY: dict[str, tuple[str, str]] = {
+YAML_ERROR_MESSAGES: dict[str, tuple[str, str]] = {
     "'\\t' that cannot start any token": ("a tab where YAML requires spaces", "indent with spaces only"),
     "expected <block end>": ("the indentation does not match the lines above", "indent all keys of a section equally"),
     "expected '<document start>'": (
@@ -127,13 +131,13 @@ PLAINLY: dict[str, tuple[str, str]] = {
 }
 
 
-def explained(error: yaml.MarkedYAMLError) -> tuple[str, str]:
+def explain_yaml_error(error: yaml.MarkedYAMLError) -> tuple[str, str]:
     """Return the problem and the remedy for a parser error, in plainer words if the error is a known one."""
     message = error.problem or "unknown"
-    if isinstance(error, Refusal):
+    if isinstance(error, UnsupportedYaml):
         what, _, remedy = message.partition("; ")
         return what, remedy
-    for fragment, explanation in PLAINLY.items():
+    for fragment, explanation in YAML_ERROR_MESSAGES.items():
         if fragment in message:
             return explanation
     return f"this is not YAML: {message}" + (

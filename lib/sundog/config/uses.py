@@ -13,7 +13,7 @@ from sundog.config.zone_description import ZoneDescription
 Beneath = tuple[tuple[str, str], ...]
 
 
-class Use(NamedTuple):
+class ImpliedUse(NamedTuple):
     """One use. `shown` resides on the first entry of `beneath` (see `Field.beneath`) that a resource owns."""
 
     shown: str
@@ -21,20 +21,20 @@ class Use(NamedTuple):
     sure: bool = True  # False if the path is only mentioned, so the command may create it or only test for it
 
 
-def uses(word: Field, texts: Mapping[str, str]) -> Iterator[Use]:
+def implied_uses(word: Field, texts: Mapping[str, str]) -> Iterator[ImpliedUse]:
     """Yield the uses of one value. `texts` has the contents of the referenced files."""
-    yield Use(word, word.beneath)
+    yield ImpliedUse(word, word.beneath)
     if isinstance(word, ZoneDescription):
         text = texts.get(word, "")
-        yield from (Use(f"{path} in {word}", under_path(path)) for path in word.paths(text))
-        yield from (Use(f"{name} in {word}", under_dataset(name)) for name in word.datasets(text))
-        yield from (Use(f"{link} in {word}", (("vnic", link),)) for link in word.links(text))
+        yield from (ImpliedUse(f"{path} in {word}", under_path(path)) for path in word.paths(text))
+        yield from (ImpliedUse(f"{name} in {word}", under_dataset(name)) for name in word.datasets(text))
+        yield from (ImpliedUse(f"{link} in {word}", (("vnic", link),)) for link in word.links(text))
     if isinstance(word, Command):
         program, *rest = (part for argument in shlex.split(word) for part in re.split("[;&|<>=]", argument))
-        yield Use(program, under_path(program))
+        yield ImpliedUse(program, under_path(program))
         # An argument may be secret.
         yield from (
-            Use(f"an argument of {program}", under_path(argument), False)
+            ImpliedUse(f"an argument of {program}", under_path(argument), False)
             for argument in rest
             if argument.startswith("/")
         )

@@ -13,15 +13,15 @@ from pathlib import Path
 from typing import Mapping, Optional
 
 from sundog.config.fields import AbsPath, BadValue
-from sundog.config.load import text_of
-from sundog.config.problems import ERROR, ConfigError, Mark, Problem
+from sundog.config.load import read_text_file
+from sundog.config.problems import ERROR, ConfigError, Problem, SourcePosition
 from sundog.config.sections.holders import Server
-from sundog.config.shape import TOP, Key, Named, Record, Report, Scalar, Section
+from sundog.config.shape import TOP, Key, Named, ParsedSection, ProblemCollector, Scalar, Section
 from sundog.config.tree import compose
 
 DIRECTORY = "/var/sundog/witness"
-MOST_CLUSTERS = 256
-BEGIN = "begin with 'listen: ADDRESS:PORT'; see docs/reference/witness.md"
+MAX_CLUSTERS = 256
+EMPTY_FILE_REMEDY = "begin with 'listen: ADDRESS:PORT'; see docs/reference/witness.md"
 SHAPE = Section(
     {
         "listen": Key(Scalar(Server), required=True),
@@ -32,36 +32,38 @@ SHAPE = Section(
 
 
 @dataclass(frozen=True)
-class Settings:
+class WitnessConfig:
     address: str
     port: int  # TCP
     directory: str
     key_files: Mapping[str, str]  # by cluster
     # the position of each key file in witness.yaml
-    places: Mapping[str, Mark] = field(default_factory=dict, compare=False)
-    listen_at: Mark = field(default=Mark(1, 1), compare=False)  # the position of `listen` in witness.yaml
+    places: Mapping[str, SourcePosition] = field(default_factory=dict, compare=False)
+    listen_at: SourcePosition = field(
+        default=SourcePosition(1, 1), compare=False
+    )  # the position of `listen` in witness.yaml
 
 
-def examine(text: str, name: str) -> tuple[Optional[Settings], tuple[Problem, ...]]:
+def validate(text: str, name: str) -> tuple[Optional[WitnessConfig], tuple[Problem, ...]]:
     """Return the settings, or None if there are errors, and all problems.
 
     `name` is the file name to use in messages.
     """
-    report = Report(name, dict)
+    report = ProblemCollector(name, dict)
     try:
-        top = SHAPE.read(compose(text, name, BEGIN), report, TOP)
+        top = SHAPE.read(compose(text, name, EMPTY_FILE_REMEDY), report, TOP)
     except ConfigError as error:
         return None, error.problems
-    if top is not None and len(top.record("clusters").names) > MOST_CLUSTERS:
-        report.say(top["clusters"].mark, f"more than {MOST_CLUSTERS} clusters", "run a second witness")
+    if top is not None and len(top.record("clusters").names) > MAX_CLUSTERS:
+        report.say(top["clusters"].mark, f"more than {MAX_CLUSTERS} clusters", "run a second witness")
     if top is None or report.failed:
         return None, tuple(sorted(report.problems, key=lambda problem: problem.mark))
-    return settings(top), ()
+    return build_config(top), ()
 
 
-def settings(top: Record) -> Settings:
+def build_config(top: ParsedSection) -> WitnessConfig:
     listen = top.value("listen")
-    return Settings(
+    return WitnessConfig(
         listen.address,
         listen.port,
         str(top.value("directory", DIRECTORY)),
@@ -71,13 +73,13 @@ def settings(top: Record) -> Settings:
     )
 
 
-def load(path: str) -> Settings:
+def load(path: str) -> WitnessConfig:
     """Load the file at `path`. Raises ConfigError with all problems."""
     try:
-        text = text_of(Path(path))
+        text = read_text_file(Path(path))
     except BadValue as error:
-        raise ConfigError((Problem(ERROR, path, Mark(1, 1), error.what, error.remedy),)) from None
-    config, problems = examine(text, path)
+        raise ConfigError((Problem(ERROR, path, SourcePosition(1, 1), error.what, error.remedy),)) from None
+    config, problems = validate(text, path)
     if config is None:
         raise ConfigError(problems)
     return config

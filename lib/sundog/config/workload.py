@@ -8,70 +8,70 @@ from typing import Callable, Iterator, NamedTuple, Sequence
 
 from sundog.config import shares
 from sundog.config.fields import BadValue, Cidr, Command, Field, FileName, Fmri, ZoneName, quoted
-from sundog.config.problems import RISK, WARNING, Mark
-from sundog.config.schema import OWN
+from sundog.config.problems import RISK, WARNING, SourcePosition
+from sundog.config.schema import COMMON_RESOURCE_KEYS
 from sundog.config.sections import devices, single
-from sundog.config.shape import Found, Record, Report, nearest
-from sundog.config.smf_values import too_long
+from sundog.config.shape import LocatedValue, ParsedSection, ProblemCollector, closest_match
+from sundog.config.smf_values import length_problem
 from sundog.config.topology import Topology
-from sundog.config.uses import uses
+from sundog.config.uses import implied_uses
 from sundog.config.zone_description import ZoneDescription
 
 #: Returns the contents of a file that the configuration references. Raises BadValue.
 Fetch = Callable[[str], str]
 
 
-class Place(NamedTuple):
+class ResourceValue(NamedTuple):
     """One parameter value of one resource, with its position."""
 
     group: str
     resource: str
     word: Field
-    mark: Mark
+    mark: SourcePosition
 
 
-def words(top: Record) -> Iterator[Place]:
+def resource_values(top: ParsedSection) -> Iterator[ResourceValue]:
     """Yield the values of every resource's type-specific keys, with lists flattened."""
     for group, spec in top.record("groups").records():
         for resource, params in spec.record("resources").records():
-            yield from words_of(group, resource, params)
+            yield from values_of_resource(group, resource, params)
 
 
-def words_of(group: str, resource: str, params: Record) -> Iterator[Place]:
+def values_of_resource(group: str, resource: str, params: ParsedSection) -> Iterator[ResourceValue]:
     for key, found in params.items():
         if key in ("type", "needs", "watch", "recovery"):
             continue
         for item in found.value if isinstance(found.value, tuple) else (found,):
             if isinstance(item.value, Field):
-                yield Place(group, resource, item.value, item.mark)
+                yield ResourceValue(group, resource, item.value, item.mark)
 
 
-def check(top: Record, topology: Topology, fetch: Fetch, report: Report) -> dict[str, str]:
+def check(top: ParsedSection, topology: Topology, fetch: Fetch, report: ProblemCollector) -> dict[str, str]:
     """Run all checks of the groups. Return the contents of the referenced files, by name."""
     texts = read_files(top, fetch, report)
     for group, spec in top.record("groups").records():
         check_nodes(group, spec, top.record("nodes"), report)
         check_needs(group, spec.record("resources"), report)
         check_zone_addresses(group, spec.record("resources"), texts, report)
-        check_order(group, spec.record("resources"), report)
+        check_address_order(group, spec.record("resources"), report)
         check_lengths(group, spec.record("resources"), report)
         check_oneshots(group, spec.record("resources"), report)
     check_refusals(top, report)
     check_exclusive(top, report)
     check_partitions(top, report)
-    check_beneath(top, texts, report)
-    shares.check_nesting(top, mount_points(top), below, report)
-    if not single.is_on(top):
-        check_floating(top, topology, texts, report)
-        check_pools(top, report)
+    check_implied_dependencies(top, texts, report)
+    shares.check_nesting(top, mount_points(top), all_dependencies, report)
+    if not single.is_single_mode(top):
+        check_floating_addresses(top, topology, texts, report)
+        check_unfenced_storage(top, report)
     return texts
 
 
-def check_nodes(group: str, spec: Record, nodes: Record, report: Report) -> None:
+def check_nodes(group: str, spec: ParsedSection, nodes: ParsedSection, report: ProblemCollector) -> None:
     seen = set()
     for name, mark, _ in spec.value("nodes", ()):
         if nodes.names and name not in nodes.names:
-            near = nearest(name, nodes.names)
+            near = closest_match(name, nodes.names)
             report.say(
                 mark,
                 f"group {group} names node {quoted(name)}, which does not exist",
@@ -84,18 +84,18 @@ def check_nodes(group: str, spec: Record, nodes: Record, report: Report) -> None
         report.say(spec["nodes"].mark, f"group {group} has one node and cannot fail over", "add another node", WARNING)
 
 
-def check_lengths(group: str, resources: Record, report: Report) -> None:
+def check_lengths(group: str, resources: ParsedSection, report: ProblemCollector) -> None:
     """Check that each parameter fits into one token of svccfg."""
     for resource, params in resources.records():
         for key, found in params.items():
-            if key not in OWN:
+            if key not in COMMON_RESOURCE_KEYS:
                 value = tuple(item.value for item in found.value) if isinstance(found.value, tuple) else found.value
-                problem = too_long(f"groups.{group}.resources.{resource}.{key}", value)
+                problem = length_problem(f"groups.{group}.resources.{resource}.{key}", value)
                 if problem is not None:
                     report.refuse(found.mark, *problem)
 
 
-def check_oneshots(group: str, resources: Record, report: Report) -> None:
+def check_oneshots(group: str, resources: ParsedSection, report: ProblemCollector) -> None:
     for resource, params in resources.records():
         if params.value("oneshot") == "true" and params.value("pidfile"):
             report.say(
@@ -105,17 +105,17 @@ def check_oneshots(group: str, resources: Record, report: Report) -> None:
             )
 
 
-def check_needs(group: str, resources: Record, report: Report) -> None:
+def check_needs(group: str, resources: ParsedSection, report: ProblemCollector) -> None:
     """Check that each dependency names another resource of the group, only once, and that there is no cycle."""
-    needs: dict[str, list[Found]] = {}
+    needs: dict[str, list[LocatedValue]] = {}
     for resource, params in resources.records():
-        known: list[Found] = []
+        known: list[LocatedValue] = []
         for found in params.value("needs", ()):
             name = found.value
             if name == resource:
                 report.say(found.mark, f"resource {group}.{resource} needs itself", "remove it")
             elif name not in resources.names:
-                near = nearest(name, resources.names)
+                near = closest_match(name, resources.names)
                 report.say(
                     found.mark,
                     f"resource {group}.{resource} needs {quoted(name)}, which is not in group {group}",
@@ -129,7 +129,7 @@ def check_needs(group: str, resources: Record, report: Report) -> None:
     check_cycles(group, needs, report)
 
 
-def check_cycles(group: str, needs: dict[str, list[Found]], report: Report) -> None:
+def check_cycles(group: str, needs: dict[str, list[LocatedValue]], report: ProblemCollector) -> None:
     """Report each dependency cycle once, at the entry that closes it.
 
     The depth-first search is iterative, because chains may be long.
@@ -137,7 +137,9 @@ def check_cycles(group: str, needs: dict[str, list[Found]], report: Report) -> N
     done: dict[str, bool] = {}
     for start in needs:
         path: list[str] = []
-        stack: list[tuple[str, Iterator[Found]]] = [("", iter((Found(start, Mark(1, 1), Mark(1, 1)),)))]
+        stack: list[tuple[str, Iterator[LocatedValue]]] = [
+            ("", iter((LocatedValue(start, SourcePosition(1, 1), SourcePosition(1, 1)),)))
+        ]
         while stack:
             found = next(stack[-1][1], None)
             if found is None:
@@ -155,20 +157,20 @@ def check_cycles(group: str, needs: dict[str, list[Found]], report: Report) -> N
                 stack.append((found.value, iter(needs.get(found.value, ()))))
 
 
-def check_refusals(top: Record, report: Report) -> None:
-    for place in words(top):
+def check_refusals(top: ParsedSection, report: ProblemCollector) -> None:
+    for place in resource_values(top):
         word = place.word
         if word.refusal:
             report.refuse(place.mark, f"{word.told(word)} is not {word.kind}: {word.refusal}", f"write {word.hint()}")
 
 
-def check_exclusive(top: Record, report: Report) -> None:
+def check_exclusive(top: ParsedSection, report: ProblemCollector) -> None:
     """Check that each pool, zone or address belongs to only one resource, and that no floating address is a node's."""
-    owners: dict[tuple[str, str], tuple[str, Mark]] = {}
+    owners: dict[tuple[str, str], tuple[str, SourcePosition]] = {}
     for node, spec in top.record("nodes").records():
         for address, mark, _ in spec.value("addresses", ()):
             owners.setdefault(("address", address.identity), (f"node {node}", mark))
-    for place in words(top):
+    for place in resource_values(top):
         if not place.word.exclusive:
             continue
         here = f"{place.group}.{place.resource}"
@@ -184,16 +186,16 @@ def check_exclusive(top: Record, report: Report) -> None:
             owners[key] = (here, place.mark)
 
 
-def check_partitions(top: Record, report: Report) -> None:
+def check_partitions(top: ParsedSection, report: ProblemCollector) -> None:
     """Check that no resource uses the partition of a quorum disk or disk link."""
     sections = {"quorum.holders": top.record("quorum").record("holders"), "links": top.record("links")}
     taken = {
         place: f"{section}.{name}"
         for section, named in sections.items()
         for name, spec in named.records()
-        for place in devices.places(spec, top.record("nodes").names)
+        for place in devices.node_devices(spec, top.record("nodes").names)
     }
-    for place in words(top):
+    for place in resource_values(top):
         for node, _, _ in top.record("groups").record(place.group).value("nodes", ()):
             user = taken.get((node, getattr(place.word, "raw", "")))
             if user:
@@ -204,27 +206,29 @@ def check_partitions(top: Record, report: Report) -> None:
                 )
 
 
-def check_beneath(top: Record, texts: dict[str, str], report: Report) -> None:
+def check_implied_dependencies(top: ParsedSection, texts: dict[str, str], report: ProblemCollector) -> None:
     """Warn if a resource uses the storage or datalink of another resource without depending on it.
 
     Independent resources start and stop in parallel, so one mount may hide another, and a stop may find its pool busy.
     """
-    held = {(value.word.exclusive, value.word.identity): value for value in words(top) if value.word.exclusive}
+    held = {
+        (value.word.exclusive, value.word.identity): value for value in resource_values(top) if value.word.exclusive
+    }
     reported = set()
-    for place, use in ((value, use) for value in words(top) for use in uses(value.word, texts)):
+    for place, use in ((value, use) for value in resource_values(top) for use in implied_uses(value.word, texts)):
         here = place[:2]
         itself = (place.word.exclusive, place.word.identity)
         base = next((held[key] for key in use.beneath if key in held and key != itself and held[key][:2] != here), None)
         if base is None or (here, base[:2]) in reported:
             continue
         resources = top.record("groups").record(place.group).record("resources")
-        if not use.sure and (base.group != place.group or place.resource in below(base.resource, resources)):
+        if not use.sure and (base.group != place.group or place.resource in all_dependencies(base.resource, resources)):
             continue
         reported.add((here, base[:2]))
         what = f"{use.shown} of {place.group}.{place.resource} is on {base.group}.{base.resource}"
         if base.group != place.group:
             report.say(place.mark, f"{what}, which may stop or move without it", "put both into one group", WARNING)
-        elif base.resource not in below(place.resource, resources):
+        elif base.resource not in all_dependencies(place.resource, resources):
             report.say(
                 place.mark,
                 f"{what} and does not need it: they start and stop in any order",
@@ -233,9 +237,9 @@ def check_beneath(top: Record, texts: dict[str, str], report: Report) -> None:
             )
 
 
-def mount_points(top: Record) -> set[str]:
+def mount_points(top: ParsedSection) -> set[str]:
     """Return the mount points that the configuration shows. By default, ZFS mounts a dataset under its name."""
-    values = list(words(top))
+    values = list(resource_values(top))
     placed = {value[:2] for value in values if value.word.exclusive == "mountpoint"}
     return {
         *(str(value.word) for value in values if value.word.exclusive == "mountpoint"),
@@ -247,25 +251,29 @@ def mount_points(top: Record) -> set[str]:
     }
 
 
-def check_floating(top: Record, topology: Topology, texts: dict[str, str], report: Report) -> None:
+def check_floating_addresses(
+    top: ParsedSection, topology: Topology, texts: dict[str, str], report: ProblemCollector
+) -> None:
     """Check that every node of a group has an address in the network of each of the group's floating addresses."""
     exclusive_ip_zones = {
-        zone for zone, (file, text) in zone_files(list(words(top)), texts).items() if file.own_network(text)
+        zone for zone, (file, text) in zone_files(list(resource_values(top)), texts).items() if file.own_network(text)
     }
     set_by_zone = {
-        value[:2] for value in words(top) if isinstance(value.word, ZoneName) and value.word in exclusive_ip_zones
+        value[:2]
+        for value in resource_values(top)
+        if isinstance(value.word, ZoneName) and value.word in exclusive_ip_zones
     }
-    for place in words(top):
+    for place in resource_values(top):
         if not isinstance(place.word, Cidr):
             continue
         net = topology.network_of(place.word.address)
         is_on_host = place[:2] not in set_by_zone
         if net is None:
-            if topology.whole and is_on_host:
+            if topology.is_complete and is_on_host:
                 report.say(
                     place.mark,
                     f"address {place.word} of {place.group}.{place.resource} is outside every "
-                    f"network of the cluster ({topology.described()})",
+                    f"network of the cluster ({topology.describe_networks()})",
                     "correct it, or add its network under networks",
                 )
             continue
@@ -279,7 +287,7 @@ def check_floating(top: Record, topology: Topology, texts: dict[str, str], repor
             )
         nodes = top.record("groups").record(place.group).value("nodes", ())
         for node in dict.fromkeys(found.value for found in nodes):
-            if is_on_host and node in top.record("nodes") and (node, net.name) not in topology.seats:
+            if is_on_host and node in top.record("nodes") and (node, net.name) not in topology.node_addresses:
                 report.say(
                     place.mark,
                     f"node {node} has no address in network {net.name}, so it cannot host "
@@ -288,7 +296,7 @@ def check_floating(top: Record, topology: Topology, texts: dict[str, str], repor
                 )
 
 
-def zone_files(places: list[Place], texts: dict[str, str]) -> dict[str, tuple[ZoneDescription, str]]:
+def zone_files(places: list[ResourceValue], texts: dict[str, str]) -> dict[str, tuple[ZoneDescription, str]]:
     """Return the configuration file of each zone, and that file's contents."""
     files = {
         value[:2]: (value.word, texts.get(value.word, ""))
@@ -300,12 +308,12 @@ def zone_files(places: list[Place], texts: dict[str, str]) -> dict[str, tuple[Zo
     }
 
 
-def check_zone_addresses(group: str, resources: Record, texts: dict[str, str], report: Report) -> None:
+def check_zone_addresses(group: str, resources: ParsedSection, texts: dict[str, str], report: ProblemCollector) -> None:
     """Check the addresses of a group with zones.
 
     An address for a zone must depend on that zone. No other address reaches the zone.
     """
-    held = {name: list(words_of(group, name, params)) for name, params in resources.records()}
+    held = {name: list(values_of_resource(group, name, params)) for name, params in resources.records()}
     zones = {str(one.word): name for name, places in held.items() for one in places if one.word.exclusive == "zone"}
     files = zone_files([one for places in held.values() for one in places], texts)
     address_refusals = {zone: file.against_address(text) for zone, (file, text) in files.items()}
@@ -319,7 +327,7 @@ def check_zone_addresses(group: str, resources: Record, texts: dict[str, str], r
             continue
         zone_value = next((one for one in places if isinstance(one.word, ZoneName)), None)
         zone = str(zone_value.word) if zone_value is not None else ""
-        needs = below(name, resources)
+        needs = all_dependencies(name, resources)
         if zone_value is not None and zone not in zones:
             report.say(
                 zone_value.mark,
@@ -336,7 +344,7 @@ def check_zone_addresses(group: str, resources: Record, texts: dict[str, str], r
         elif zone_value is not None and address_refusals.get(zone):
             report.refuse(zone_value.mark, f"{group}.{name} cannot start: {address_refusals[zone]}", removal_remedy)
         elif zone_value is not None and zone in files:
-            check_allowed(places, *files[zone], report)
+            check_allowed_address(places, *files[zone], report)
         elif zone_value is None and zones and not served:
             one = next(iter(zones))
             report.say(
@@ -347,7 +355,9 @@ def check_zone_addresses(group: str, resources: Record, texts: dict[str, str], r
             )
 
 
-def check_allowed(places: list[Place], file: ZoneDescription, text: str, report: Report) -> None:
+def check_allowed_address(
+    places: list[ResourceValue], file: ZoneDescription, text: str, report: ProblemCollector
+) -> None:
     """Check that an exclusive-IP zone's file allows the address.
 
     The resource only waits for the zone to configure it.
@@ -376,15 +386,15 @@ def is_among(address: str, allowed: Sequence[str]) -> bool:
     )
 
 
-def check_order(group: str, resources: Record, report: Report) -> None:
+def check_address_order(group: str, resources: ParsedSection, report: ProblemCollector) -> None:
     """Warn if an address can come up before a share or iSCSI target.
 
     NFS clients would then see stale files, and iSCSI initiators a missing disk.
     """
-    held = {name: list(words_of(group, name, params)) for name, params in resources.records()}
+    held = {name: list(values_of_resource(group, name, params)) for name, params in resources.records()}
     first = [name for name, places in held.items() if any(one.word.before_address for one in places)]
     for name, places in held.items():
-        late = [one for one in first if one not in below(name, resources)]
+        late = [one for one in first if one not in all_dependencies(name, resources)]
         if late and any(isinstance(one.word, Cidr) for one in places):
             report.say(
                 resources.record(name).mark,
@@ -394,7 +404,7 @@ def check_order(group: str, resources: Record, report: Report) -> None:
             )
 
 
-def below(name: str, resources: Record) -> set[str]:
+def all_dependencies(name: str, resources: ParsedSection) -> set[str]:
     """Return the direct and indirect dependencies of a resource."""
     dependencies: set[str] = set()
     pending = [name]
@@ -405,12 +415,12 @@ def below(name: str, resources: Record) -> set[str]:
     return dependencies
 
 
-def check_pools(top: Record, report: Report) -> None:
+def check_unfenced_storage(top: ParsedSection, report: ProblemCollector) -> None:
     """Report the risk that, without fencing, a paused host writes to a pool that another host has imported
     (rule 12).
     """
     is_required = top.record("recovery").value("fencing", "required") == "required"
-    for place in words(top):
+    for place in resource_values(top):
         if not place.word.fragile:
             continue
         category = place.word.exclusive
@@ -429,10 +439,10 @@ def check_pools(top: Record, report: Report) -> None:
         )
 
 
-def read_files(top: Record, fetch: Fetch, report: Report) -> dict[str, str]:
+def read_files(top: ParsedSection, fetch: Fetch, report: ProblemCollector) -> dict[str, str]:
     """Read and validate the files that resources reference. Return their contents, by name."""
     texts: dict[str, str] = {}
-    for place in words(top):
+    for place in resource_values(top):
         if isinstance(place.word, FileName) and str(place.word) not in texts:
             try:
                 text = texts[str(place.word)] = fetch(str(place.word))

@@ -45,7 +45,7 @@ class _Verbatim:
 
 
 @lru_cache(maxsize=1)  # An edit reads the same text several times, and parsing a large one takes seconds.
-def root_of(text: str) -> Node:
+def parse_root(text: str) -> Node:
     """Parse the text. Callers share the result and must not change it. Raises ConfigError."""
     return compose(text, "cluster.yaml")
 
@@ -67,7 +67,7 @@ def with_values(text: str, changes: Sequence[Change]) -> str:
 
     No path may lead through the entry of another change, and at most one may end in a given list.
     """
-    root = root_of(text)
+    root = parse_root(text)
     wanted = value_of(root)
     splices = []
     changed_parents = set()
@@ -93,7 +93,7 @@ def with_new_entry(text: str, path: Sequence[str], flow_text: str, comment: str 
 
     The result is not verified. The caller must load it, which also reports a duplicate key or a mistake in the value.
     """
-    parent, depth = _deepest(root_of(text), path)
+    parent, depth = _deepest(parse_root(text), path)
     value = _nested(path[depth + 1 :], _Verbatim(flow_text, comment))
     entry = _entry(parent, path[depth])
     if entry is None or depth + 1 == len(path):
@@ -101,9 +101,9 @@ def with_new_entry(text: str, path: Sequence[str], flow_text: str, comment: str 
     return _spliced(text, [_replaced(text, parent, entry, value)])
 
 
-def renamed(text: str, path: Sequence[Step], name: str) -> str:
+def with_key_renamed(text: str, path: Sequence[Step], name: str) -> str:
     """Return the text with the key at `path` renamed. References to the old name stay, and validation reports them."""
-    root = root_of(text)
+    root = parse_root(text)
     parent, depth = _deepest(root, path)
     entry = _entry(parent, path[-1])
     if entry is None or depth + 1 < len(path) or not isinstance(parent, MappingNode):
@@ -322,7 +322,7 @@ def _at(value: Any, path: Sequence[Step]) -> Any:
 
 def _verified(text: str, wanted: Any, path: Sequence[Step]) -> str:
     try:
-        if value_of(root_of(text)) == wanted:
+        if value_of(parse_root(text)) == wanted:
             return text
     except ConfigError as error:
         raise _refusal(path) from error

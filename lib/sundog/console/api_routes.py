@@ -15,7 +15,7 @@ from starlette.responses import Response, StreamingResponse
 from starlette.routing import Route
 
 from sundog.config.install import FILE
-from sundog.config.limits import earlier_refusal, texts
+from sundog.config.limits import all_texts, refusal_for_old_versions
 from sundog.console.builder.drafts import tolerated_error
 from sundog.console.endpoints import Local, NotSent, Unreachable, within
 from sundog.console.login.sessions import Session
@@ -88,7 +88,9 @@ async def ask(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answe
     outcome = "no reply"
     is_refused = False
     try:
-        too_large = earlier_refusal(texts(asked["source"], asked.get("files") or {})) if name == "apply" else None
+        too_large = (
+            refusal_for_old_versions(all_texts(asked["source"], asked.get("files") or {})) if name == "apply" else None
+        )
         # Only a coordinator that checks sizes itself reports the format.
         if too_large and "format" not in (await feed.ask({"op": "quorum"}, READ_WITHIN_S)).get("quorum", ()):
             outcome = f"refused: {too_large.what}"

@@ -16,7 +16,7 @@ import time
 from pathlib import Path
 from typing import Optional
 
-from sundog.config.problems import ERROR, ConfigError, Mark, Problem
+from sundog.config.problems import ERROR, ConfigError, Problem, SourcePosition
 from sundog.console import settings, tls, validity
 from sundog.console.login.checker import Checker
 from sundog.control.rights import CONSOLE_USER
@@ -97,7 +97,7 @@ def check_self_signed() -> list[Problem]:
         findings = validity.check_own(path, time.time(), renewal)
     except ConfigProblem as error:
         findings = [validity.Finding(error.what, error.remedy, ERROR)]
-    return [Problem(finding.severity, path, Mark(1, 1), finding.text, finding.remedy) for finding in findings]
+    return [Problem(finding.severity, path, SourcePosition(1, 1), finding.text, finding.remedy) for finding in findings]
 
 
 def describe(grafana: bool) -> int:

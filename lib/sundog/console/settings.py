@@ -13,10 +13,10 @@ from typing import Any, Callable, Mapping, NamedTuple, Optional
 from urllib.parse import urlsplit
 
 from sundog.config.fields import AbsPath, Address, BadValue, Duration, Field, Word
-from sundog.config.load import text_of
-from sundog.config.problems import ERROR, WARNING, ConfigError, Mark, Problem
+from sundog.config.load import read_text_file
+from sundog.config.problems import ERROR, WARNING, ConfigError, Problem, SourcePosition
 from sundog.config.sections.holders import Server
-from sundog.config.shape import TOP, Key, ListOf, Named, Record, Report, Scalar, Section, mapping
+from sundog.config.shape import TOP, Key, ListOf, Named, ParsedSection, ProblemCollector, Scalar, Section, read_mapping
 from sundog.config.tree import compose
 from sundog.console import tls, validity
 from sundog.console.endpoints import PORT, Endpoint, Local, Remote
@@ -174,9 +174,13 @@ class Settings:
 
 def load(path: str = FILE, cluster_file: str = CLUSTER, control: str = CONTROL) -> Settings:
     """Load the console's settings. The default file need not exist. Raise `ConfigError` with all problems."""
-    report = Report(path, dict)
+    report = ProblemCollector(path, dict)
     text = _text(path) if path != FILE or os.path.exists(path) else ""
-    top = SHAPE.read(compose(text, path), report, TOP) if re.search(r"(?m)^\s*[^#\s]", text) else Record(Mark(1, 1))
+    top = (
+        SHAPE.read(compose(text, path), report, TOP)
+        if re.search(r"(?m)^\s*[^#\s]", text)
+        else ParsedSection(SourcePosition(1, 1))
+    )
     if top is not None and not report.failed:
         settings = _settings(top, report, {name: [Local(control)] for name in _own_cluster(cluster_file)})
         if not report.failed:
@@ -184,12 +188,12 @@ def load(path: str = FILE, cluster_file: str = CLUSTER, control: str = CONTROL) 
     raise ConfigError(tuple(sorted(report.problems, key=lambda problem: problem.mark)))
 
 
-def _check_certificates(top: Record, path: str) -> tuple[Problem, ...]:
+def _check_certificates(top: ParsedSection, path: str) -> tuple[Problem, ...]:
     """Check the dates of every certificate that the settings name."""
-    report = Report(path, dict)
+    report = ProblemCollector(path, dict)
     now = time.time()
 
-    def check(section: Record, key: str, checker: Callable[[str], list[validity.Finding]]) -> None:
+    def check(section: ParsedSection, key: str, checker: Callable[[str], list[validity.Finding]]) -> None:
         try:
             for finding in checker(section.value(key)) if key in section else ():
                 report.say(section.names[key], *finding)
@@ -205,14 +209,18 @@ def _check_certificates(top: Record, path: str) -> tuple[Problem, ...]:
 
 def _text(path: str) -> str:
     try:
-        return text_of(Path(path))
+        return read_text_file(Path(path))
     except BadValue as error:
-        raise ConfigError((Problem(ERROR, path, Mark(1, 1), error.what, error.remedy),)) from None
+        raise ConfigError((Problem(ERROR, path, SourcePosition(1, 1), error.what, error.remedy),)) from None
 
 
 def _own_cluster(path: str) -> list[str]:
     """Return the name of this host's cluster as a list, which is empty if the host is in no cluster."""
-    pairs = mapping(compose(_text(path), path), Report(path, dict), TOP, "") if os.path.exists(path) else None
+    pairs = (
+        read_mapping(compose(_text(path), path), ProblemCollector(path, dict), TOP, "")
+        if os.path.exists(path)
+        else None
+    )
     return [str(node.value) for key, _, node in pairs or () if key == "cluster"]
 
 
@@ -226,12 +234,12 @@ def _token(path: str) -> str:
     return secret
 
 
-def _accounts(mapped: Record) -> dict[str, str]:
+def _accounts(mapped: ParsedSection) -> dict[str, str]:
     return {name: str(account.value) for name, account in mapped.items()}
 
 
-def _settings(top: Record, report: Report, clusters: dict[str, list[Endpoint]]) -> Settings:
-    def read(section: Record, key: str, reader: Callable[[str], Any]) -> Any:
+def _settings(top: ParsedSection, report: ProblemCollector, clusters: dict[str, list[Endpoint]]) -> Settings:
+    def read(section: ParsedSection, key: str, reader: Callable[[str], Any]) -> Any:
         try:
             return reader(section.value(key, ""))
         except ConfigProblem as error:

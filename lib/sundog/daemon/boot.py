@@ -10,7 +10,7 @@ from binascii import hexlify
 from dataclasses import replace
 from typing import Optional
 
-from sundog.config.install import beside, sync_directory, write, write_whole
+from sundog.config.install import sync_directory, temp_path, write_atomically, write_synced
 from sundog.core.ledger import incarnation
 from sundog.core.ledger.effects import Stored
 from sundog.core.vote.voters import AFTER_LOSS
@@ -25,8 +25,8 @@ def boot_id(path: str) -> str:
     The file is created atomically, so an interrupted start or a full /var/run cannot block later starts.
     """
     if not os.path.exists(path):
-        temporary = beside(path)
-        write(temporary, hexlify(os.urandom(16)), 0o600)
+        temporary = temp_path(path)
+        write_synced(temporary, hexlify(os.urandom(16)), 0o600)
         with contextlib.suppress(FileExistsError):
             os.link(temporary, path)
         os.unlink(temporary)
@@ -60,7 +60,7 @@ def set_copy_aside(var: str, file_system: str) -> str:
         os.replace(ledger, renamed)
         sync_directory(var)
     if file_system and recorded != file_system:
-        write_whole(id_path, file_system.encode())
+        write_atomically(id_path, file_system.encode())
     return renamed
 
 
@@ -102,10 +102,10 @@ def _write_count(path: str, text: bytes) -> None:
     Overwriting is safe, because the number never gets shorter and fits in one sector.
     """
     try:
-        write_whole(path, text)
+        write_atomically(path, text)
     except OSError as error:
         with contextlib.suppress(OSError):
-            os.unlink(beside(path))
+            os.unlink(temp_path(path))
         if error.errno not in FULL or _number(path) == 0:
             raise
         with open(path, "r+b", buffering=0) as file:

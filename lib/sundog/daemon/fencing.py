@@ -13,7 +13,7 @@ import traceback
 from typing import Any, Callable, Coroutine, Mapping, NamedTuple, Optional
 
 from sundog.config.model import Cluster, FenceLevel
-from sundog.config.sections.fencing import name_of
+from sundog.config.sections.fencing import level_label
 from sundog.control.replies.common import FenceDeviceStatus
 from sundog.core.ledger.effects import Fence
 from sundog.core.ledger.events import Event, FenceDone
@@ -153,17 +153,17 @@ class Fencer:
         except FenceFailed:
             raise
         except asyncio.TimeoutError:
-            raise NoAnswer(f"{name_of(level)} did not respond within {timeout_s:g} s", remedy) from None
+            raise NoAnswer(f"{level_label(level)} did not respond within {timeout_s:g} s", remedy) from None
         except SundogError as error:
-            raise FenceFailed(f"{name_of(level)}: {error.what}", error.remedy or remedy, error.said) from error
+            raise FenceFailed(f"{level_label(level)}: {error.what}", error.remedy or remedy, error.said) from error
         except (OSError, MemoryError) as error:
             raise FenceFailed(
-                f"{name_of(level)} cannot be used: {getattr(error, 'strerror', None) or repr(error)}", remedy
+                f"{level_label(level)} cannot be used: {getattr(error, 'strerror', None) or repr(error)}", remedy
             ) from error
         except Exception as error:  # noqa: BLE001 (a bug in a device's module, or a response that it cannot parse)
             frame = traceback.extract_tb(error.__traceback__)[-1]
             raise FenceFailed(
-                f"{name_of(level)} cannot be used: {error!r} in {frame.filename}, line {frame.lineno}", remedy
+                f"{level_label(level)} cannot be used: {error!r} in {frame.filename}, line {frame.lineno}", remedy
             ) from error
 
     # ---- tests
@@ -208,7 +208,7 @@ class Fencer:
             if state == OFF and not FENCES.trait(level.type, "BARS") and await self._speaks_on(node):
                 self._doubted.add((node, level))
                 raise FenceFailed(
-                    f"{name_of(level)} reports {node} as 'off', but {node} still sends heartbeats",
+                    f"{level_label(level)} reports {node} as 'off', but {node} still sends heartbeats",
                     f"check that this device controls {node}",
                 )
         except FenceFailed as error:
@@ -220,7 +220,10 @@ class Fencer:
             self._doubted.discard((node, level))
         if before.error:
             self.tell(
-                "FENCE-REACHABLE", "notice", f"fence device {name_of(level)} of {node} is reachable again", node=node
+                "FENCE-REACHABLE",
+                "notice",
+                f"fence device {level_label(level)} of {node} is reachable again",
+                node=node,
             )
 
     async def _speaks_on(self, node: str) -> bool:
@@ -246,7 +249,7 @@ class Fencer:
         result = self._seen.get((node, level), Seen())
         state = "operator" if FENCES.trait(level.type, "BY_HAND") else result.state or "untested"
         return {
-            "device": name_of(level),
+            "device": level_label(level),
             "type": level.type,
             "state": state,
             "error": result.error,

@@ -11,7 +11,7 @@ import os
 import threading
 from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.config.install import beside, write_whole
+from sundog.config.install import temp_path, write_atomically
 from sundog.errors import SundogError
 from sundog.incident import read, reader, records
 from sundog.incident.records import Entry, Order
@@ -147,7 +147,7 @@ class HistoryStore:
         """Append the new records, or rewrite the file. A full disk only postpones the write."""
         try:
             if not self._is_whole or self._lines > records.MOST * 5 // 4 or not os.path.isfile(self._path):
-                write_whole(self._path, _joined(sorted(self._records.values())))
+                write_atomically(self._path, _joined(sorted(self._records.values())))
                 self._lines = len(self._records)
                 self._is_whole = True
             elif added:
@@ -157,7 +157,7 @@ class HistoryStore:
         except (OSError, SundogError):
             self._is_whole = False
             with contextlib.suppress(OSError):  # The ledger needs the space more.
-                os.unlink(beside(self._path))
+                os.unlink(temp_path(self._path))
 
 
 def _joined(stored: Iterable[Stored]) -> bytes:

@@ -18,7 +18,7 @@ from typing import Any, Mapping, Optional
 
 from sundog import resource
 from sundog.alert.syslog import Syslog
-from sundog.config.install import keep_private, write_whole
+from sundog.config.install import restrict_permissions, write_atomically
 from sundog.config.model import Cluster
 from sundog.core.ledger import formats, incarnation
 from sundog.core.ledger.events import Boot
@@ -143,7 +143,7 @@ class Run:
         self.shelf = Shelf(os.path.join(paths.var, "bundles"), paths.etc)
         self.cluster, self._edited = edited.in_force(self.shelf, self._last_laid_out(), types, self._runs_something)
         self.cluster = self.cluster.with_separator(instance_separator(host.states(), paths.var))
-        keep_private(paths.etc, self.cluster.files)
+        restrict_permissions(paths.etc, self.cluster.files)
         self.identity = Identity(paths.run, self.cluster, self._runs_something, name)
         self.name, self.key = self.identity.name, self.identity.key
         is_first_start = not os.path.exists(os.path.join(paths.run, "incarnation"))  # in this boot
@@ -302,10 +302,10 @@ class Run:
             self.host.apply(cluster)
         except LayoutFailed as failure:
             if extended.isdisjoint(failure.causes):
-                write_whole(self._laid_out, cluster.digest.encode())  # the other groups use the new configuration
+                write_atomically(self._laid_out, cluster.digest.encode())  # the other groups use the new configuration
             raise
-        write_whole(self._laid_out, cluster.digest.encode())
-        write_whole(self._fingerprint, self.host.layout_fingerprint(cluster).encode())
+        write_atomically(self._laid_out, cluster.digest.encode())
+        write_atomically(self._fingerprint, self.host.layout_fingerprint(cluster).encode())
 
     def _layout_failures_changed(self) -> None:
         if self.begun.is_set():

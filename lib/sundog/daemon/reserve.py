@@ -17,7 +17,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Callable, TypeVar
 
-from sundog.config.install import PRIVATE, write
+from sundog.config.install import PRIVATE_MODE, write_synced
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 
@@ -85,7 +85,7 @@ class Reserve:
             free = os.statvfs(self._folder)
             if free.f_bavail * free.f_frsize < 2 * PIECES * PIECE:
                 return
-            write(path, os.urandom(PIECE), PRIVATE)  # ZFS would compress zeros to nothing
+            write_synced(path, os.urandom(PIECE), PRIVATE_MODE)  # ZFS would compress zeros to nothing
 
     async def keep_filled(self) -> None:
         """Refill the reserve periodically until the daemon ends."""

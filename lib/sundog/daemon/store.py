@@ -12,7 +12,7 @@ import struct
 from functools import partial
 from typing import Optional
 
-from sundog.config.install import sync_directory, to_look_at
+from sundog.config.install import sync_directory, write_failure_hint
 from sundog.core.ledger.effects import Stored
 from sundog.daemon.reserve import Reserve
 from sundog.errors import ConfigProblem, SundogError
@@ -39,7 +39,7 @@ class Store:
     def __init__(self, path: str) -> None:
         self.path = path
         self.reserve = Reserve(os.path.dirname(path), lambda text: log(f"sundogd: {text}"))
-        self._remedy = to_look_at(os.path.dirname(path))
+        self._remedy = write_failure_hint(os.path.dirname(path))
         try:
             is_new = not os.path.exists(path)
             self._fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)

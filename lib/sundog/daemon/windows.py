@@ -2,7 +2,7 @@
 
 import time
 
-from sundog.config.sections.placement import window_is_open
+from sundog.config.sections.placement import is_window_open
 from sundog.core.lead import failback
 from sundog.core.ledger.ledger import ONLINE
 from sundog.core.ledger.requests import OpenFailbackWindow
@@ -28,7 +28,7 @@ class Windows:
             if name in groups
             and entry.state == ONLINE
             and failback.preferred(groups[name], entry.owner)
-            and window_is_open(groups[name].failback, 60 * local_time.tm_hour + local_time.tm_min)
+            and is_window_open(groups[name].failback, 60 * local_time.tm_hour + local_time.tm_min)
         ]
         if due:
             daemon.begin(self._tell(due))

@@ -7,8 +7,15 @@ is missing, so status 2 means off only together with the line that all agents pr
 
 from sundog.config.model import FenceLevel
 from sundog.config.sections import agents
-from sundog.config.sections.agents import RESUMED, TIMED, Agent, objection, plain, time_of
-from sundog.config.shape import Record
+from sundog.config.sections.agents import (
+    HAVE_POWER_TIMEOUT,
+    REPORT_PAUSED_AS_OFF,
+    Agent,
+    agent_timeout_s,
+    normalize_option,
+    unsafe_reason,
+)
+from sundog.config.shape import ParsedSection
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, NoAnswer, installed, secret
 from sundog.solaris.run import Done, Run, run
 
@@ -22,16 +29,16 @@ PLACES = ("/usr/sbin", "/usr/local/sbin", "/opt/local/sbin", "/opt/sundog/sbin")
 _SAYS_OFF = "Status: OFF"
 
 
-def build(spec: Record, cluster: str) -> Agent:
+def build(spec: ParsedSection, cluster: str) -> Agent:
     return agents.build(spec)
 
 
-def identity(spec: Record) -> tuple[str, ...]:
+def identity(spec: ParsedSection) -> tuple[str, ...]:
     if "agent" not in spec:
         return ()
     agent = str(spec.value("agent"))
     options = {name: option.value for name, option in spec.record("options").items()}
-    controller = agents.controller(agent, options)
+    controller = agents.controller_address(agent, options)
     return (controller, "") if controller else (agent, *sorted(f"{name}={value}" for name, value in options.items()))
 
 
@@ -41,7 +48,7 @@ def label(params: Agent) -> str:
 
 
 def takes_s(params: Agent) -> int:
-    return time_of(params.agent, dict(params.options))
+    return agent_timeout_s(params.agent, dict(params.options))
 
 
 def device(level: FenceLevel, node: str, me: str) -> Device:
@@ -54,7 +61,7 @@ class AgentDevice(Device):
         assert isinstance(level.params, Agent)
         self.params = level.params
         self.run = run
-        self.resumes = level.params.agent in RESUMED
+        self.resumes = level.params.agent in REPORT_PAUSED_AS_OFF
 
     def ready(self) -> None:
         self._tool()
@@ -86,9 +93,9 @@ class AgentDevice(Device):
         tool = self._tool()
         options = [("action", action), *params.options, *self._secrets()]
         if (
-            params.agent in TIMED
-            and self.level.timeout_s > time_of(params.agent, dict(params.options))
-            and "power_timeout" not in [plain(name) for name, _ in params.options]
+            params.agent in HAVE_POWER_TIMEOUT
+            and self.level.timeout_s > agent_timeout_s(params.agent, dict(params.options))
+            and "power_timeout" not in [normalize_option(name) for name, _ in params.options]
         ):
             # Otherwise the agent gives up before the configured timeout.
             options.append(("power_timeout", f"{self.level.timeout_s:.0f}"))
@@ -109,7 +116,7 @@ class AgentDevice(Device):
 
         Raises FenceFailed, also for an unreliable agent that an earlier version accepted.
         """
-        problem = objection(self.params.agent, dict(self.params.options))
+        problem = unsafe_reason(self.params.agent, dict(self.params.options))
         if problem:
             raise FenceFailed(problem, "replace it with a fence device that cuts the power")
         tool = installed(*(f"{directory}/{self.params.agent}" for directory in PLACES))

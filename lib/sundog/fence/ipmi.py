@@ -8,7 +8,7 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Address, quoted
 from sundog.config.model import FenceLevel
-from sundog.config.shape import Record, Report
+from sundog.config.shape import ParsedSection, ProblemCollector
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, secret
 from sundog.solaris.run import Done, Run, run
 from sundog.solaris.watchdog import program, unread
@@ -36,7 +36,7 @@ class Params(NamedTuple):
     cipher: Annotated[Optional[Cipher], "the cipher suite", "ipmitool's own choice"] = None
 
 
-def check(node: str, spec: Record, report: Report) -> None:
+def check(node: str, spec: ParsedSection, report: ProblemCollector) -> None:
     user = str(spec.value("user", ""))
     if len(user.encode()) > _USER_BYTES:
         report.refuse(

@@ -19,11 +19,11 @@ EXAMPLE = "{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}"
 BARS = True
 Params = scsi.Scsi
 KEYS = scsi.KEYS
-build = scsi.level_of
+build = scsi.build_params
 
 
 def label(params: scsi.Scsi) -> str:
-    return f"scsi {', '.join(map(scsi.whole, params.disks or params.devices[0][1]))}"
+    return f"scsi {', '.join(map(scsi.whole_disk, params.disks or params.devices[0][1]))}"
 
 
 def device(level: FenceLevel, node: str, me: str) -> Device:
@@ -40,8 +40,8 @@ class ScsiDevice(Device):
         assert isinstance(level.params, scsi.Scsi)
         self.params = level.params
         self.me = me
-        self.victim = scsi.key(self.params.cluster, node)
-        self.own = scsi.key(self.params.cluster, me)
+        self.victim = scsi.reservation_key(self.params.cluster, node)
+        self.own = scsi.reservation_key(self.params.cluster, me)
         self.disks = [Disk(path, run) for path in self.params.on(me)]
 
     def ready(self) -> None:

@@ -37,7 +37,7 @@ def of_group(
             reason = row["said"] or "no reason given"
             failures.append(f"health check {check.name} failed: {reason}")
             continue
-        is_starting = online_s < (check.start_wait_s if isinstance(check, Monitor) else check.settles_s)
+        is_starting = online_s < (check.start_wait_s if isinstance(check, Monitor) else check.startup_timeout_s)
         remedy = (
             f"run 'sundog monitor test {name}'"
             if isinstance(check, Monitor)

@@ -100,7 +100,7 @@ def _links(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
     pairs: dict[str, set[frozenset[str]]] = {}
     for node, report in reports.items():
         for name in report.unreached:
-            if name in evidence.cluster.beating:
+            if name in evidence.cluster.heartbeat_disks:
                 pairs.setdefault(_DISK + name, set()).add(frozenset([node]))
         for peer, link in report.silent_links:
             if evidence.is_up(peer) and not _is_disk_unreached(link, reports, node, peer):

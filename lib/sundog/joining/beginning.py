@@ -3,7 +3,7 @@
 import base64
 import secrets
 
-from sundog.config.load import Reading, examine
+from sundog.config.load import ValidationResult, validate
 from sundog.config.problems import ConfigError
 from sundog.errors import SundogError
 from sundog.joining.draft import Draft
@@ -13,13 +13,13 @@ from sundog.link.key import KEY_BYTES, load_key
 from sundog.resource import parameters
 
 
-def begin(draft: Draft, places: Places) -> tuple[Reading, bool]:
+def begin(draft: Draft, places: Places) -> tuple[ValidationResult, bool]:
     """Validate and install the draft. Return the validation result, and whether the key is new.
 
     Raises ConfigError, SundogError.
     """
     text = draft.text()
-    reading = examine(text, name=places.file, types=parameters(), fetch=_nothing)
+    reading = validate(text, name=places.file, types=parameters(), fetch=_nothing)
     if reading.cluster is None:
         raise ConfigError(reading.problems)
     key, is_new_key = _key(draft)

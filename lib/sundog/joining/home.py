@@ -5,9 +5,9 @@ from pathlib import Path
 from typing import Sequence
 
 from sundog.config.edit import with_node
-from sundog.config.install import install, named
-from sundog.config.limits import MAX_FILE_BYTES, SHRINK, larger_than_limit, must_suit_coordinator, size_of
-from sundog.config.load import examine, load, text_of
+from sundog.config.install import install, resolve_file
+from sundog.config.limits import MAX_FILE_BYTES, SHRINK_REMEDY, larger_than_limit, require_coordinator_accepts, size_of
+from sundog.config.load import load, read_text_file, validate
 from sundog.config.model import Cluster
 from sundog.config.problems import ERROR
 from sundog.errors import SundogError
@@ -77,12 +77,12 @@ class Home:
         addresses = ", ".join(f'"{address}"' if ":" in address else address for address in node_addresses)
         text = with_node(cluster.source, joiner.name, f"{{addresses: [{addresses}]}}", remark(joiner.controller))
         if size_of(text) > MAX_FILE_BYTES:
-            raise NotAdmitted(larger_than_limit(f"with {joiner.name}, cluster.yaml"), SHRINK)
-        reading = examine(
+            raise NotAdmitted(larger_than_limit(f"with {joiner.name}, cluster.yaml"), SHRINK_REMEDY)
+        reading = validate(
             text,
             name="cluster.yaml",
             types=parameters(),
-            fetch=lambda file: text_of(Path(named(self.places.etc, file))),
+            fetch=lambda file: read_text_file(Path(resolve_file(self.places.etc, file))),
         )
         if reading.cluster is None or set(reading.cluster.nodes) != {*cluster.nodes, joiner.name}:
             errors = [problem for problem in reading.problems if problem.severity == ERROR]
@@ -101,7 +101,7 @@ class Home:
         if new.digest == old.digest:
             return "the configuration names it already"
         if self.coordinator.running() is not None:
-            must_suit_coordinator(new.source, new.files, self.coordinator.quorum)
+            require_coordinator_accepts(new.source, new.files, self.coordinator.quorum)
             text, version = self.coordinator.apply(new.source, dict(new.files))
             return text or f"configuration {version} is in effect"
         install(new.source, new.files, self.places.etc)

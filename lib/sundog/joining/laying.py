@@ -8,7 +8,15 @@ import contextlib
 import os
 from typing import Mapping
 
-from sundog.config.install import PRIVATE, beside, discard, places, put_in_place, sync_directory, write
+from sundog.config.install import (
+    PRIVATE_MODE,
+    commit_temp_file,
+    discard_temp_files,
+    files_to_write,
+    sync_directory,
+    temp_path,
+    write_synced,
+)
 from sundog.errors import SundogError
 
 
@@ -17,13 +25,13 @@ class Laying:
 
     def __init__(self, key_file: str, key: bytes, source: str, files: Mapping[str, str], directory: str) -> None:
         self.key_file = key_file
-        self.texts = places(source, files, directory)
+        self.texts = files_to_write(source, files, directory)
         self.new_key = not _has(key_file, key)
         texts = {path: text.encode() for path, text in self.texts.items()}
         try:
             for path, text in {**({key_file: key} if self.new_key else {}), **texts}.items():
                 os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
-                write(beside(path), text, PRIVATE)
+                write_synced(temp_path(path), text, PRIVATE_MODE)
         except OSError as error:
             self.drop()
             raise SundogError(
@@ -34,11 +42,11 @@ class Laying:
         """Put all files in place, cluster.yaml last. Raises SundogError."""
         try:
             if self.new_key:
-                os.link(beside(self.key_file), self.key_file)
-                os.unlink(beside(self.key_file))
+                os.link(temp_path(self.key_file), self.key_file)
+                os.unlink(temp_path(self.key_file))
                 sync_directory(os.path.dirname(self.key_file))
             for path in self.texts:
-                put_in_place(path)
+                commit_temp_file(path)
         except OSError as error:
             self.drop()
             raise SundogError(
@@ -49,7 +57,7 @@ class Laying:
     def drop(self) -> None:
         """Remove the staged files that are not yet in place."""
         with contextlib.suppress(OSError):
-            discard((self.key_file, *self.texts))
+            discard_temp_files((self.key_file, *self.texts))
 
 
 def _has(path: str, key: bytes) -> bool:

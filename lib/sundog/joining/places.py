@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any, Optional, Protocol
 
 from sundog.config.install import DIRECTORY, FILE
-from sundog.config.load import examine_file
+from sundog.config.load import validate_file
 from sundog.control.client import END
 from sundog.errors import SundogError
 
@@ -64,5 +64,5 @@ class Places:
     def _cluster(self) -> str:
         from sundog.resource import parameters
 
-        cluster = examine_file(self.file, parameters()).cluster
+        cluster = validate_file(self.file, parameters()).cluster
         return f"cluster {cluster.name}" if cluster else "a cluster"

@@ -113,7 +113,7 @@ class Lan:
             self._lines.pop(name).close()
         lines = set(self._lines)
         self._find()
-        self._reseat(paths.seats(old, self.name), paths.seats(cluster, self.name))
+        self._reseat(paths.lan_endpoints(old, self.name), paths.lan_endpoints(cluster, self.name))
         for name in self._lines.keys() - lines:
             self._lines[name].open()
         for peer, peer_links in self._peers.items():
@@ -145,8 +145,8 @@ class Lan:
 
     def _paths(self, peer: NodeSpec) -> Iterator[tuple[str, Any]]:
         """Yield each link to `peer` with its destination: an address, or the device of a serial line."""
-        endpoints = paths.seats(self.cluster, peer.name)
-        for name in paths.shared(self.cluster, self.name, peer.name):
+        endpoints = paths.lan_endpoints(self.cluster, peer.name)
+        for name in paths.links_between(self.cluster, self.name, peer.name):
             link = self.cluster.links[name]
             yield name, link.devices[self.name] if isinstance(link, SerialLink) else endpoints[name]
 
@@ -157,7 +157,7 @@ class Lan:
 
     def open(self) -> None:
         """Bind every link's socket and greet all peers. An address that does not exist yet is retried every second."""
-        for name, endpoint in paths.seats(self.cluster, self.name).items():
+        for name, endpoint in paths.lan_endpoints(self.cluster, self.name).items():
             self._bind(name, endpoint)
         for line in self._lines.values():
             line.open()

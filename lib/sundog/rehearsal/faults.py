@@ -28,7 +28,7 @@ def singles(cluster: Cluster) -> list[Fault]:
     """Return every single fault, the most severe first, because there may not be time for all of them."""
     shared = {
         **{name: f"network {name}" for name in networks_of(cluster)},
-        **{name: f"link {name}" for name in (*cluster.links, *cluster.beating)},
+        **{name: f"link {name}" for name in (*cluster.links, *cluster.heartbeat_disks)},
         **{name: f"{holder.kind} {name}" for name, holder in cluster.holders.items()},
     }
     # An ensemble of three or more servers tolerates the loss of one.
@@ -52,7 +52,7 @@ def singles(cluster: Cluster) -> list[Fault]:
         *(
             Fault(f"{node} loses {shared[name]}", PART, node, name)
             for node in cluster.nodes
-            for name in (*links_of(cluster, node), *cluster.networks, *cluster.holders, *cluster.beating)
+            for name in (*links_of(cluster, node), *cluster.networks, *cluster.holders, *cluster.heartbeat_disks)
         ),
         *(Fault(f"the coordinator of {node} restarts", COORDINATOR, node) for node in cluster.nodes),
         *(

@@ -93,7 +93,7 @@ class Site:
                 resource.name
                 for network in lost
                 for resource in group.resources
-                for value in resource.words
+                for value in resource.param_values
                 if isinstance(value, Cidr) and _inside(value.address, network)
             ),
             "",
@@ -120,7 +120,7 @@ class Site:
 def links_of(cluster: Cluster, node: str) -> list[str]:
     """Return the node's links that carry frames."""
     return [
-        *paths.seats(cluster, node),
+        *paths.lan_endpoints(cluster, node),
         *(name for name, link in cluster.links.items() if isinstance(link, SerialLink) and node in link.devices),
     ]
 

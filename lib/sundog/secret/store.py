@@ -14,7 +14,14 @@ import threading
 import time
 from typing import Any, Mapping, NamedTuple, Optional
 
-from sundog.config.install import DIRECTORY, PRIVATE, beside, sync_directory, to_look_at, write_whole
+from sundog.config.install import (
+    DIRECTORY,
+    PRIVATE_MODE,
+    sync_directory,
+    temp_path,
+    write_atomically,
+    write_failure_hint,
+)
 from sundog.errors import ConfigProblem, SundogError
 from sundog.folders import make_directory
 from sundog.secret.values import MAX_BYTES, is_name
@@ -161,10 +168,10 @@ class SecretStore:
                     make_directory(self.var, 0o700)
                     self._write(name, updates[name].value, versions.get(name))
                     versions[name] = updates[name].version
-                    write_whole(self._index, json.dumps(versions).encode())
+                    write_atomically(self._index, json.dumps(versions).encode())
             except OSError as error:
                 path = error.filename2 or error.filename or self.etc
-                raise SundogError(f"{path}: {error.strerror}", to_look_at(os.path.dirname(path))) from None
+                raise SundogError(f"{path}: {error.strerror}", write_failure_hint(os.path.dirname(path))) from None
             return names
 
     def _write(self, name: str, value: Optional[str], previous: Optional[Version]) -> None:
@@ -172,13 +179,13 @@ class SecretStore:
         try:
             if value is not None:
                 os.makedirs(self.etc, 0o755, exist_ok=True)
-                write_whole(path, value.encode(), PRIVATE)
+                write_atomically(path, value.encode(), PRIVATE_MODE)
             elif previous is not None and previous.digest and os.path.lexists(path):
                 os.unlink(path)
                 sync_directory(self.etc)
         finally:
             with contextlib.suppress(OSError):
-                os.unlink(beside(path))
+                os.unlink(temp_path(path))
 
     def check_change(self, name: str, value: Optional[str]) -> None:
         """Raise ConfigProblem unless the secret can be set, or removed if `value` is None."""

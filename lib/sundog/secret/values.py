@@ -3,7 +3,7 @@
 import codecs
 import re
 
-from sundog.config.install import ASIDE, BEFORE, BESIDE, DIRECTORY, FILE, TRAVELLING
+from sundog.config.install import DIRECTORY, EDITED_SUBDIR, FILE, FILES_SUBDIR, PREVIOUS_SUBDIR, TEMP_SUFFIX
 from sundog.errors import ConfigProblem
 from sundog.text import shorten
 
@@ -11,11 +11,13 @@ MAX_BYTES = 16 << 10
 #: The readers of a password file read only this much of it.
 MAX_FIRST_LINE_BYTES = 4000
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
-_RESERVED = frozenset({FILE, TRAVELLING, BEFORE, ASIDE, "key", "keys", "console", "console.yaml", "witness.yaml"})
+_RESERVED = frozenset(
+    {FILE, FILES_SUBDIR, PREVIOUS_SUBDIR, EDITED_SUBDIR, "key", "keys", "console", "console.yaml", "witness.yaml"}
+)
 
 
 def is_name(text: str) -> bool:
-    return _NAME.fullmatch(text) is not None and text not in _RESERVED and not text.endswith(BESIDE)
+    return _NAME.fullmatch(text) is not None and text not in _RESERVED and not text.endswith(TEMP_SUFFIX)
 
 
 def name_of_path(path: str) -> str:

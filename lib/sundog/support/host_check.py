@@ -3,7 +3,7 @@
 import os
 from typing import Any, NamedTuple, Optional
 
-from sundog.config.load import Reading, examine_file
+from sundog.config.load import ValidationResult, validate_file
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.support.host.groups import refused
@@ -66,7 +66,7 @@ def of_this_host() -> dict[str, Any]:
     return {"lacks": host.lacks, "warnings": [*map(str, reading.problems), *host.warnings], "text": host.verdict}
 
 
-def read(file: str) -> Reading:
+def read(file: str) -> ValidationResult:
     from sundog.resource import parameters
 
-    return examine_file(file, parameters())
+    return validate_file(file, parameters())

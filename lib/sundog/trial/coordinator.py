@@ -13,7 +13,7 @@ import signal
 import time
 from typing import Any, Callable, Optional
 
-from sundog.config.install import BEFORE, DIRECTORY, FILE, TRAVELLING
+from sundog.config.install import DIRECTORY, FILE, FILES_SUBDIR, PREVIOUS_SUBDIR
 from sundog.errors import SundogError
 from sundog.folders import RUN
 from sundog.resource.parts import instances
@@ -41,7 +41,7 @@ INSTANCES = (f"{instances.GROUPS}{NAME}", f"svc:/system/sundog/resource/*:{NAME}
 STARTS = f"{PLACE}/starts"
 HEADER = "# Written by 'sundog trial'. To remove it, run 'sundog trial --clean'.\n"
 #: The entries that the trial may add to /etc/sundog. An operator's other files there are never removed.
-CONFIGURATION_FILES = (FILE, "key", TRAVELLING, BEFORE, os.path.basename(ZONE_FILE))
+CONFIGURATION_FILES = (FILE, "key", FILES_SUBDIR, PREVIOUS_SUBDIR, os.path.basename(ZONE_FILE))
 #: Entries of /var/sundog that belong to a witness, or to other parts of the trial.
 OTHER_STATE = ("witness", "trial", "pools", "zones")
 COMMAND_TIMEOUT_S = 900.0

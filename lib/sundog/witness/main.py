@@ -14,7 +14,7 @@ import sys
 from typing import Optional
 
 from sundog.config.problems import ERROR, ConfigError, Problem
-from sundog.config.witness import Settings, load
+from sundog.config.witness import WitnessConfig, load
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.key import load_key, must_be_ours
 from sundog.link.tcp.connections import raise_limit
@@ -55,7 +55,7 @@ def parser() -> argparse.ArgumentParser:
     return result
 
 
-async def serve(settings: Settings, path: str) -> int:
+async def serve(settings: WitnessConfig, path: str) -> int:
     """Run the witness until SIGTERM or SIGINT, and return the exit status."""
     server = WitnessServer(settings, say)
     error = refused(settings)
@@ -76,7 +76,7 @@ async def serve(settings: Settings, path: str) -> int:
     return OK
 
 
-def refused(settings: Settings) -> Optional[OSError]:
+def refused(settings: WitnessConfig) -> Optional[OSError]:
     """Try to bind the address and port of `settings`. Return the error, or None on success."""
     with socket.socket(socket.AF_INET6 if ":" in settings.address else socket.AF_INET) as sock:
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -87,7 +87,7 @@ def refused(settings: Settings) -> Optional[OSError]:
     return None
 
 
-def unheard(settings: Settings, path: str, error: OSError) -> Problem:
+def unheard(settings: WitnessConfig, path: str, error: OSError) -> Problem:
     """Return an error of `refused` as a problem at its position in the file `path`."""
     return Problem(
         ERROR,

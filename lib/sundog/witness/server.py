@@ -11,7 +11,7 @@ import socket
 from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Optional
 
-from sundog.config.witness import Settings
+from sundog.config.witness import WitnessConfig
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link import witness_messages
 from sundog.link.frame import cluster_id
@@ -47,7 +47,7 @@ class WitnessServer:
     Raises ConfigProblem if no key is usable or another witness uses the directory, and StoreFailed, OSError.
     """
 
-    def __init__(self, settings: Settings, say: Say) -> None:
+    def __init__(self, settings: WitnessConfig, say: Say) -> None:
         self.settings = settings
         self.say = say
         self.door = Door()

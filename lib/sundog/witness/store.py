@@ -13,7 +13,7 @@ import shutil
 import struct
 from typing import Optional
 
-from sundog.config.install import sync_directory, to_look_at, write_whole
+from sundog.config.install import sync_directory, write_atomically, write_failure_hint
 from sundog.errors import ConfigProblem, SundogError
 from sundog.folders import make_directory
 from sundog.link.witness_messages import LIFE, Kept
@@ -58,7 +58,7 @@ class WitnessStore:
         except OSError as error:
             self.close()
             raise StoreFailed(
-                f"{error.filename or folder}: {error.strerror}", to_look_at(os.path.dirname(folder))
+                f"{error.filename or folder}: {error.strerror}", write_failure_hint(os.path.dirname(folder))
             ) from None
         except ConfigProblem:
             self.close()
@@ -69,7 +69,7 @@ class WitnessStore:
         if not os.path.exists(path):
             if not all(_ABANDONED.fullmatch(entry) for entry in os.listdir(self.folder)):
                 raise self._damaged("there are blocks, but no store ID (file 'life')")
-            write_whole(path, os.urandom(LIFE // 2).hex().encode(), 0o600)
+            write_atomically(path, os.urandom(LIFE // 2).hex().encode(), 0o600)
         with open(path, encoding="ascii", errors="replace") as file:
             store_id = file.read(LIFE + 1)
         if not re.fullmatch(f"[0-9a-f]{{{LIFE}}}", store_id):
@@ -126,10 +126,10 @@ class WitnessStore:
         try:
             file = self._open(writer)
             if os.pwrite(file, raw, slot * PLACE) != len(raw):
-                raise StoreFailed(f"{self.folder}: no space left", to_look_at(self.folder))
+                raise StoreFailed(f"{self.folder}: no space left", write_failure_hint(self.folder))
             os.fdatasync(file)
         except OSError as error:
-            raise StoreFailed(f"{self.folder}: {error.strerror}", to_look_at(self.folder)) from None
+            raise StoreFailed(f"{self.folder}: {error.strerror}", write_failure_hint(self.folder)) from None
         self._number = number
         self._blocks[writer] = block
         self._sides[writer] = 1 - slot
@@ -145,7 +145,9 @@ class WitnessStore:
             shutil.rmtree(backup, ignore_errors=True)
             os.rename(self.folder, backup)
         except OSError as error:
-            raise StoreFailed(f"{self.folder}: {error.strerror}", to_look_at(os.path.dirname(self.folder))) from None
+            raise StoreFailed(
+                f"{self.folder}: {error.strerror}", write_failure_hint(os.path.dirname(self.folder))
+            ) from None
         return WitnessStore(self.folder)
 
     def kept(self) -> Kept:

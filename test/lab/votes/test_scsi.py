@@ -15,7 +15,7 @@ from lab.kept import PATIENCE_S, Keeper, Kept
 from lab.site import COORDINATOR, FAILFAST, Site, layout
 from lab.two_hosts import FSYNCED, write_fsynced
 from lab.votes.test_fencing import PASSWORD
-from sundog.config.sections.scsi import key
+from sundog.config.sections.scsi import reservation_key
 from sunlab.lab import CommandFailed
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900), pytest.mark.xdist_group("scsi")]
@@ -25,7 +25,7 @@ NET = 88
 POOL = "c0t3d0s0"
 OTHER = "c0t4d0s0"
 DISKS = [f"/dev/rdsk/{POOL}", f"/dev/rdsk/{OTHER}"]
-KEYS = {node: key("site", node) for node in NODES}
+KEYS = {node: reservation_key("site", node) for node in NODES}
 MANUAL = {"type": "manual"}
 
 

@@ -66,7 +66,9 @@ class ConfigFaults(Part):
     def _give_address(self, group: str, address: Cidr) -> None:
         cluster = self.world.cluster
         machine = self.machine()
-        taken = any(address in resource.words for other in cluster.groups.values() for resource in other.resources)
+        taken = any(
+            address in resource.param_values for other in cluster.groups.values() for resource in other.resources
+        )
         if machine is not None and group in cluster.groups and not taken:
             self.world.apply(with_address(cluster, group, address), machine.key)
 

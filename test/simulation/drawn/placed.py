@@ -6,7 +6,7 @@ from typing import Any, Mapping, Sequence
 
 from simulation.layout import with_group
 from sundog.config.model import Cluster, Rules
-from sundog.config.sections.placement import resolved
+from sundog.config.sections.placement import resolve_rules
 
 
 def with_rules(cluster: Cluster, groups: Mapping[str, Mapping[str, Any]], capacity: Mapping[str, float]) -> Cluster:
@@ -22,7 +22,7 @@ def with_rules(cluster: Cluster, groups: Mapping[str, Mapping[str, Any]], capaci
         built[name] = replace(group, rules=Rules(**keys))
     return replace(
         cluster,
-        groups=resolved(built),
+        groups=resolve_rules(built),
         nodes={name: replace(node, capacity=capacity) for name, node in cluster.nodes.items()},
     )
 

@@ -10,7 +10,7 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, GroupEntry, Led
 def broken(cluster: Cluster, ledger: Ledger, name: str, node: str) -> str:
     """Return the rule that the group would violate on this node, or ""."""
     rules = cluster.groups[name].rules
-    if rules.independent:
+    if rules.is_independent:
         return ""
     hosts = {other: entry.owner for other, entry in ledger.groups.items() if entry.state != OFFLINE and other != name}
     here = [name, *(other for other, host in hosts.items() if host == node)]

@@ -7,7 +7,7 @@ from sundog import alert
 from sundog.alertd import receipts
 from sundog.alertd.report import LatestReport
 from sundog.alertd.teller import AlertDispatcher
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.errors import SundogError
 from sundog.health.problem import Problem
 from sundog.incident.read import FILE
@@ -100,7 +100,7 @@ class Site:
         self.folder = folder
         self.now = 0.0
         self.clock_error = 0.0
-        self.cluster = examine(TWO + GROUPS + alerts, name="c.yaml", types=parameters(), fetch=lambda _: "").cluster
+        self.cluster = validate(TWO + GROUPS + alerts, name="c.yaml", types=parameters(), fetch=lambda _: "").cluster
         self.leader = "n2"
         self.up = {"n2", "n3", *names}
         self.problems = {}

@@ -260,7 +260,7 @@ def test_on_a_full_disk_a_message_goes_out_once_although_alertd_restarts(site, m
     def full(*_):
         raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr(files, "write_whole", full)
+    monkeypatch.setattr(files, "write_atomically", full)
     restart_quickly(site, 10)
     site["n2"].restart()
     site.until(100)

@@ -14,7 +14,7 @@ from sundog.cli.main import run
 from sundog.cli.parts import changes
 from sundog.config.fields import Cidr, FileName, ZoneName
 from sundog.config.install import install
-from sundog.config.load import examine_file, load
+from sundog.config.load import load, validate_file
 from sundog.control.asker import asker
 from sundog.errors import SundogError
 from sundog.resource import names
@@ -55,7 +55,7 @@ groups:
 def few_types(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the command use the resource types of this test."""
     for module in (host_check, changes):
-        monkeypatch.setattr(module, "examine_file", lambda file, _: examine_file(file, TYPES))
+        monkeypatch.setattr(module, "examine_file", lambda file, _: validate_file(file, TYPES))
     monkeypatch.setattr(table, "looked_at", lambda host, types: [])  # the test host is not Solaris
 
 

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from sundog.cli.main import run
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.resource import parameters
 from sundog.support.host.lacks import type_objections
 from sundog.terminal import show
@@ -57,7 +57,7 @@ def test_the_status_names_a_bad_answer_beside_the_resources() -> None:
 
 def test_a_check_of_the_host_names_a_password_that_a_monitor_has_not_got_here() -> None:
     login = '/", user: shop, password_file: /no/such/file}}'
-    reading = examine((TEXT % 80).replace('/"}}', login), name="c.yaml", types=parameters(), fetch=lambda name: "")
+    reading = validate((TEXT % 80).replace('/"}}', login), name="c.yaml", types=parameters(), fetch=lambda name: "")
     assert reading.cluster is not None, reading.problems
     said = type_objections(reading.cluster, "n1")
     assert [text[:46] for text in said if "monitor" in text] == ["monitor shop-page: password file /no/such/file"]

@@ -24,7 +24,7 @@ def collect(tree: Path) -> dict[str, set[str]]:
     has_operation_table = (tree / "lib/sundog/control").is_dir()
     return {
         "commands": {*programs(tree), *commands(sundog, "sundog"), *daemon_options(has_console)},
-        "schema": set(schema_keys(schema.cluster(parameters()), "")),
+        "schema": set(schema_keys(schema.cluster_shape(parameters()), "")),
         "operations": set(operations() if has_operation_table else first_release_operations(tree)),
         "routes": set(routes() if has_console else ()),
         "metrics": set(metrics() if has_console else ()),

@@ -75,7 +75,7 @@ def test_every_released_name_is_still_declared(path, declared_today):
 @pytest.mark.parametrize("line", sorted(FAILBACK_VALUES))
 def test_failback_still_accepts_its_released_values(line):
     value = line.partition(" = ")[2]
-    group = schema.cluster({}).keys["groups"].shape.item
+    group = schema.cluster_shape({}).keys["groups"].shape.item
     assert group.keys["failback"].shape.kind.parse(value) == value
 
 

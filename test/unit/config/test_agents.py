@@ -4,7 +4,7 @@ from typing import Optional
 
 import pytest
 
-from sundog.config.load import Reading, examine
+from sundog.config.load import ValidationResult, validate
 from sundog.config.model import FenceLevel
 from sundog.config.sections.agents import Agent
 
@@ -18,8 +18,8 @@ fence:
 """
 
 
-def read(keys: str, in_force: bool = False) -> Reading:
-    return examine(TEXT % keys, name="f", types={}, fetch=lambda name: "", in_force=in_force)
+def read(keys: str, in_force: bool = False) -> ValidationResult:
+    return validate(TEXT % keys, name="f", types={}, fetch=lambda name: "", in_force=in_force)
 
 
 def said(keys: str, severity: str, in_force: bool = False) -> list[str]:

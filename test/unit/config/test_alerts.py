@@ -10,8 +10,8 @@ from sundog.alert import DEGRADED, UNKNOWN
 from sundog.cli import alert
 from sundog.cli.main import run
 from sundog.config.diff import diff
-from sundog.config.load import examine
-from sundog.config.sections.alerts import News
+from sundog.config.load import validate
+from sundog.config.sections.alerts import AlertCondition
 from sundog.core.ledger import formats
 from sundog.daemon.settings.resource_keys import must_be_readable_by_all
 from sundog.errors import ConfigProblem
@@ -26,7 +26,7 @@ GROUP = "groups: {db: {nodes: [n1, n2], resources: {db: {type: exec, start: /opt
 
 
 def read(alerts: str):
-    return examine(TWO + GROUP + alerts, name="c.yaml", types=parameters(), fetch=lambda _: "")
+    return validate(TWO + GROUP + alerts, name="c.yaml", types=parameters(), fetch=lambda _: "")
 
 
 def test_an_alert_says_whom_how_and_of_what() -> None:
@@ -34,7 +34,7 @@ def test_an_alert_says_whom_how_and_of_what() -> None:
     one = found.alerts["ops"]
     assert (one.type, one.params.to, one.when, one.groups) == ("mail", ("a@example.com",), ("down", "well"), ("db",))
     assert diff(read("").cluster, found).live == ("alerts",)
-    assert News.allowed == (*KINDS, DEGRADED, UNKNOWN)
+    assert AlertCondition.allowed == (*KINDS, DEGRADED, UNKNOWN)
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ zone's address.
 
 import pytest
 
-from sundog.config.load import Reading, examine
+from sundog.config.load import ValidationResult, validate
 from sundog.config.problems import RISK, WARNING
 from sundog.resource import parameters
 from unit.two_nodes import TWO
@@ -16,7 +16,7 @@ ZONE = "type: zone, zone: web1, config: web1.cfg"
 NET = "add net; set physical=app0; set allowed-address={}; end\n"
 
 
-def read(file: str, *groups: str, in_force: bool = False) -> Reading:
+def read(file: str, *groups: str, in_force: bool = False) -> ValidationResult:
     text = (
         TWO
         + "groups:\n"
@@ -24,7 +24,7 @@ def read(file: str, *groups: str, in_force: bool = False) -> Reading:
             f"  g{number}: {{nodes: [n1, n2], resources: {{{resources}}}}}\n" for number, resources in enumerate(groups)
         )
     )
-    return examine(text, name="c.yaml", types=parameters(), fetch=lambda name: f"create -b\n{file}", in_force=in_force)
+    return validate(text, name="c.yaml", types=parameters(), fetch=lambda name: f"create -b\n{file}", in_force=in_force)
 
 
 def warnings(file: str, *groups: str, in_force: bool = False) -> list[str]:

@@ -4,7 +4,7 @@ from typing import Mapping, NamedTuple
 
 import pytest
 
-from sundog.config.diff import Diff, diff
+from sundog.config.diff import ConfigDiff, diff
 from sundog.config.fields import FileName, PoolName, ZoneName
 from sundog.config.load import parse
 from sundog.config.model import Cluster
@@ -28,7 +28,7 @@ groups:
   db: {nodes: [n1, n2], resources: {data: {type: zpool, pool: db}}}
 """
 SERIAL = "com1: {type: serial, nodes: [n1, n2], device: /dev/cua/a}"
-NOTHING = Diff((), (), (), (), (), ())
+NOTHING = ConfigDiff((), (), (), (), (), ())
 
 
 def read(text: str, config: str = "create\n") -> Cluster:
@@ -67,7 +67,7 @@ def test_a_change_is_found_where_it_is(old: str, new: str, field: str, names: tu
 
 
 def test_a_changed_file_changes_the_group_that_names_it_only() -> None:
-    assert diff(read(TEXT), read(TEXT, "create -b\n")) == Diff((), (), ("web",), (), (), ())
+    assert diff(read(TEXT), read(TEXT, "create -b\n")) == ConfigDiff((), (), ("web",), (), (), ())
 
 
 def test_a_node_that_comes_or_goes_with_its_line_is_no_fixed_section() -> None:
@@ -78,4 +78,4 @@ def test_a_node_that_comes_or_goes_with_its_line_is_no_fixed_section() -> None:
     )
     for old, new, told in ((read(TEXT), more, "nodes added: n3"), (more, read(TEXT), "nodes removed: n3")):
         assert str(diff(old, new)) == told and not diff(old, new).fixed
-    assert diff(read(TEXT), read(TEXT.replace("/24}}", "/24}, " + SERIAL + "}"))).heartbeats == ("links",)
+    assert diff(read(TEXT), read(TEXT.replace("/24}}", "/24}, " + SERIAL + "}"))).heartbeat_sections == ("links",)

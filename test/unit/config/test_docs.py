@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from sundog.config.load import examine
-from sundog.config.survival import survival
+from sundog.config.load import validate
+from sundog.config.survival import describe_fault_tolerance
 
 TOP = Path(__file__).parents[3]
 
@@ -23,7 +23,7 @@ def test_the_examples_of_a_page_are_good(page: str) -> None:
 
     assert examples(page)
     for text in examples(page):
-        reading = examine(text, name=page, types=parameters(), fetch=lambda name: "create -b\n")
+        reading = validate(text, name=page, types=parameters(), fetch=lambda name: "create -b\n")
         assert [str(problem) for problem in reading.problems if problem.severity != "risk"] == []
 
 
@@ -31,6 +31,6 @@ def test_what_the_page_says_that_the_votes_of_its_example_protect_from_is_what_c
     from sundog.resource import parameters
 
     page = "docs/reference/configuration.md"
-    cluster = examine(examples(page)[0], name=page, types=parameters(), fetch=lambda name: "create -b\n").cluster
+    cluster = validate(examples(page)[0], name=page, types=parameters(), fetch=lambda name: "create -b\n").cluster
     assert cluster is not None
-    assert "\n".join(survival(cluster).lines()) in (TOP / page).read_text(encoding="utf-8")
+    assert "\n".join(describe_fault_tolerance(cluster).lines()) in (TOP / page).read_text(encoding="utf-8")

@@ -7,12 +7,12 @@ import pytest
 
 from sundog.config.edit import (
     CannotEdit,
-    removal_step,
-    with_holder,
+    nodes_removed_by_step,
     with_node,
-    without_holder,
+    with_node_retired,
+    with_quorum_device,
     without_node,
-    without_work,
+    without_quorum_device,
 )
 from sundog.config.load import parse
 from sundog.config.model import Cluster, NodeSpec
@@ -55,7 +55,7 @@ def read(text: str) -> Cluster:
 @pytest.mark.parametrize("tail", ["", TAIL])
 def test_a_holder_is_added_and_every_word_that_was_there_is_there_still(quorum: str, tail: str) -> None:
     text = HEAD + QUORUMS[quorum] + tail
-    new = with_holder(text, "disk2", SPEC)
+    new = with_quorum_device(text, "disk2", SPEC)
     before = read(text)
     after = read(new)
     assert dict(after.holders).pop("disk2").device == "/dev/rdsk/c2"
@@ -67,7 +67,7 @@ def test_a_holder_is_added_and_every_word_that_was_there_is_there_still(quorum: 
 @pytest.mark.parametrize("quorum", WITH_DISK1)
 def test_a_holder_is_taken_out_and_the_others_stay(quorum: str) -> None:
     text = HEAD + QUORUMS[quorum] + TAIL
-    new = without_holder(text, "disk1")
+    new = without_quorum_device(text, "disk1")
     assert set(read(new).holders) == set(read(text).holders) - {"disk1"}
     assert new.startswith(HEAD) and new.endswith(TAIL)
 
@@ -75,12 +75,12 @@ def test_a_holder_is_taken_out_and_the_others_stay(quorum: str) -> None:
 @pytest.mark.parametrize("quorum", QUORUMS)
 def test_what_was_added_can_be_taken_out_again(quorum: str) -> None:
     text = HEAD + QUORUMS[quorum] + TAIL
-    assert read(without_holder(with_holder(text, "disk2", SPEC), "disk2")).holders == read(text).holders
+    assert read(without_quorum_device(with_quorum_device(text, "disk2", SPEC), "disk2")).holders == read(text).holders
 
 
 def test_a_holder_that_is_not_there_cannot_be_taken_out() -> None:
     with pytest.raises(CannotEdit, match="no quorum device disk9"):
-        without_holder(HEAD + TAIL, "disk9")
+        without_quorum_device(HEAD + TAIL, "disk9")
 
 
 NODES = {
@@ -138,10 +138,10 @@ def site(text: str) -> Cluster:
 
 
 def test_a_node_gives_up_its_vote_and_the_groups_that_others_can_run() -> None:
-    found = site(without_work(SITE, "n2"))
+    found = site(with_node_retired(SITE, "n2"))
     assert {name: node.votes for name, node in found.nodes.items()} == {"n1": 1, "n2": 0, "n3": 1}
     assert [group.nodes for group in found.groups.values()] == [("n1", "n3"), ("n3",), ("n2",)]
-    assert found.fence and "com1" in found.links and site(without_work(SITE, "n3")).nodes["n3"].votes == 0
+    assert found.fence and "com1" in found.links and site(with_node_retired(SITE, "n3")).nodes["n3"].votes == 0
 
 
 def test_a_node_leaves_with_all_that_names_it_and_every_other_word_stays() -> None:
@@ -164,5 +164,5 @@ def test_a_node_leaves_with_several_serial_links_in_one_flow_mapping(newline: st
 
 def test_a_removal_step_is_recognised_with_the_spacing_of_an_earlier_version() -> None:
     before = SITE.replace("votes: 1", "votes:   1")
-    assert removal_step(before, without_work(SITE, "n2"), without_node(SITE, "n2")) == ["n2"]
-    assert removal_step(before, SITE, without_node(SITE, "n2")) == []
+    assert nodes_removed_by_step(before, with_node_retired(SITE, "n2"), without_node(SITE, "n2")) == ["n2"]
+    assert nodes_removed_by_step(before, SITE, without_node(SITE, "n2")) == []

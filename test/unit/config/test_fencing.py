@@ -3,11 +3,11 @@
 import pytest
 
 from sundog.config.diff import diff
-from sundog.config.load import Reading, examine
+from sundog.config.load import ValidationResult, validate
 from sundog.config.model import FenceLevel
 from sundog.config.sections.agents import Agent
-from sundog.config.sections.fencing import name_of, protection
-from sundog.config.sections.scsi import Scsi, all_disks, disks_of, unnamed
+from sundog.config.sections.fencing import describe_protection, level_label
+from sundog.config.sections.scsi import Scsi, all_fence_disks, disks_to_register, unfenced_disks
 from sundog.fence.ipmi import Params as Ipmi
 from sundog.fence.manual import Params as Manual
 from sundog.fence.redfish import Params as Redfish
@@ -30,10 +30,10 @@ groups:
 """
 
 
-def read(text: str) -> Reading:
+def read(text: str) -> ValidationResult:
     from sundog.resource import parameters
 
-    return examine(text, name="f", types=parameters(), fetch=lambda name: "")
+    return validate(text, name="f", types=parameters(), fetch=lambda name: "")
 
 
 def errors(text: str) -> list[str]:
@@ -153,7 +153,7 @@ def test_an_address_that_is_no_controller_of_this_node_is_refused_and_stops_no_c
     assert [line for line in errors(text) if what in line]
     from sundog.resource import parameters
 
-    assert examine(text, name="f", types=parameters(), fetch=lambda name: "", in_force=True).cluster
+    assert validate(text, name="f", types=parameters(), fetch=lambda name: "", in_force=True).cluster
 
 
 def test_outlets_of_one_device_are_devices_of_their_own() -> None:
@@ -180,13 +180,16 @@ def test_shared_disks_are_a_level_like_others() -> None:
     assert cluster is not None
     level = cluster.fence["n1"][1]
     assert level == FenceLevel("scsi", Scsi(("/dev/rdsk/c0t3d0s2", "/dev/rdsk/c0t4d0s2"), "shop"))
-    assert name_of(level) == "scsi c0t3d0, c0t4d0" and hash(level)
-    assert disks_of(cluster, "n1") == all_disks(cluster, "n2") == level.params.disks and disks_of(cluster, "n2") == ()
-    told = protection(cluster)[0]
+    assert level_label(level) == "scsi c0t3d0, c0t4d0" and hash(level)
+    assert (
+        disks_to_register(cluster, "n1") == all_fence_disks(cluster, "n2") == level.params.disks
+        and disks_to_register(cluster, "n2") == ()
+    )
+    told = describe_protection(cluster)[0]
     assert "only when its lease has expired and its key is removed from these disks, or it is known to be off" in told
     assert "list the disks of all its pools" in told and "method preempt" not in told
     plain = read(text.replace("type: scsi,", "type: scsi, method: preempt,")).cluster
-    assert plain is not None and "may still run commands" in protection(plain)[0]
+    assert plain is not None and "may still run commands" in describe_protection(plain)[0]
 
 
 def test_a_pools_disk_that_a_level_does_not_name_is_found() -> None:
@@ -196,8 +199,8 @@ def test_a_pools_disk_that_a_level_does_not_name_is_found() -> None:
     )
     cluster = read(both).cluster
     assert cluster is not None
-    assert unnamed(cluster, "n1", ("c0t3d0", "c0t4d0s0", "c0t5d0")) == ["c0t4d0s0", "c0t5d0"]
-    assert unnamed(cluster, "n2", ("c0t5d0",)) == []
+    assert unfenced_disks(cluster, "n1", ("c0t3d0", "c0t4d0s0", "c0t5d0")) == ["c0t4d0s0", "c0t5d0"]
+    assert unfenced_disks(cluster, "n2", ("c0t5d0",)) == []
 
 
 @pytest.mark.parametrize(
@@ -230,7 +233,7 @@ def test_a_pool_is_at_risk_where_a_node_has_no_device_or_need_not_wait_for_it() 
 def test_it_is_said_for_each_node_what_fencing_protects_from() -> None:
     cluster = read(TEXT).cluster
     assert cluster is not None
-    first, second, third = protection(cluster)
+    first, second, third = describe_protection(cluster)
     assert first.startswith("node n1: ipmi 10.9.0.1, then manual; its groups fail over only when it is known")
     assert "redfish 10.9.0.2, then fence_apc 10.9.0.9" in second
     assert third.startswith("node n3: no fence device; it resets itself")
@@ -241,9 +244,11 @@ def test_a_disk_with_reservations_may_have_another_path_on_each_node() -> None:
     cluster = read(TEXT.replace("{type: manual}", f"{{type: scsi, {own}}}")).cluster
     assert cluster is not None
     _, level = cluster.fence["n1"]
-    assert level.params.on("n2") == ("/dev/rdsk/c2t3d0s2",) and hash(level) and name_of(level) == "scsi c1t3d0"
-    assert disks_of(cluster, "n1") == ("/dev/rdsk/c1t3d0s2",) and all_disks(cluster, "n2") == ("/dev/rdsk/c2t3d0s2",)
-    assert unnamed(cluster, "n1", ["c1t3d0s0", "c2t3d0s0"]) == ["c2t3d0s0"]
+    assert level.params.on("n2") == ("/dev/rdsk/c2t3d0s2",) and hash(level) and level_label(level) == "scsi c1t3d0"
+    assert disks_to_register(cluster, "n1") == ("/dev/rdsk/c1t3d0s2",) and all_fence_disks(cluster, "n2") == (
+        "/dev/rdsk/c2t3d0s2",
+    )
+    assert unfenced_disks(cluster, "n1", ["c1t3d0s0", "c2t3d0s0"]) == ["c2t3d0s0"]
 
 
 def test_a_host_whose_controller_another_nodes_fence_names_says_so(monkeypatch: pytest.MonkeyPatch) -> None:

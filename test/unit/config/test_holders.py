@@ -15,8 +15,8 @@ import pytest
 
 from sundog.cli.check import describe_votes
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
-from sundog.config.witness import Settings
-from sundog.config.witness import examine as examine_witness
+from sundog.config.witness import WitnessConfig
+from sundog.config.witness import validate as examine_witness
 from sundog.daemon import start
 from sundog.daemon.holders.workers import maker
 from sundog.errors import ConfigProblem
@@ -153,7 +153,7 @@ def test_a_partition_may_have_another_path_on_each_node() -> None:
     holder = made.holders["d1"]
     assert isinstance(holder, DiskHolder)
     assert [holder.on(node) for node in ("n1", "n2")] == ["/dev/rdsk/c1t5d0s6", "/dev/rdsk/c3t5d0s6"]
-    assert list(made.beating) == ["d2"] and made.beating["d2"].on("n2") == "/dev/rdsk/c3t5d0s5"
+    assert list(made.heartbeat_disks) == ["d2"] and made.heartbeat_disks["d2"].on("n2") == "/dev/rdsk/c3t5d0s5"
     # Controller numbers can be swapped, because each host assigns its own.
     crossed = "}, d2: {type: disk, devices: {n1: /dev/rdsk/c3t5d0s6, n2: /dev/rdsk/c1t5d0s6}}}}\n"
     assert said(DEVICES.replace("}}}}\n", "}" + crossed) % EACH).startswith("c.yaml:2:1: warning: 4 votes")
@@ -197,7 +197,7 @@ clusters:
 
 def test_the_file_of_a_witness() -> None:
     assert examine_witness(GOOD, "w.yaml") == (
-        Settings("10.9.0.9", 3122, "/var/sundog/witness", {"shop": "/etc/sundog/keys/shop"}),
+        WitnessConfig("10.9.0.9", 3122, "/var/sundog/witness", {"shop": "/etc/sundog/keys/shop"}),
         (),
     )
 

@@ -6,7 +6,7 @@ import random
 import pytest
 
 from sundog.config import edit, limits, textdiff, yaml_editor
-from sundog.config.load import examine_file, parse
+from sundog.config.load import parse, validate_file
 from sundog.config.problems import ConfigError
 from sundog.resource import parameters
 from unit.config.full_groups import full_groups
@@ -20,7 +20,9 @@ def test_the_limits_hold_500_full_groups_four_times_over():
     source, files = full_groups(500)
     assert len(parse(source, name="x", types=parameters(), files=files).groups) == 500
     assert limits.EARLIER_FILE_BYTES < len(source) < limits.MAX_FILE_BYTES / 4
-    assert sum(limits.travelling_size(*one) for one in limits.texts(source, files).items()) < limits.MAX_TOTAL_BYTES / 4
+    assert (
+        sum(limits.transfer_size(*one) for one in limits.all_texts(source, files).items()) < limits.MAX_TOTAL_BYTES / 4
+    )
 
 
 def test_a_text_is_refused_where_its_file_would_be():
@@ -34,33 +36,33 @@ def test_a_text_is_refused_where_its_file_would_be():
 
 
 def test_a_file_without_an_end_is_refused():
-    (problem,) = examine_file("/dev/zero", parameters()).problems
+    (problem,) = validate_file("/dev/zero", parameters()).problems
     assert problem.text == "/dev/zero is larger than 4 MiB"
 
 
 def test_files_that_are_too_large_together_are_refused_unless_they_are_in_force(tmp_path, monkeypatch):
     monkeypatch.setattr(limits, "MAX_TOTAL_BYTES", 4000)
     source, files = full_groups(2)
-    texts = limits.texts(source, {name: padded(text, 1000) for name, text in files.items()})
+    texts = limits.all_texts(source, {name: padded(text, 1000) for name, text in files.items()})
     (tmp_path / "zones").mkdir()
     for name, text in texts.items():
         (tmp_path / name).write_text(text)
-    (problem,) = examine_file(str(tmp_path / "cluster.yaml"), parameters()).problems
-    assert problem.text == limits.TOO_LARGE_IN_ALL
-    assert examine_file(str(tmp_path / "cluster.yaml"), parameters(), in_force=True).cluster is not None
-    limits.must_fit(texts, {**texts, "more": "text"})
+    (problem,) = validate_file(str(tmp_path / "cluster.yaml"), parameters()).problems
+    assert problem.text == limits.TOTAL_TOO_LARGE
+    assert validate_file(str(tmp_path / "cluster.yaml"), parameters(), in_force=True).cluster is not None
+    limits.require_total_fits(texts, {**texts, "more": "text"})
     with pytest.raises(limits.TooLarge):
-        limits.must_fit(texts, files)
+        limits.require_total_fits(texts, files)
 
 
 def test_no_file_grows_past_what_an_earlier_version_starts_with():
     full, over = (padded("", limits.EARLIER_FILE_BYTES + more) for more in (0, 1))
-    assert limits.earlier_refusal({"a": full}) is None
-    assert limits.earlier_refusal({"a": over}, {"a": over + "#"}) is None
-    assert "b would be larger than 256 KiB" in str(limits.earlier_refusal({"a": over, "b": over}, {"a": over}))
-    limits.must_suit_coordinator(over, {}, lambda: {"format": 3})
+    assert limits.refusal_for_old_versions({"a": full}) is None
+    assert limits.refusal_for_old_versions({"a": over}, {"a": over + "#"}) is None
+    assert "b would be larger than 256 KiB" in str(limits.refusal_for_old_versions({"a": over, "b": over}, {"a": over}))
+    limits.require_coordinator_accepts(over, {}, lambda: {"format": 3})
     with pytest.raises(limits.TooLarge):
-        limits.must_suit_coordinator(over, {}, dict)
+        limits.require_coordinator_accepts(over, {}, dict)
 
 
 def test_removing_a_node_reads_the_text_as_often_for_many_groups_as_for_one(monkeypatch):
@@ -76,7 +78,7 @@ def test_removing_a_node_reads_the_text_as_often_for_many_groups_as_for_one(monk
 
 def test_the_difference_of_large_texts_has_only_the_changed_lines():
     old = full_groups(2000)[0]
-    lines = list(textdiff.unified(old, old.replace(", n3]", "]"), "old", "new"))[2:]
+    lines = list(textdiff.unified_diff(old, old.replace(", n3]", "]"), "old", "new"))[2:]
     assert [line for line in lines if line[0] in "+-"] == ["-    nodes: [n1, n2, n3]", "+    nodes: [n1, n2]"] * 2000
 
 
@@ -87,7 +89,7 @@ def test_a_difference_turns_the_old_text_into_the_new(seed, monkeypatch):
     new = [line for line in old if draw.random() < 0.9]
     for _ in range(draw.randrange(8)):
         new.insert(draw.randint(0, len(new)), str(draw.randrange(60)))
-    assert list(textdiff.unified("\n".join(old), "\n".join(new), "a", "b")) == list(
+    assert list(textdiff.unified_diff("\n".join(old), "\n".join(new), "a", "b")) == list(
         difflib.unified_diff(old, new, "a", "b", lineterm="")
     )
     monkeypatch.setattr(textdiff, "_SMALL_TEXTS", 0)

@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sundog.config.fields import AbsPath, BadValue, Cidr, FileName, Fmri, Name, PoolName, ZoneName
-from sundog.config.load import examine, load, parse
+from sundog.config.load import load, parse, validate
 from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
 from sundog.resource.floating_ip import InZone
@@ -73,7 +73,7 @@ def said(text: str, files: Optional[dict[str, str]] = None) -> list[str]:
             return FILES[name]
         raise BadValue(f"file {name} is not there", "write it")
 
-    reading = examine(text, name="c.yaml", types=TYPES, fetch=fetch)
+    reading = validate(text, name="c.yaml", types=TYPES, fetch=fetch)
     assert (reading.cluster is None) == any(problem.severity == "error" for problem in reading.problems)
     return [str(problem)[len("c.yaml:") :] for problem in reading.problems]
 

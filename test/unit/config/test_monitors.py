@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.config.diff import diff
-from sundog.config.load import Reading, examine
+from sundog.config.load import ValidationResult, validate
 from sundog.config.model import Monitor, Steps, Watch
 from sundog.monitord import replay
 from sundog.resource import parameters
@@ -25,8 +25,8 @@ TEXT = (
 )
 
 
-def read(monitors: str) -> Reading:
-    return examine(TEXT % monitors, name="c.yaml", types=parameters(), fetch=lambda name: "")
+def read(monitors: str) -> ValidationResult:
+    return validate(TEXT % monitors, name="c.yaml", types=parameters(), fetch=lambda name: "")
 
 
 def monitor(text: str) -> Monitor:
@@ -89,7 +89,7 @@ def test_monitors_change_while_the_group_is_online() -> None:
 
 def test_a_monitor_that_asks_from_inside_a_zone_is_for_that_zone() -> None:
     text = TEXT.replace("      late:", "      web1: {type: zone, zone: web1, config: web1.cfg}\n      late:")
-    reading = examine(
+    reading = validate(
         text % "page: {type: tcp, port: 80, zone: web1}",
         name="c.yaml",
         types=parameters(),

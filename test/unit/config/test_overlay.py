@@ -14,7 +14,7 @@ def test_whole_names_and_the_narrowest_network_are_replaced_in_one_pass():
         "addresses: {10.0.0.0/24: 10.2.0.0/24, 10.0.0.9: 10.2.0.77, 'fd00::/64': 'fd02::/64'}",
         "o.yaml",
     )
-    made = overlay.over(
+    made = overlay.apply_to(
         "cluster: shop # n1 n2 n10 n1-a 10.0.0.9/24 10.0.0.90:80 [FD00::5]:1 10.9.0.9 02:00:30",
         {"tank.cfg": "set zonepath=/tank/shop"},
     )
@@ -40,7 +40,7 @@ def test_whole_names_and_the_narrowest_network_are_replaced_in_one_pass():
 )
 def test_a_mistake_is_named(text, said):
     with pytest.raises(ConfigProblem, match=said):
-        Overlay(text, "o.yaml").over(WITNESS, {})
+        Overlay(text, "o.yaml").apply_to(WITNESS, {})
 
 
 @pytest.mark.parametrize("name, status", [("m1", 0), ("n2", 2)])
@@ -54,4 +54,4 @@ def test_only_a_valid_result_is_written(tmp_path, monkeypatch, name, status):
 
 def test_an_address_in_a_line_of_comment_is_not_reported_as_shared():
     source = "cluster: shop\n#  n1: [{type: ipmi, address: 10.9.0.1}]\nnodes: {n1: {addresses: [10.0.0.1]}}\n"
-    assert Overlay("cluster: shop2", "next.yaml").over(source, {}).kept == ["10.0.0.1"]
+    assert Overlay("cluster: shop2", "next.yaml").apply_to(source, {}).kept == ["10.0.0.1"]

@@ -3,8 +3,8 @@
 import pytest
 
 from sundog.config.diff import diff
-from sundog.config.load import examine
-from sundog.config.sections.placement import window_is_open
+from sundog.config.load import validate
+from sundog.config.sections.placement import is_window_open
 from sundog.resource import parameters
 from unit.config.test_docs import examples
 
@@ -13,7 +13,7 @@ SHOP = examples("docs/reference/placement.md")[0]
 
 def read(old="", new=""):
     assert old in SHOP
-    return examine(SHOP.replace(old, new, 1), name="c.yaml", types=parameters(), fetch=lambda name: "")
+    return validate(SHOP.replace(old, new, 1), name="c.yaml", types=parameters(), fetch=lambda name: "")
 
 
 def test_rules_are_completed_by_those_of_other_groups():
@@ -54,7 +54,7 @@ def test_a_mistake_is_named_once(old, new, said):
     "window, hours", [("02:00-04:00", [2, 3]), ("22:30 - 1:00", [0, 23]), ("23:00-24:00", [23]), ("manual", [])]
 )
 def test_a_window_is_open_from_its_beginning_until_its_end(window, hours):
-    assert [hour for hour in range(24) if window_is_open(window, 60 * hour)] == hours
+    assert [hour for hour in range(24) if is_window_open(window, 60 * hour)] == hours
 
 
 def test_rules_and_capacity_change_while_groups_run():

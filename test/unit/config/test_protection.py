@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.config.diff import diff
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.config.model import Probe, Protection, Watchdog
 
 FILE = """\
@@ -20,7 +20,7 @@ LANPLUS = "{watchdog: {type: ipmi, interface: lanplus, user: a, password_file: /
 
 
 def read(section=""):
-    return examine(FILE + section, name="f", types={}, fetch=str)
+    return validate(FILE + section, name="f", types={}, fetch=str)
 
 
 def errors(section):
@@ -92,7 +92,7 @@ def test_a_mistake_is_said_with_its_place(section, said):
 
 def test_a_watchdog_that_would_come_before_failfast_is_refused():
     text = FILE.replace("3s", "9s") + "protection: {watchdog: {type: ipmi, timeout: 8s}}\n"
-    found = [str(one) for one in examine(text, name="f", types={}, fetch=str).problems]
+    found = [str(one) for one in validate(text, name="f", types={}, fetch=str).problems]
     assert any("f:9:46: error: protection.watchdog.timeout 8s is not longer" in line for line in found), found
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.config.load import Reading, examine
+from sundog.config.load import ValidationResult, validate
 from sundog.config.model import Steps, Watch
 from sundog.resource import parameters
 
@@ -20,8 +20,8 @@ groups:
 """
 
 
-def read(cluster: str = "", group: str = "", resource: str = "") -> Reading:
-    return examine(
+def read(cluster: str = "", group: str = "", resource: str = "") -> ValidationResult:
+    return validate(
         TEXT % (cluster, group, resource and ", " + resource),
         name="cluster.yaml",
         types=parameters(),
@@ -29,7 +29,7 @@ def read(cluster: str = "", group: str = "", resource: str = "") -> Reading:
     )
 
 
-def said(reading: Reading) -> list[str]:
+def said(reading: ValidationResult) -> list[str]:
     return [str(problem) for problem in reading.problems]
 
 
@@ -92,7 +92,7 @@ def test_what_is_wrong_is_said_with_its_place_and_a_remedy(given, word):
 
 def test_a_group_of_one_node_is_not_to_move():
     text = TEXT.replace("nodes: [n1, n2]\n    %s", "nodes: [n1]\n    %s") % ("", "recovery: {moves: 1}", "")
-    found = examine(text, name="cluster.yaml", types=parameters(), fetch=lambda name: "")
+    found = validate(text, name="cluster.yaml", types=parameters(), fetch=lambda name: "")
     assert [line for line in said(found) if "it never fails over" in line][0].startswith("cluster.yaml:9:23: warning: ")
 
 

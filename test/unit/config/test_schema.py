@@ -111,7 +111,7 @@ def test_every_kind_of_value_takes_in_an_editor_what_it_takes_in_a_check(schema:
     }
     refused = {}
     for kind in (one for one in kinds(Field) if one.__module__.startswith("sundog.")):
-        editor = pytest.importorskip("jsonschema").Draft7Validator(json_schema.word(kind))
+        editor = pytest.importorskip("jsonschema").Draft7Validator(json_schema.scalar_schema(kind))
         for text, value in samples.items():
             with suppress(BadValue):
                 kind.parse(text)

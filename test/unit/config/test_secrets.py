@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.config.load import Reading, examine
+from sundog.config.load import ValidationResult, validate
 from sundog.errors import ConfigProblem
 from sundog.resource import parameters
 from sundog.words import parse_args
@@ -24,8 +24,8 @@ groups:
 """
 
 
-def read(file: str = "zones/web1.cfg", command: str = "/opt/app/start") -> Reading:
-    return examine(
+def read(file: str = "zones/web1.cfg", command: str = "/opt/app/start") -> ValidationResult:
+    return validate(
         SHOP.format(file=file, command=command),
         name="cluster.yaml",
         types=parameters(),

@@ -6,7 +6,7 @@ import yaml
 
 from sundog.config import json_schema, schema
 from sundog.config.diff import diff
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 
@@ -19,7 +19,7 @@ GROUP = """groups:
 
 
 def read(text):
-    return examine(text, name="c.yaml", types=parameters(), fetch=lambda name: "")
+    return validate(text, name="c.yaml", types=parameters(), fetch=lambda name: "")
 
 
 def test_a_single_host_needs_no_nodes_links_or_fence_and_is_no_cluster_by_an_apply():
@@ -27,7 +27,7 @@ def test_a_single_host_needs_no_nodes_links_or_fence_and_is_no_cluster_by_an_app
     assert not problems and cluster.groups["web"].nodes == tuple(cluster.nodes) == ("shop",)
     assert [(one.steps.restarts, one.watch.every_s) for one in cluster.groups["web"].monitors] == [(0, 10), (2, 60)]
     assert "mode" in diff(read(TWO).cluster, cluster).fixed
-    editor = jsonschema.Draft7Validator(json_schema.document(schema.cluster(parameters()), ""))
+    editor = jsonschema.Draft7Validator(json_schema.schema_document(schema.cluster_shape(parameters()), ""))
     assert editor.is_valid(yaml.safe_load(SINGLE + GROUP)) and not editor.is_valid(yaml.safe_load(TWO + GROUP))
 
 

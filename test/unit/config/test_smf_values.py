@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from sundog.config.load import examine, parse
+from sundog.config.load import parse, validate
 from sundog.config.problems import ERROR, WARNING
 from sundog.errors import SundogError
 from sundog.resource import names, parameters
@@ -29,7 +29,7 @@ def text(**resource):
 
 
 def too_long(source, in_force=False):
-    reading = examine(source, name="test", types=parameters(), fetch=lambda name: "create -b\n", in_force=in_force)
+    reading = validate(source, name="test", types=parameters(), fetch=lambda name: "create -b\n", in_force=in_force)
     return [(one.severity, one.text.split()[0]) for one in reading.problems if "too long for SMF" in one.text]
 
 

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from sundog.config.survival import survival
+from sundog.config.survival import describe_fault_tolerance
 from unit.two_nodes import TWO, WITNESS, cluster, read
 
 THREE = TWO.replace("links:", "  n3: {addresses: [10.0.0.3, 10.1.0.3]}\nlinks:")
@@ -108,12 +108,12 @@ STOPS = "every group stops"
     ],
 )
 def test_each_set_up_has_its_own_sentences(text: str, lines: list[str]) -> None:
-    assert list(survival(cluster(text)).lines())[:3] == lines
+    assert list(describe_fault_tolerance(cluster(text)).lines())[:3] == lines
 
 
 @pytest.mark.parametrize("text", [TWO, THREE, FOUR, DISK, WITNESS, ONE, ZOOKEEPER, PING])
 def test_no_set_up_promises_anything_for_ever_and_all_name_what_they_assume(text: str) -> None:
-    found = survival(cluster(text))
+    found = describe_fault_tolerance(cluster(text))
     said = "\n".join((*found.lines(), *found.assumptions()))
     assert "always" not in said
     assert "docs/safety.md" in found.lines()[-1]
@@ -126,7 +126,7 @@ def test_no_set_up_promises_anything_for_ever_and_all_name_what_they_assume(text
 
 def test_one_disk_does_not_make_a_majority_of_one_among_three() -> None:
     one = DISKS.replace(", d2: {type: disk, device: /dev/rdsk/c0t6d0s6}", "")
-    assert "network" not in survival(cluster(one)).lines()[2]
+    assert "network" not in describe_fault_tolerance(cluster(one)).lines()[2]
 
 
 @pytest.mark.parametrize(
@@ -140,7 +140,7 @@ def test_one_disk_does_not_make_a_majority_of_one_among_three() -> None:
     ],
 )
 def test_as_data(text: str, voters: Any, majority: int, may_fail: int) -> None:
-    told = survival(cluster(text)).plain()
+    told = describe_fault_tolerance(cluster(text)).plain()
     assert [(one["name"], one["kind"]) for one in told["voters"]] == voters
     assert (told["majority"], told["may_fail"]) == (majority, may_fail)
     assert told["protects_from"] and told["does_not_protect_from"] and told["assumes"]
@@ -160,7 +160,7 @@ def test_a_single_server_of_zookeeper_is_a_warning() -> None:
     text = ZOOKEEPER.replace(", '10.9.0.2:2181', '10.9.0.3:2181'", "")
     [problem] = read(text).problems
     assert str(problem).startswith("c.yaml:9:22: warning: one ZooKeeper server: when it fails, every group stops")
-    assert survival(cluster(text)).lines()[:3] == (
+    assert describe_fault_tolerance(cluster(text)).lines()[:3] == (
         "votes: ZooKeeper alone, one server; no node votes",
         "protects from: the loss of all nodes but one",
         "does not protect from: the loss of the server, or of every node's path to it: every group stops",

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sundog.config.edit import CannotEdit
-from sundog.config.yaml_editor import line_of, path_at, renamed, root_of, value_of, with_value
+from sundog.config.yaml_editor import line_of, parse_root, path_at, value_of, with_key_renamed, with_value
 
 TEXT = """\
 # 店 A
@@ -43,7 +43,7 @@ def paths(value, above=()):
 
 
 def entries(text):
-    return dict(paths(value_of(root_of(text))))
+    return dict(paths(value_of(parse_root(text))))
 
 
 def comments(text):
@@ -88,11 +88,11 @@ def test_every_entry_can_be_removed():
 
 
 def test_a_name_changes_unless_it_is_taken():
-    assert renamed(TEXT, ["groups", "web"], "www") == TEXT.replace("web", "www")
+    assert with_key_renamed(TEXT, ["groups", "web"], "www") == TEXT.replace("web", "www")
     with pytest.raises(CannotEdit, match="n2 is taken"):
-        renamed(TEXT, ["nodes", "n1"], "n2")
+        with_key_renamed(TEXT, ["nodes", "n1"], "n2")
 
 
 def test_places_and_paths_lead_to_each_other():
-    assert line_of(root_of(TEXT), ["fence", "n1", 0, "user"]) == 15
-    assert path_at(root_of(TEXT), 15, 13) == ["fence", "n1", 0, "user"]
+    assert line_of(parse_root(TEXT), ["fence", "n1", 0, "user"]) == 15
+    assert path_at(parse_root(TEXT), 15, 13) == ["fence", "n1", 0, "user"]

@@ -3,7 +3,7 @@
 import pytest
 
 from sundog import peers
-from sundog.config.sections.paths import seats
+from sundog.config.sections.paths import lan_endpoints
 from sundog.control.client import Refused
 from unit.daemon.test_three import play
 
@@ -29,7 +29,7 @@ def test_a_coordinator_asks_the_others_and_is_told_why_one_does_not_answer(tmp_p
         await cluster["n3"].kill()
         answers = await own.ask_all(STATUS, within_s=30)
         assert [(one["unreachable"], one["older"]) for one in answers.values()] == [(True, True), (True, False)]
-        dead_link_first = [seats(own.cluster(), node)["public"] for node in ("n3", "n1")]
+        dead_link_first = [lan_endpoints(own.cluster(), node)["public"] for node in ("n3", "n1")]
         assert (await peers.exchange("n1", dead_link_first, cluster["n1"].run.key, STATUS, 30))["ok"]
 
     play(tmp_path, 230, scene)

@@ -286,7 +286,7 @@ def test_a_start_on_a_full_disk_gives_up_reserved_space_and_counts_itself(tmp_pa
     monkeypatch.setattr(
         os, "pwrite", lambda *what: full() if len(list(tmp_path.glob("reserve.*"))) > 2 else pwrite(*what)
     )
-    monkeypatch.setattr("sundog.daemon.boot.write_whole", full)
+    monkeypatch.setattr("sundog.daemon.boot.write_atomically", full)
     monkeypatch.setattr("sundog.daemon.reserve._PAUSE_S", 0)
     store = Store(str(tmp_path / "ledger"))
     after = recall(store, *counts)

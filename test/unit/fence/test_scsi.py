@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from sundog.config.model import FenceLevel
-from sundog.config.sections.scsi import PREEMPT, Scsi, is_of, key, whole
+from sundog.config.sections.scsi import PREEMPT, Scsi, is_cluster_key, reservation_key, whole_disk
 from sundog.errors import SundogError
 from sundog.fence.parts.claim import BARRED, HELD, KEYLESS, OPEN, Claim, Claimant, claim_all
 from sundog.fence.parts.device import OFF, ON, FenceFailed, NoAnswer
@@ -37,7 +37,7 @@ def array() -> Array:
     """Return two disks with the keys of n1, n2 and n3, reserved by n1."""
     made = Array(A, B)
     for node in ("n1", "n2", "n3"):
-        made.disks[A][node] = made.disks[B][node] = key("shop", node)
+        made.disks[A][node] = made.disks[B][node] = reservation_key("shop", node)
     made.held = {A: "n1", B: "n1"}
     made.types = {A: "5", B: "5"}
     return made
@@ -50,7 +50,13 @@ def device(array: Array, me: str = "n2", **more: Any) -> ScsiDevice:
 def claimed(
     array: Array, me: str, may: bool = True, members: Any = ("n1", "n2", "n3"), known: Any = ()
 ) -> dict[str, Any]:
-    by = Claimant("shop", key("shop", me), {node: key("shop", node) for node in members}, lambda: may, frozenset(known))
+    by = Claimant(
+        "shop",
+        reservation_key("shop", me),
+        {node: reservation_key("shop", node) for node in members},
+        lambda: may,
+        frozenset(known),
+    )
     return dict(claim_all((A, B), by, 5.0, array.run_on(me)))
 
 
@@ -58,10 +64,12 @@ def claimed(
 
 
 def test_a_key_names_cluster_and_node_and_stays() -> None:
-    assert key("shop", "n1") == 0xAC6A4CA2EB7954EC
-    assert len({key(cluster, node) for cluster in ("shop", "bank") for node in ("n1", "n2")}) == 4
-    assert 0 < key("shop", "n1") < 1 << 64
-    assert is_of("shop", key("shop", "n1")) and not is_of("bank", key("shop", "n1"))
+    assert reservation_key("shop", "n1") == 0xAC6A4CA2EB7954EC
+    assert len({reservation_key(cluster, node) for cluster in ("shop", "bank") for node in ("n1", "n2")}) == 4
+    assert 0 < reservation_key("shop", "n1") < 1 << 64
+    assert is_cluster_key("shop", reservation_key("shop", "n1")) and not is_cluster_key(
+        "bank", reservation_key("shop", "n1")
+    )
 
 
 @pytest.mark.parametrize(
@@ -74,7 +82,7 @@ def test_a_key_names_cluster_and_node_and_stays() -> None:
     ],
 )
 def test_all_slices_of_a_disk_have_one_reservation(path: str, disk: str) -> None:
-    assert whole(path) == disk
+    assert whole_disk(path) == disk
 
 
 def said(name: str, rc: int = 0) -> Any:
@@ -85,12 +93,14 @@ def said(name: str, rc: int = 0) -> Any:
 
 def test_what_a_real_disk_says_is_understood() -> None:
     assert Disk(A, said("no-keys")).keys(5) == frozenset()
-    assert Disk(A, said("one-key")).keys(5) == {key("shop", "n1")}
-    assert Disk(A, said("two-keys")).keys(5) == {key("shop", "n1"), key("shop", "n2")}
+    assert Disk(A, said("one-key")).keys(5) == {reservation_key("shop", "n1")}
+    assert Disk(A, said("two-keys")).keys(5) == {reservation_key("shop", "n1"), reservation_key("shop", "n2")}
     assert Disk(A, said("no-reservation")).reservation(5) is None
-    assert Disk(A, said("reservation")).reservation(5) == Reservation(key("shop", "n1"), sgpersist.REGISTRANTS_ONLY)
+    assert Disk(A, said("reservation")).reservation(5) == Reservation(
+        reservation_key("shop", "n1"), sgpersist.REGISTRANTS_ONLY
+    )
     held = Disk(A, said("other-reservation")).reservation(5)
-    assert held == Reservation(key("shop", "n1"), "Write Exclusive")
+    assert held == Reservation(reservation_key("shop", "n1"), "Write Exclusive")
     able = Disk(A, said("capabilities")).abilities(5)
     assert able.registrants_only and not able.lasting
 
@@ -239,7 +249,11 @@ def test_a_node_that_has_its_key_changes_nothing(array: Array) -> None:
 
 
 def test_a_key_from_before_is_put_there_again_as_it_may_be_of_another_port(array: Array) -> None:
-    array.disks[A] = {"n1, before": key("shop", "n1"), "n2": key("shop", "n2"), "n3": key("shop", "n3")}
+    array.disks[A] = {
+        "n1, before": reservation_key("shop", "n1"),
+        "n2": reservation_key("shop", "n2"),
+        "n3": reservation_key("shop", "n3"),
+    }
     assert not array.may_write("n1", A)
     assert claimed(array, "n1")[A] == Claim(HELD, "", True)
     assert array.may_write("n1", A)
@@ -272,11 +286,11 @@ def test_keys_outlast_the_disks_power_where_it_can_keep_them() -> None:
 
 
 def test_a_disk_that_another_cluster_uses_is_left_alone(array: Array) -> None:
-    array.disks[A] = {"x": key("bank", "n1")}
+    array.disks[A] = {"x": reservation_key("bank", "n1")}
     found = claimed(array, "n2")
     assert isinstance(found[A], FenceFailed) and "does not belong to this cluster" in str(found[A])
     assert found[B].state == HELD
-    assert array.disks[A] == {"x": key("bank", "n1")}
+    assert array.disks[A] == {"x": reservation_key("bank", "n1")}
 
 
 def test_one_disk_that_is_away_says_so_and_the_others_are_claimed() -> None:
@@ -295,7 +309,7 @@ def test_a_tool_that_cannot_be_run_fails_and_is_no_silent_disk(array: Array, mon
     def no_thread(thread: threading.Thread) -> None:
         raise RuntimeError("can't start new thread")
 
-    by = Claimant("shop", key("shop", "n1"), {}, lambda: True)
+    by = Claimant("shop", reservation_key("shop", "n1"), {}, lambda: True)
     for one in claim_all([A, B], by, 5.0, run).values():
         assert type(one) is FenceFailed and "sg_persist cannot be run" in str(one)
     with monkeypatch.context() as patch:
@@ -334,7 +348,7 @@ def test_a_disk_that_still_hangs_is_not_asked_again(tmp_path: Path, monkeypatch:
     tool.chmod(0o755)
     monkeypatch.setattr(sgpersist, "PATHS", (str(tool),))
     monkeypatch.setattr(os, "killpg", lambda pid, number: None)
-    by = Claimant("shop", key("shop", "n1"), {"n1": key("shop", "n1")}, lambda: True)
+    by = Claimant("shop", reservation_key("shop", "n1"), {"n1": reservation_key("shop", "n1")}, lambda: True)
     first = claim_all((A,), by, 0.3)[A]
     wait_until_it_hangs(A, begun, 1)
     again = claim_all((A,), by, 30.0)[A]
@@ -356,7 +370,7 @@ def test_what_goes_wrong_here_is_not_called_the_disks_silence() -> None:
     def full(argv: Any, timeout_s: float) -> Done:
         raise CommandNotRun("sg_persist cannot be run: Too many open files", "pfiles 1")
 
-    by = Claimant("shop", key("shop", "n1"), {}, lambda: True)
+    by = Claimant("shop", reservation_key("shop", "n1"), {}, lambda: True)
     for run, said in ((broken, "not be queried: OSError.*Too many open files"), (full, "cannot be run.*; pfiles 1")):
         found = claim_all((A,), by, 5.0, run)[A]
         assert isinstance(found, FenceFailed) and not isinstance(found, NoAnswer)

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from sundog.cli import init
 from sundog.cli.main import run, sundog
-from sundog.config.load import examine_file
+from sundog.config.load import validate_file
 from sundog.control.client import START
 from sundog.joining import here
 from sundog.joining.draft import Draft
@@ -51,7 +51,7 @@ def test_a_cluster_begins_with_a_key_and_a_file_that_check_takes(
     out, _ = said(capsys)
     assert f"{places.file}: cluster shop, node n1 at 10.0.0.1, 192.168.7.1" in out
     assert START in out and "sundog invite" in out
-    reading = examine_file(places.file, parameters())
+    reading = validate_file(places.file, parameters())
     assert reading.cluster is not None and list(reading.cluster.links) == ["lan1", "lan2"]
     assert reading.cluster.key_file == places.key and len(load_key(places.key)) == 32
     assert stat.S_IMODE(Path(places.key).stat().st_mode) == 0o600
@@ -65,7 +65,7 @@ def test_what_it_offers_as_comments_can_be_used_as_well(tmp_path: Path) -> None:
         is_prose = line.startswith("# ") and not line.startswith("#  ")
         lines.append(line if is_prose else line.removeprefix("#"))
     file.write_text("\n".join(lines))
-    cluster = examine_file(str(file), parameters()).cluster
+    cluster = validate_file(str(file), parameters()).cluster
     assert cluster is not None, file.read_text()
     assert list(cluster.groups) == ["web"] and list(cluster.holders) == ["disk1"]
     assert cluster.fence["n1"][0].params.address == "10.9.0.1"
@@ -74,7 +74,7 @@ def test_what_it_offers_as_comments_can_be_used_as_well(tmp_path: Path) -> None:
 def test_ipv6_alone(tmp_path: Path) -> None:
     file = tmp_path / "cluster.yaml"
     file.write_text(Draft("shop", "n1", (Seat("net0", "fd00::1", "fd00::/64", True),)).text())
-    cluster = examine_file(str(file), parameters()).cluster
+    cluster = validate_file(str(file), parameters()).cluster
     assert cluster is not None and cluster.nodes["n1"].addresses == ("fd00::1",)
 
 
@@ -96,7 +96,7 @@ def test_as_json(tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[s
         "controller": "10.9.0.1",
         "problems": [],
     }
-    cluster = examine_file(places.file, parameters()).cluster
+    cluster = validate_file(places.file, parameters()).cluster
     assert cluster is not None and list(cluster.holders) == ["disk1"]
 
 
@@ -109,7 +109,7 @@ def test_at_a_terminal_it_asks(tmp_path: Path, places: Places, monkeypatch: pyte
     )
     assert done.exit_code == 0, done.output
     assert "'1st' is not a name" in done.output and "it is the block device" in done.output
-    cluster = examine_file(places.file, parameters()).cluster
+    cluster = validate_file(places.file, parameters()).cluster
     assert cluster is not None and cluster.name == "shop" and list(cluster.links) == ["lan1"]
     assert cluster.nodes["n1"].addresses == ("10.0.0.1",) and list(cluster.holders) == ["disk1"]
 

@@ -9,7 +9,7 @@ from typing import Any, Callable, Iterator, NamedTuple, Optional
 
 import pytest
 
-from sundog.config.load import examine_file
+from sundog.config.load import validate_file
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.joining import code, door, home, proof
@@ -98,7 +98,7 @@ def site(tmp_path: Path, paper: Certificate, monkeypatch: pytest.MonkeyPatch) ->
 def coordinator(site: Site) -> Iterator[Coordinator]:
     server = Coordinator(str(site.etc.parent / "control"))
     server.status = {**status(), "node": "n1", "nodes": {"n1": {"state": "up", "hostid": "00000001"}}}
-    cluster = examine_file(site.home.places.file, parameters()).cluster
+    cluster = validate_file(site.home.places.file, parameters()).cluster
     assert cluster is not None
     server.quorum = {"config_digest": cluster.digest}
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
@@ -222,7 +222,7 @@ def test_a_host_that_does_not_fit_is_refused_with_the_reason_and_nothing_is_writ
 def test_of_a_running_cluster_every_node_is_known_by_its_hostid(site: Site, coordinator: Coordinator) -> None:
     file = site.etc / "cluster.yaml"
     file.write_text(file.read_text().replace("links:", "  n3: {addresses: [10.0.0.3, 192.168.7.3]}\nlinks:"))
-    cluster = examine_file(str(file), parameters()).cluster
+    cluster = validate_file(str(file), parameters()).cluster
     assert cluster is not None
     coordinator.quorum = {"config_digest": cluster.digest}
     coordinator.status["nodes"]["n3"] = {"state": "up", "hostid": "00000003"}

@@ -7,7 +7,7 @@ from hashlib import md5
 
 import pytest
 
-from sundog.config.load import examine, parse
+from sundog.config.load import parse, validate
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.settings.resource_keys import must_be_readable_by_all
@@ -301,4 +301,4 @@ def test_a_key_that_would_have_no_effect_is_refused(keys, named):
         "groups: {db: {nodes: [n1, n2], resources: {server: {type: exec, start: /opt/db}}, "
         "monitors: {it: {type: " + keys + "}}}}"
     )
-    assert named in str(examine(text, name="c.yaml", types=parameters(), fetch=lambda name: ""))
+    assert named in str(validate(text, name="c.yaml", types=parameters(), fetch=lambda name: ""))

@@ -7,7 +7,7 @@ import zlib
 
 import pytest
 
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.settings.resource_keys import must_be_readable_by_all
@@ -229,7 +229,7 @@ def test_a_new_key_is_refused_while_a_node_may_have_an_earlier_version(keys, nam
         "groups: {db: {nodes: [n1, n2], resources: {server: {type: exec, start: /opt/db}}, "
         "monitors: {it: {type: " + keys + "}}}}"
     )
-    cluster = examine(text, name="c.yaml", types=parameters(), fetch=lambda name: "").cluster
+    cluster = validate(text, name="c.yaml", types=parameters(), fetch=lambda name: "").cluster
     with pytest.raises(ConfigProblem, match=f"groups.db.monitors.it.{named}: not every node"):
         must_be_readable_by_all(cluster, Ledger(format=formats.SECOND))
     must_be_readable_by_all(cluster, Ledger(format=formats.THIRD))

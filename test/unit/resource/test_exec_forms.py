@@ -12,7 +12,7 @@ import pytest
 
 from sundog.config import time_limits
 from sundog.config.fields import AbsPath, Boolean, Command
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.settings.resource_keys import must_be_readable_by_all
@@ -183,7 +183,7 @@ def examined(keys: str, more: str = "") -> Any:
       app: {{type: exec, start: /opt/app, needs: [db], {keys}}}
 """
     )
-    return examine(text, name="c.yaml", types=parameters(), fetch=lambda name: "")
+    return validate(text, name="c.yaml", types=parameters(), fetch=lambda name: "")
 
 
 @pytest.mark.parametrize(("word", "duration"), [("true", "transient"), ("Yes", "transient"), ("off", "contract")])
@@ -211,7 +211,7 @@ def test_every_wait_follows_long_limits() -> None:
     lines = instances.settings(cluster.groups["web"])[APP].lines
     assert {"setprop start/timeout_seconds = count: 3660", "setprop stop/timeout_seconds = count: 7210"} <= set(lines)
     assert "setprop start/timeout_seconds = count: 7320\n" in instances.time_limits(cluster, {"web": 2})
-    assert time_limits.in_turn_s(cluster, ["web"]) == 3 * 3600 + 2 * 120
+    assert time_limits.ordered_restart_s(cluster, ["web"]) == 3 * 3600 + 2 * 120
     assert time_limits.shutdown_s(cluster) == 300 + 7200 + 120
     assert time_limits.shutdown_s(examined("timeout: 1h", "protection: {shutdown: 2m}\n").cluster) == 120
 

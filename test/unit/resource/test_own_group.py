@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from sundog.config.fields import Command, PoolName
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.daemon.groups.host import ThisHost
 from sundog.resource import exec as exec_
 from sundog.resource import parameters, zone, zpool
@@ -88,7 +88,7 @@ def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def read(resources: str, text: str, in_force: bool = False) -> Any:
     whole = text if text.startswith("create") else f"create -b\n{text}"
-    return examine(
+    return validate(
         CLUSTER % resources, name="cluster.yaml", types=parameters(), fetch=lambda _: whole, in_force=in_force
     )
 

@@ -101,7 +101,7 @@ def test_a_type_that_cannot_be_loaded_hurts_only_the_configurations_that_name_it
     try:
         assert "web" in parse(site, name="x", types=types, files={}).groups
         assert resource.RESOURCES.having("pool") == ("zpool",)
-        assert "'own'" not in str(json_schema.document(schema.cluster(types), ""))
+        assert "'own'" not in str(json_schema.schema_document(schema.cluster_shape(types), ""))
         with pytest.raises(SundogError, match=f"(?s)x:8:.*{said}.*did you mean 'timing'"):
             parse(f"{site}{use}\ntimming: 1", name="x", types=types, files={})
     finally:

@@ -8,7 +8,7 @@ from typing import Any, Sequence
 import pytest
 
 from sundog.config.fields import BadValue
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import iscsi_target, nfs_share, parameters, smb_share
@@ -472,7 +472,7 @@ FILES = "files: {type: nfs-share, path: /shop}"
     ],
 )
 def test_the_configuration_is_told_of_orders_and_disks_that_do_harm(resources: str, said: list[str]) -> None:
-    found = examine(SITE.format(resources=resources), name="x", types=parameters(), fetch=lambda _: "").problems
+    found = validate(SITE.format(resources=resources), name="x", types=parameters(), fetch=lambda _: "").problems
     told = [str(one) for one in found if "web." in str(one)]
     assert len(told) == len(said) and all(text in one for text, one in zip(said, told)), told
 
@@ -492,7 +492,7 @@ def test_the_configuration_is_told_of_orders_and_disks_that_do_harm(resources: s
 def test_what_lies_on_another_resource_has_to_need_it(base: str, upper: str) -> None:
     def advice(between: str, needs: str = "") -> list[str]:
         text = SITE.format(resources=f"a: {{type: {base}}}{between} b: {{type: {upper}{needs}}}")
-        found = examine(text, name="x", types=parameters(), fetch=str).problems
+        found = validate(text, name="x", types=parameters(), fetch=str).problems
         return [one.remedy for one in found if "is on web.a" in str(one)]
 
     assert advice(",") == ["add a to its needs"]
@@ -523,7 +523,7 @@ SMB_UV = "b: {type: smb-share, path: /u/v, name: v"
     ],
 )
 def test_nested_shares_are_warned_of_and_not_refused(resources: str, remedy: Any) -> None:
-    reading = examine(SITE.format(resources=resources), name="x", types=parameters(), fetch=str)
+    reading = validate(SITE.format(resources=resources), name="x", types=parameters(), fetch=str)
     assert reading.cluster is not None
     assert [one.remedy for one in reading.problems if "is inside" in str(one)] == ([remedy] if remedy else [])
 
@@ -531,7 +531,7 @@ def test_nested_shares_are_warned_of_and_not_refused(resources: str, remedy: Any
 @pytest.mark.parametrize("name", ["iqn.shop", "iqn.2026-13.com.example", "iqn.2026-01:shop"])
 def test_a_target_without_a_date_is_refused_in_a_new_configuration_only(name: str) -> None:
     text = SITE.format(resources=f"a: {{type: iscsi-target, target: '{name}', volumes: [t/a], initiators: [iqn.x]}}")
-    reading = examine(text, name="x", types=parameters(), fetch=str)
+    reading = validate(text, name="x", types=parameters(), fetch=str)
     assert reading.cluster is None and any("iqn.YYYY-MM." in str(one) for one in reading.problems)
-    assert examine(text, name="x", types=parameters(), fetch=str, in_force=True).cluster is not None
-    assert examine(text.replace(name, IQN), name="x", types=parameters(), fetch=str).cluster is not None
+    assert validate(text, name="x", types=parameters(), fetch=str, in_force=True).cluster is not None
+    assert validate(text.replace(name, IQN), name="x", types=parameters(), fetch=str).cluster is not None

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from sundog.config.fields import ZoneName
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.config.problems import ERROR, RISK, WARNING
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
@@ -54,7 +54,7 @@ def world(state: str, path: object, brand: str = "sparse", **answers: Any) -> An
 
 
 def severities(resource: str, text: str = "", in_force: bool = False) -> "list[str]":
-    found = examine(
+    found = validate(
         f"{TWO}groups:\n  g: {{nodes: [n1, n2], resources: {{r: {{{resource}}}}}}}\n",
         name="c.yaml",
         types=parameters(),

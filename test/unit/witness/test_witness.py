@@ -15,7 +15,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from sundog.config.witness import Settings
+from sundog.config.witness import WitnessConfig
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem, SundogError
@@ -317,7 +317,7 @@ def test_a_witness_without_any_key_that_can_be_used_does_not_start(site: Site) -
     site.stop()
     (site.folder / "shop.key").unlink()
     with pytest.raises(ConfigProblem, match="no cluster has a key .*sundogd --witness --check"):
-        WitnessServer(Settings("127.0.0.1", site.port, str(site.store), site.key_files), site.said.append)
+        WitnessServer(WitnessConfig("127.0.0.1", site.port, str(site.store), site.key_files), site.said.append)
     assert f"key file {site.folder}/shop.key" in site.said[-1]
 
 

@@ -7,7 +7,7 @@ import threading
 from pathlib import Path
 from typing import Optional
 
-from sundog.config.witness import Settings
+from sundog.config.witness import WitnessConfig
 from sundog.link.witness import Witness
 from sundog.witness.server import WitnessServer
 from unit.ports import free_port
@@ -48,7 +48,7 @@ class Site:
 
     async def _live(self, up: threading.Event) -> None:
         os.makedirs(self.store, exist_ok=True)
-        server = WitnessServer(Settings("127.0.0.1", self.port, str(self.store), self.key_files), self.said.append)
+        server = WitnessServer(WitnessConfig("127.0.0.1", self.port, str(self.store), self.key_files), self.said.append)
         await server.open()
         self._loop = asyncio.get_running_loop()
         self._over = asyncio.Event()

@@ -8,11 +8,11 @@ from pathlib import Path
 
 from sundog.cli.parts.session import Session
 from sundog.config.edit import CannotEdit
-from sundog.config.install import DIRECTORY, named
-from sundog.config.load import Reading, examine, text_of
+from sundog.config.install import DIRECTORY, resolve_file
+from sundog.config.load import ValidationResult, read_text_file, validate
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder
 from sundog.config.problems import WARNING, ConfigError
-from sundog.config.survival import fragile
+from sundog.config.survival import no_redundancy_warnings
 
 
 def path() -> str:
@@ -21,7 +21,7 @@ def path() -> str:
 
 def load_from_disk() -> Cluster:
     """Load this node's cluster.yaml. Raises ConfigError."""
-    return read(text_of(Path(path())), path())
+    return read(read_text_file(Path(path())), path())
 
 
 def load_active(session: Session) -> Cluster:
@@ -89,10 +89,12 @@ def read(text: str, name: str) -> Cluster:
     return reading.cluster
 
 
-def examine_text(text: str, name: str) -> Reading:
+def examine_text(text: str, name: str) -> ValidationResult:
     from sundog.resource import parameters
 
-    return examine(text, name=name, types=parameters(), fetch=lambda file: text_of(Path(named(DIRECTORY, file))))
+    return validate(
+        text, name=name, types=parameters(), fetch=lambda file: read_text_file(Path(resolve_file(DIRECTORY, file)))
+    )
 
 
 def new_warnings(old: Cluster, new: Cluster) -> list[str]:
@@ -110,4 +112,6 @@ def new_warnings(old: Cluster, new: Cluster) -> list[str]:
 
 def removal_warnings(old: Cluster, new: Cluster) -> list[str]:
     """Return the warnings of `new_warnings`, plus that the quorum tolerates no failure, even if that was already so."""
-    return new_warnings(old, new) + ([f"warning: {text}" for text in fragile(new)] if fragile(old) else [])
+    return new_warnings(old, new) + (
+        [f"warning: {text}" for text in no_redundancy_warnings(new)] if no_redundancy_warnings(old) else []
+    )

@@ -11,8 +11,8 @@ from sundog.cli.parts import stamp
 from sundog.cli.parts.previews import format_estimate
 from sundog.cli.parts.session import FAILED, Failed, Session, TimedOut
 from sundog.config.install import DIRECTORY
-from sundog.config.limits import must_suit_coordinator
-from sundog.config.load import examine_file
+from sundog.config.limits import require_coordinator_accepts
+from sundog.config.load import validate_file
 from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
 from sundog.control.asker import asker
@@ -49,7 +49,7 @@ def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
     """Load a configuration file. Return it, and the version that it was exported from. Raises ConfigError."""
     from sundog.resource import parameters
 
-    reading = examine_file(file, parameters())
+    reading = validate_file(file, parameters())
     if reading.cluster is None:
         session.facts["problems"] = [problem.plain() for problem in reading.problems]
         raise ConfigError(reading.problems)
@@ -181,7 +181,7 @@ def submit_change(session: Session, **request: Any) -> Plain:
     """
     if not request.get("comment"):
         request.pop("comment", None)
-    must_suit_coordinator(request.get("source", ""), request.get("files", {}), session.control.quorum)
+    require_coordinator_accepts(request.get("source", ""), request.get("files", {}), session.control.quorum)
     until = time.monotonic() + _NODE_REMOVAL_TIMEOUT_S
     while True:
         try:

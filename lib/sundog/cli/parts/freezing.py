@@ -25,9 +25,9 @@ def resolve_name(wanted: str, parts: Sequence[QualifiedName], kind: str, where: 
     names = [label(*part) for part in matches or parts]
     if matches:
         raise ConfigProblem(f"{len(matches)} groups have a {kind} {quoted(wanted)}", f"write {' or '.join(names)}")
-    from sundog.config.shape import nearest
+    from sundog.config.shape import closest_match
 
-    near = nearest(wanted, [*names, *(name for _, name in parts)])
+    near = closest_match(wanted, [*names, *(name for _, name in parts)])
     raise ConfigProblem(
         f"{where} has no {kind} {quoted(wanted)}",
         (f"did you mean '{near}'? " if near else "")

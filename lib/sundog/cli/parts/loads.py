@@ -2,7 +2,7 @@
 
 from typing import Any, Mapping
 
-from sundog.config.sections.placement import written
+from sundog.config.sections.placement import format_amount
 
 
 def format_load(node: Mapping[str, Any]) -> str:
@@ -11,7 +11,7 @@ def format_load(node: Mapping[str, Any]) -> str:
     used = node["used"]
     capacity = node["capacity"]
     units = [
-        f"{unit} {written(used.get(unit, 0))}" + (f"/{written(capacity[unit])}" if unit in capacity else "")
+        f"{unit} {format_amount(used.get(unit, 0))}" + (f"/{format_amount(capacity[unit])}" if unit in capacity else "")
         for unit in {**capacity, **used}
     ]
     return ", ".join([f"{count} group{'' if count == 1 else 's'}", *units])

@@ -8,11 +8,11 @@ from typing import Any, Iterable, Mapping, NamedTuple
 
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.config.problems import RISK, WARNING
-from sundog.config.shape import Key, Named, Record, Report, Scalar, nearest
+from sundog.config.shape import Key, Named, ParsedSection, ProblemCollector, Scalar, closest_match
 
 #: Agents that leave the host running. They close a network or storage port that is reopened later, treat silence as
 #: "off", or do something other than cut the power.
-_RUNNING = frozenset(
+_LEAVE_HOST_RUNNING = frozenset(
     "fence_" + name
     for name in (
         "ack_manual",
@@ -34,13 +34,13 @@ _RUNNING = frozenset(
     )
 )
 #: Options that make an agent report "off" for a host that may be running.
-_BLINDING = {
+_UNSAFE_OPTIONS = {
     "missing_as_off": "for a machine that it cannot find, which may be running elsewhere",
     "network_fencing": "for a machine that is only cut off from its network",
 }
 #: Agents that report "off" for a machine that is suspended, paused or asleep and can resume, or whose state they do not
 #: know. If such an agent finds a machine already off, its "off" counts only after the machine has been seen on.
-RESUMED = frozenset(
+REPORT_PAUSED_AS_OFF = frozenset(
     "fence_" + name
     for name in (
         "aliyun",
@@ -96,7 +96,7 @@ _OUTLETS = frozenset(
 )
 #: All agents that are known to cut the power of hosts that can run Solaris or illumos.
 _CUTS_POWER = (
-    RESUMED
+    REPORT_PAUSED_AS_OFF
     | _OUTLETS
     | frozenset(
         "fence_" + name
@@ -162,11 +162,11 @@ _ONE_HOST = frozenset(
         "rsb",
     )
 )
-_AMONG_SEVERAL = ("port", "plug", "module_name", "systems_uri", "ipport")
+_HOST_SELECTORS = ("port", "plug", "module_name", "systems_uri", "ipport")
 #: Agents that support the option power_timeout.
-TIMED = _CUTS_POWER - {"fence_virt", "fence_xvm"}
+HAVE_POWER_TIMEOUT = _CUTS_POWER - {"fence_virt", "fence_xvm"}
 #: The default `power_timeout` in seconds, for agents where it differs from the usual one.
-_TAKES_S = {
+_POWER_TIMEOUTS_S = {
     "fence_aliyun": 60,
     "fence_aws": 60,
     "fence_azure_arm": 150,
@@ -177,14 +177,14 @@ _TAKES_S = {
     "fence_nutanix_ahv": 60,
     "fence_openstack": 60,
 }
-_USUAL_S = 20
+_DEFAULT_POWER_TIMEOUT_S = 20
 
 #: Options that password_file replaces, options that Sundog sets itself (FenceAgentAPI.md), and other secret options.
 _PASSWORDS = ("password", "passwd", "password_script", "passwd_script")
-_OURS = ("action", "option")
+_RESERVED_OPTIONS = ("action", "option")
 _SECRETS = ("api_token", "apikey", "community", "hexadecimal_kg", "secret_key", "snmp_priv_passwd", "token")
 #: No version of Sundog has accepted these under `options`.
-_NEVER = (*_PASSWORDS, "snmp_priv_passwd")
+_FORBIDDEN_OPTIONS = (*_PASSWORDS, "snmp_priv_passwd")
 
 
 class AgentName(Field):
@@ -238,72 +238,81 @@ KEYS: Mapping[str, Key] = {
 }
 
 
-def plain(option: str) -> str:
+def normalize_option(option: str) -> str:
     """Return the option's canonical name. The agents treat a dash as an underscore."""
     return option.replace("-", "_")
 
 
-def objection(agent: str, options: Iterable[str]) -> str:
+def unsafe_reason(agent: str, options: Iterable[str]) -> str:
     """Return the reason why this agent's "off" proves nothing, or "" if none is known."""
-    if agent in _RUNNING:
+    if agent in _LEAVE_HOST_RUNNING:
         return f"{agent} is not safe for fencing: it does not cut the host's power, so the host may resume"
-    unsafe = next((option for option in options if plain(option) in _BLINDING), None)
-    return f"with {unsafe}, whatever its value, {agent} reports 'off' {_BLINDING[plain(unsafe)]}" if unsafe else ""
-
-
-def controller(agent: str, options: Mapping[str, Any]) -> str:
-    """Return the address of the agent's single-host controller, or "" if the device may serve several hosts."""
-    values = {plain(name): str(value) for name, value in options.items()}
+    unsafe = next((option for option in options if normalize_option(option) in _UNSAFE_OPTIONS), None)
     return (
-        values.get("ip", values.get("ipaddr", ""))
-        if agent in _ONE_HOST and not values.keys() & {*_AMONG_SEVERAL}
+        f"with {unsafe}, whatever its value, {agent} reports 'off' {_UNSAFE_OPTIONS[normalize_option(unsafe)]}"
+        if unsafe
         else ""
     )
 
 
-def time_of(agent: str, options: Mapping[str, Any]) -> int:
+def controller_address(agent: str, options: Mapping[str, Any]) -> str:
+    """Return the address of the agent's single-host controller, or "" if the device may serve several hosts."""
+    values = {normalize_option(name): str(value) for name, value in options.items()}
+    return (
+        values.get("ip", values.get("ipaddr", ""))
+        if agent in _ONE_HOST and not values.keys() & {*_HOST_SELECTORS}
+        else ""
+    )
+
+
+def agent_timeout_s(agent: str, options: Mapping[str, Any]) -> int:
     """Return the seconds that an agent waits for a power change before it fails, plus the delays that its
     options set.
     """
     numbers = {
-        plain(name): int(str(value))
+        normalize_option(name): int(str(value))
         for name, value in options.items()
         if str(value).isdecimal() and str(value).isascii()
     }
     return (
-        numbers.get("power_timeout", _TAKES_S.get(agent, _USUAL_S))
+        numbers.get("power_timeout", _POWER_TIMEOUTS_S.get(agent, _DEFAULT_POWER_TIMEOUT_S))
         + numbers.get("delay", 0)
         + numbers.get("power_wait", 0)
     )
 
 
-def check(node: str, level: Record, report: Report) -> None:
+def check(node: str, level: ParsedSection, report: ProblemCollector) -> None:
     """Check that the agent proves a power-off, has enough time, and exposes no secrets."""
     if "agent" not in level:
         return
     agent = str(level.value("agent"))
     options = level.record("options")
     _check_secrets(node, level, report)
-    reason = objection(agent, options)
+    reason = unsafe_reason(agent, options)
     if reason:
         report.refuse(level["agent"].mark, f"fence.{node}: {reason}", "use a device that cuts the power")
     elif agent not in _CUTS_POWER and "trust" not in level.names:
-        near = nearest(agent.partition("_")[2], [name.partition("_")[2] for name in sorted(_CUTS_POWER)])
+        near = closest_match(agent.partition("_")[2], [name.partition("_")[2] for name in sorted(_CUTS_POWER)])
         report.refuse(
             level["agent"].mark,
             f"fence.{node}: {agent} is not among the agents that are known to cut a host's power",
             (f"did you mean fence_{near}? " if near else "")
             + "if its 'off' does mean that the host has no power, add 'trust: cuts-power'",
         )
-    plugs = next((found for name, found in options.items() if plain(name) in ("port", "plug")), None)
-    if agent in _OUTLETS and plugs and "," not in plugs.value and "plug_separator" not in map(plain, options):
+    plugs = next((found for name, found in options.items() if normalize_option(name) in ("port", "plug")), None)
+    if (
+        agent in _OUTLETS
+        and plugs
+        and "," not in plugs.value
+        and "plug_separator" not in map(normalize_option, options)
+    ):
         report.say(
             plugs.mark,
             f"fence.{node}: {agent} switches only one outlet: a host with a second power supply keeps running",
             f"list all of the host's outlets, '{plugs.value},…', or use the host's own controller",
             RISK,
         )
-    takes_s = time_of(agent, {name: found.value for name, found in options.items()})
+    takes_s = agent_timeout_s(agent, {name: found.value for name, found in options.items()})
     if "timeout" in level and level.value("timeout").seconds < takes_s:
         report.say(
             level["timeout"].mark,
@@ -313,18 +322,22 @@ def check(node: str, level: Record, report: Report) -> None:
         )
 
 
-def _check_secrets(node: str, level: Record, report: Report) -> None:
+def _check_secrets(node: str, level: ParsedSection, report: ProblemCollector) -> None:
     options = level.record("options")
     secrets = level.record("secrets")
     for name, mark in (*options.names.items(), *secrets.names.items()):
-        if plain(name) in _OURS:
+        if normalize_option(name) in _RESERVED_OPTIONS:
             report.say(mark, f"fence.{node}: option {name} is set by Sundog itself", "remove it")
     for name, found in options.items():
         remedy = "remove it; put the secret into a file of mode 0600 and name that file "
-        remedy += "as password_file" if plain(name) in _PASSWORDS else f"in 'secrets: {{{name}: /etc/sundog/FILE}}'"
-        if name in _NEVER:
+        remedy += (
+            "as password_file"
+            if normalize_option(name) in _PASSWORDS
+            else f"in 'secrets: {{{name}: /etc/sundog/FILE}}'"
+        )
+        if name in _FORBIDDEN_OPTIONS:
             report.say(found.key, f"fence.{node}: option {name} would put a secret into the configuration", remedy)
-        elif plain(name) in (*_PASSWORDS, *_SECRETS):
+        elif normalize_option(name) in (*_PASSWORDS, *_SECRETS):
             report.say(
                 found.key,
                 f"fence.{node}: option {name} puts a secret into the configuration, which is copied to every node and "
@@ -333,11 +346,11 @@ def _check_secrets(node: str, level: Record, report: Report) -> None:
                 WARNING,
             )
     for name, mark in secrets.names.items():
-        if name in options.names or plain(name) in _PASSWORDS and "password_file" in level.names:
+        if name in options.names or normalize_option(name) in _PASSWORDS and "password_file" in level.names:
             report.say(mark, f"fence.{node} has option {name} twice", "keep it under secrets only")
 
 
-def build(spec: Record) -> Agent:
+def build(spec: ParsedSection) -> Agent:
     """Build the parameters of a fence level that has no errors."""
     options, secrets = (
         tuple(sorted((name, str(found.value)) for name, found in spec.record(key).items()))

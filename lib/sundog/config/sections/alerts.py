@@ -4,11 +4,11 @@ from typing import Iterator, Mapping
 
 from sundog.config.fields import Duration, Name, Word, quoted
 from sundog.config.model import Alert
-from sundog.config.shape import Key, ListOf, Record, Report, Scalar, nearest
+from sundog.config.shape import Key, ListOf, ParsedSection, ProblemCollector, Scalar, closest_match
 from sundog.kinds import ALERTS
 
 
-class News(Word):
+class AlertCondition(Word):
     """A value of `when`: the outcome of an incident, or a category of problem."""
 
     kind = "an alert condition"
@@ -25,13 +25,13 @@ class PingInterval(Duration):
 
 #: The keys that every alert has.
 KEYS: Mapping[str, Key] = {
-    "when": Key(ListOf(Scalar(News), least=1)),
+    "when": Key(ListOf(Scalar(AlertCondition), least=1)),
     "groups": Key(ListOf(Scalar(Name), least=1)),
     "ping": Key(Scalar(PingInterval)),
 }
 
 
-def check(top: Record, report: Report) -> None:
+def check(top: ParsedSection, report: ProblemCollector) -> None:
     """Check that each alert's groups exist and that its keys do not conflict."""
     groups = top.record("groups").names
     for alert, params in top.record("alerts").records():
@@ -41,7 +41,7 @@ def check(top: Record, report: Report) -> None:
             report.say(params.mark, f"alert {alert}: {reason}", "see docs/reference/alerts.md")
         for found in params.value("groups", ()):
             if found.value not in groups:
-                near = nearest(found.value, groups)
+                near = closest_match(found.value, groups)
                 report.say(
                     found.mark,
                     f"alert {alert} is for group {quoted(found.value)}, which does not exist",
@@ -51,7 +51,7 @@ def check(top: Record, report: Report) -> None:
             _check_ping(alert, params, report)
 
 
-def _check_ping(alert: str, params: Record, report: Report) -> None:
+def _check_ping(alert: str, params: ParsedSection, report: ProblemCollector) -> None:
     filters = [key for key in ("when", "groups") if key in params]
     if filters:
         report.say(
@@ -67,7 +67,7 @@ def _check_ping(alert: str, params: Record, report: Report) -> None:
         )
 
 
-def newer_keys(alerts: Mapping[str, Alert]) -> Iterator[str]:
+def keys_needing_format_3(alerts: Mapping[str, Alert]) -> Iterator[str]:
     """Yield the settings that a version without ledger format 3 cannot read."""
     for name, alert in alerts.items():
         if alert.ping_s:
@@ -75,11 +75,11 @@ def newer_keys(alerts: Mapping[str, Alert]) -> Iterator[str]:
         yield from (f"alerts.{name}.when: {kind}" for kind in ("degraded", "unknown") if kind in alert.when)
 
 
-def build(given: Record) -> dict[str, Alert]:
-    return {name: _alert(name, params) for name, params in given.records()}
+def build(given: ParsedSection) -> dict[str, Alert]:
+    return {name: _build_alert(name, params) for name, params in given.records()}
 
 
-def _alert(name: str, params: Record) -> Alert:
+def _build_alert(name: str, params: ParsedSection) -> Alert:
     type_params: dict[str, object] = {
         key: tuple(item.value for item in found.value) if isinstance(found.value, tuple) else found.value
         for key, found in params.items()
@@ -90,11 +90,11 @@ def _alert(name: str, params: Record) -> Alert:
         name,
         kind,
         ALERTS.module(kind).Params(**type_params),
-        _words(params, "when"),
-        _words(params, "groups"),
+        _string_list(params, "when"),
+        _string_list(params, "groups"),
         params.value("ping").seconds if "ping" in params else 0.0,
     )
 
 
-def _words(params: Record, key: str) -> tuple[str, ...]:
+def _string_list(params: ParsedSection, key: str) -> tuple[str, ...]:
     return tuple(str(item.value) for item in params.value(key, ()))

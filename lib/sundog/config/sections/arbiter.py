@@ -6,10 +6,10 @@ from typing import Iterator, Optional
 from sundog.config.fields import Address, Word
 from sundog.config.model import PingArbiter
 from sundog.config.problems import RISK, WARNING
-from sundog.config.shape import Integer, Key, ListOf, Record, Report, Scalar
+from sundog.config.shape import Integer, Key, ListOf, ParsedSection, ProblemCollector, Scalar
 
 NAME = "arbiter"  # the tie-breaker's name among the voters
-_MOST_TARGETS = 16
+_MAX_TARGETS = 16
 
 
 class Arbiter(Word):
@@ -23,7 +23,7 @@ class OnDoubleOwner(Word):
 KEYS = {
     "arbiter": Key(Scalar(Arbiter)),
     "targets": Key(ListOf(Scalar(Address), least=1)),
-    "threshold": Key(Integer(1, _MOST_TARGETS)),
+    "threshold": Key(Integer(1, _MAX_TARGETS)),
 }
 RISKS = (
     "arbiter ping risks a split brain: if both nodes reach the targets but not each other, both continue; a group is "
@@ -31,26 +31,26 @@ RISKS = (
     "arbiter ping stores nothing: changes that one node makes alone are lost if it fails before the other node has "
     "received them",
 )
-SHOOTS = (
+FENCE_LOOP_RISK = (
     "arbiter ping with fence devices: if both nodes reach the targets but not each other, each tries to fence the "
     "other, and the second by name is fenced first; after it boots it fences the other in turn, which 'after: "
     "stay-off' prevents"
 )
 
 
-def is_asked(quorum: Record) -> bool:
+def is_configured(quorum: ParsedSection) -> bool:
     """Return whether ping targets are the tie-breaker."""
     return bool(quorum.value("arbiter", "none") == "ping")
 
 
-def check(top: Record, report: Report) -> None:
+def check(top: ParsedSection, report: ProblemCollector) -> None:
     """Check the tie-breaker.
 
     Targets require `arbiter: ping`, which requires two voting nodes and no other voter. No target may be an address of
     this cluster.
     """
     quorum = top.record("quorum")
-    pings = is_asked(quorum)
+    pings = is_configured(quorum)
     for key in ("targets", "threshold"):
         if key in quorum and not pings:
             report.say(quorum[key].key, f"quorum.{key} requires 'arbiter: ping'", "add that, or remove the key")
@@ -67,7 +67,7 @@ def check(top: Record, report: Report) -> None:
         _check_targets(top, quorum, report)
 
 
-def _check_cluster(top: Record, quorum: Record, report: Report) -> None:
+def _check_cluster(top: ParsedSection, quorum: ParsedSection, report: ProblemCollector) -> None:
     mark = quorum["arbiter"].mark
     nodes = top.record("nodes")
     holders = quorum.record("holders")
@@ -89,11 +89,11 @@ def _check_cluster(top: Record, quorum: Record, report: Report) -> None:
     for section in (nodes, holders):
         if NAME in section.names:
             report.say(section.names[NAME], f"the name {NAME} is reserved for the tie-breaker", "choose another name")
-    for text in (*RISKS, *((SHOOTS,) if top.record("fence").names else ())):
+    for text in (*RISKS, *((FENCE_LOOP_RISK,) if top.record("fence").names else ())):
         report.say(mark, text, "a quorum disk or a third node removes this risk", RISK)
 
 
-def _check_targets(top: Record, quorum: Record, report: Report) -> None:
+def _check_targets(top: ParsedSection, quorum: ParsedSection, report: ProblemCollector) -> None:
     if "targets" not in quorum.names:
         report.say(
             quorum["arbiter"].mark,
@@ -106,7 +106,7 @@ def _check_targets(top: Record, quorum: Record, report: Report) -> None:
         for node, spec in top.record("nodes").records()
         for address in spec.value("addresses", ())
     }
-    cluster_addresses.update({address: f"an address of group {group}" for group, address in _floating(top)})
+    cluster_addresses.update({address: f"an address of group {group}" for group, address in _floating_addresses(top)})
     seen = set()
     targets = quorum.value("targets", ())
     for address, mark, _ in targets:
@@ -136,7 +136,7 @@ def _check_targets(top: Record, quorum: Record, report: Report) -> None:
         )
 
 
-def _floating(top: Record) -> Iterator[tuple[str, str]]:
+def _floating_addresses(top: ParsedSection) -> Iterator[tuple[str, str]]:
     for name, group in top.record("groups").records():
         for _, resource in group.record("resources").records():
             for value in resource.values():
@@ -147,8 +147,8 @@ def _floating(top: Record) -> Iterator[tuple[str, str]]:
                         continue
 
 
-def build(quorum: Record) -> Optional[PingArbiter]:
+def build(quorum: ParsedSection) -> Optional[PingArbiter]:
     """Build the tie-breaker from a quorum section that has no errors. Return None if there is no tie-breaker."""
-    if not is_asked(quorum):
+    if not is_configured(quorum):
         return None
     return PingArbiter(tuple(str(found.value) for found in quorum.value("targets")), quorum.value("threshold", 1))

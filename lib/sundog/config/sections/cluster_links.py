@@ -4,12 +4,23 @@ from typing import Any, Iterable
 
 from sundog.config.fields import AbsPath, Address, Command, Name, Word, quoted
 from sundog.config.model import ClusterLink, Reaction, Trigger
-from sundog.config.shape import Found, Integer, Key, ListOf, Named, Record, Report, Scalar, Section, nearest
+from sundog.config.shape import (
+    Integer,
+    Key,
+    ListOf,
+    LocatedValue,
+    Named,
+    ParsedSection,
+    ProblemCollector,
+    Scalar,
+    Section,
+    closest_match,
+)
 
 PORT = 3125
 
 
-class Change(Word):
+class GroupStateChange(Word):
     """The state change of a group that triggers an event."""
 
     allowed = ("online", "offline")
@@ -24,7 +35,7 @@ SECTION = Named(
             "listen": Key(
                 ListOf(Scalar(Address), least=1), False, "the addresses on which this cluster receives events"
             ),
-            "send": Key(Named(Section({"group": Key(Scalar(Name), True), "when": Key(Scalar(Change))}))),
+            "send": Key(Named(Section({"group": Key(Scalar(Name), True), "when": Key(Scalar(GroupStateChange))}))),
             "receive": Key(
                 Named(
                     Section(
@@ -41,7 +52,7 @@ SECTION = Named(
 )
 
 
-def check(top: Record, report: Report, cluster_key: str) -> None:
+def check(top: ParsedSection, report: ProblemCollector, cluster_key: str) -> None:
     """Validate the remote clusters. `cluster_key` is the cluster's key file if the configuration sets none."""
     groups = top.record("groups")
     for name, link in top.record("cluster_links").records():
@@ -59,19 +70,19 @@ def check(top: Record, report: Report, cluster_key: str) -> None:
             report.say(link.mark, f"cluster link {name} has no addresses to send to", f"list the hosts of {name}")
         for event, trigger in link.record("send").records():
             if "group" in trigger:
-                _exists(trigger["group"], groups.names, f"event {event}: there is no group", report)
+                _check_exists(trigger["group"], groups.names, f"event {event}: there is no group", report)
         for event, reaction in link.record("receive").records():
             _check_reaction(event, reaction, groups, report)
 
 
-def _check_reaction(event: str, reaction: Record, groups: Record, report: Report) -> None:
+def _check_reaction(event: str, reaction: ParsedSection, groups: ParsedSection, report: ProblemCollector) -> None:
     if ("restart" in reaction.names) == ("run" in reaction.names):
         report.say(
             reaction.mark, f"event {event} needs exactly one of restart and run", "name a resource, or a command"
         )
     for group in reaction.value("groups", ()):
-        if _exists(group, groups.names, f"event {event}: there is no group", report) and "restart" in reaction:
-            _exists(
+        if _check_exists(group, groups.names, f"event {event}: there is no group", report) and "restart" in reaction:
+            _check_exists(
                 reaction["restart"],
                 groups.record(group.value).record("resources").names,
                 f"event {event}: group {group.value} has no resource",
@@ -79,11 +90,11 @@ def _check_reaction(event: str, reaction: Record, groups: Record, report: Report
             )
 
 
-def _exists(found: Found, names: Iterable[str], what: str, report: Report) -> bool:
+def _check_exists(found: LocatedValue, names: Iterable[str], what: str, report: ProblemCollector) -> bool:
     """Report an error unless the value is one of `names`. Return whether it is."""
     known = list(names)
     if found.value not in known:
-        near = nearest(found.value, known)
+        near = closest_match(found.value, known)
         report.say(
             found.mark,
             f"{what} {quoted(found.value)}",
@@ -92,21 +103,21 @@ def _exists(found: Found, names: Iterable[str], what: str, report: Report) -> bo
     return found.value in known
 
 
-def build(given: Record) -> dict[str, ClusterLink]:
+def build(given: ParsedSection) -> dict[str, ClusterLink]:
     return {
         name: ClusterLink(
             name,
             str(link.value("key_file")),
-            _texts(link.value("addresses", ())),
+            _unique_strings(link.value("addresses", ())),
             link.value("port", PORT),
-            _texts(link.value("listen", ())),
+            _unique_strings(link.value("listen", ())),
             {
                 event: Trigger(str(spec.value("group")), str(spec.value("when", "online")))
                 for event, spec in link.record("send").records()
             },
             {
                 event: Reaction(
-                    _texts(spec.value("groups")), str(spec.value("restart", "")), str(spec.value("run", ""))
+                    _unique_strings(spec.value("groups")), str(spec.value("restart", "")), str(spec.value("run", ""))
                 )
                 for event, spec in link.record("receive").records()
             },
@@ -115,5 +126,5 @@ def build(given: Record) -> dict[str, ClusterLink]:
     }
 
 
-def _texts(items: Iterable[Any]) -> tuple[str, ...]:
+def _unique_strings(items: Iterable[Any]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(str(item.value) for item in items))

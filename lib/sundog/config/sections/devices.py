@@ -7,15 +7,17 @@ devfsadm/disk_link.c).
 from typing import Any, Mapping
 
 from sundog.config.fields import RawPartition, quoted
-from sundog.config.shape import Found, Key, Named, Record, Report, Scalar
+from sundog.config.shape import Key, LocatedValue, Named, ParsedSection, ProblemCollector, Scalar
 
 #: A node, and the path of a device on that node.
-Place = tuple[str, str]
+NodeDevice = tuple[str, str]
 
 KEYS: Mapping[str, Key] = {"device": Key(Scalar(RawPartition)), "devices": Key(Named(Scalar(RawPartition), least=1))}
 
 
-def check(what: str, spec: Record, nodes: Mapping[str, Any], report: Report, one: str = "device") -> None:
+def check(
+    what: str, spec: ParsedSection, nodes: Mapping[str, Any], report: ProblemCollector, one: str = "device"
+) -> None:
     """Check that exactly one of the two keys is set, and that every node has a path.
 
     `what` names the section in messages. `one` is the key whose value applies to all nodes.
@@ -46,21 +48,21 @@ def check(what: str, spec: Record, nodes: Mapping[str, Any], report: Report, one
             )
 
 
-def places(spec: Record, nodes: Mapping[str, Any]) -> dict[Place, Found]:
+def node_devices(spec: ParsedSection, nodes: Mapping[str, Any]) -> dict[NodeDevice, LocatedValue]:
     """Return the disk's path on each node, with the value that sets it."""
     if "device" in spec:
         return {(node, str(spec.value("device"))): spec["device"] for node in nodes}
     return {(node, str(found.value)): found for node, found in spec.record("devices").items()}
 
 
-def told(spec: Record) -> str:
+def describe_device(spec: ParsedSection) -> str:
     """Return the disk's path or paths for a message."""
     return str(spec.value("device", "")) or ", ".join(
         f"{found.value} on {node}" for node, found in spec.record("devices").items()
     )
 
 
-def of(spec: Record) -> tuple[str, Mapping[str, str]]:
+def build_paths(spec: ParsedSection) -> tuple[str, Mapping[str, str]]:
     """Return the model's `device` and `devices`: the common path and {}, or "" and the path of each node."""
     by_node = {node: str(found.value) for node, found in spec.record("devices").items()}
     distinct = set(by_node.values())

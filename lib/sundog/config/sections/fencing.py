@@ -11,7 +11,7 @@ from sundog.config.fields import Duration, Word, quoted
 from sundog.config.model import Cluster, FenceLevel
 from sundog.config.problems import WARNING
 from sundog.config.sections import arbiter, scsi
-from sundog.config.shape import Key, Record, Report, Scalar, nearest
+from sundog.config.shape import Key, ParsedSection, ProblemCollector, Scalar, closest_match
 from sundog.kinds import FENCES
 
 #: Keys that every type of device has.
@@ -20,7 +20,7 @@ COMMON = ("type", "timeout", "delay", "after")
 HEAD_START_S = 5.0
 
 
-class Patience(Duration):
+class FenceTimeout(Duration):
     """The time that a device may take until it reports "off"."""
 
     kind = "a timeout"
@@ -45,22 +45,22 @@ class Fencing(Word):
     allowed = ("required", "tried")
 
 
-def common(kind: str) -> dict[str, Key]:
+def common_keys(kind: str) -> dict[str, Key]:
     """Return the keys that a device type has in addition to its own."""
     if FENCES.trait(kind, "BY_HAND"):
         return {}
-    keys = {"timeout": Key(Scalar(Patience)), "delay": Key(Scalar(Delay))}
+    keys = {"timeout": Key(Scalar(FenceTimeout)), "delay": Key(Scalar(Delay))}
     return keys if FENCES.trait(kind, "BARS") else {**keys, "after": Key(Scalar(After))}
 
 
-def check(top: Record, report: Report) -> None:
+def check(top: ParsedSection, report: ProblemCollector) -> None:
     """Check that devices belong to existing nodes, that no two nodes share one, and that all levels can be reached."""
     nodes = top.record("nodes")
     owners: dict[tuple[str, ...], str] = {}
     hosts = {address.value.identity: name for name, spec in nodes.records() for address in spec.value("addresses", ())}
     for node, mark in top.record("fence").names.items():
         if nodes.names and node not in nodes.names:
-            near = nearest(node, nodes.names)
+            near = closest_match(node, nodes.names)
             report.say(
                 mark,
                 f"fence names node {quoted(node)}, which does not exist",
@@ -79,7 +79,7 @@ def check(top: Record, report: Report) -> None:
                     f"fence.{node}: {kind} is not the last level, so the levels after it are never tried",
                     "move it to the end of the list",
                 )
-            device = _identity(level)
+            device = _device_identity(level)
             other = owners.setdefault(device, node) if device else node
             mark = next((level[key].mark for key in ("address", "agent") if key in level), level.mark)
             if other != node:
@@ -105,7 +105,7 @@ def check(top: Record, report: Report) -> None:
     scsi.check(top, report)
 
 
-def _identity(level: Record) -> tuple[str, ...]:
+def _device_identity(level: ParsedSection) -> tuple[str, ...]:
     """Return the device's identity, independent of the protocol.
 
     It is empty if the device is not specific to one host.
@@ -116,24 +116,25 @@ def _identity(level: Record) -> tuple[str, ...]:
     return (level.value("address").identity, str(level.value("system", ""))) if "address" in level else ()
 
 
-def levels_of(top: Record) -> dict[str, tuple[FenceLevel, ...]]:
+def build_levels(top: ParsedSection) -> dict[str, tuple[FenceLevel, ...]]:
     """Build each node's fence levels from a section that has no errors."""
     cluster = str(top.value("cluster"))
     levels = {
-        node: tuple(_level(item.value, cluster) for item in found.value) for node, found in top.record("fence").items()
+        node: tuple(_build_level(item.value, cluster) for item in found.value)
+        for node, found in top.record("fence").items()
     }
     delayed = any(level.delay_s for node_levels in levels.values() for level in node_levels)
-    if delayed or len(levels) < 2 or not arbiter.is_asked(top.record("quorum")):
+    if delayed or len(levels) < 2 or not arbiter.is_configured(top.record("quorum")):
         return levels
     first = min(levels)
     return {**levels, first: (replace(levels[first][0], delay_s=HEAD_START_S), *levels[first][1:])}
 
 
-def _level(spec: Record, cluster: str) -> FenceLevel:
+def _build_level(spec: ParsedSection, cluster: str) -> FenceLevel:
     kind = str(spec.value("type"))
     build = FENCES.hook(kind, "build")
     takes_s = FENCES.hook(kind, "takes_s")
-    params = build(spec, cluster) if build else FENCES.module(kind).Params(**_own(spec))
+    params = build(spec, cluster) if build else FENCES.module(kind).Params(**_type_params(spec))
     timeout_s = max(FenceLevel.timeout_s, takes_s(params) if takes_s else 0)
     return FenceLevel(
         kind,
@@ -144,7 +145,7 @@ def _level(spec: Record, cluster: str) -> FenceLevel:
     )
 
 
-def _own(spec: Record) -> dict[str, Any]:
+def _type_params(spec: ParsedSection) -> dict[str, Any]:
     return {
         name: found.value if isinstance(found.value, int) else str(found.value)
         for name, found in spec.items()
@@ -152,7 +153,7 @@ def _own(spec: Record) -> dict[str, Any]:
     }
 
 
-def name_of(level: FenceLevel) -> str:
+def level_label(level: FenceLevel) -> str:
     """Return a level's name in messages, such as "ipmi 10.9.0.1", "fence_ipmilan", "scsi c0t3d0, c0t4d0" or
     "manual".
     """
@@ -164,7 +165,7 @@ def cuts_power(level: FenceLevel) -> bool:
     return not FENCES.trait(level.type, "BARS") and not FENCES.trait(level.type, "BY_HAND")
 
 
-def protection(cluster: Cluster) -> list[str]:
+def describe_protection(cluster: Cluster) -> list[str]:
     """Return one sentence for each node that says how it is fenced and what that protects against."""
     lines = []
     for node in cluster.nodes:
@@ -175,12 +176,12 @@ def protection(cluster: Cluster) -> list[str]:
                 "with its clock may write when it resumes"
             )
             continue
-        names = ", then ".join(map(name_of, levels))
-        lines.append(f"node {node}: {names}; {_how(cluster, levels)}")
+        names = ", then ".join(map(level_label, levels))
+        lines.append(f"node {node}: {names}; {_describe_guarantee(cluster, levels)}")
     return lines
 
 
-def _how(cluster: Cluster, levels: tuple[FenceLevel, ...]) -> str:
+def _describe_guarantee(cluster: Cluster, levels: tuple[FenceLevel, ...]) -> str:
     if cluster.recovery.fencing != "required":
         return "its groups fail over when its lease expires, even if fencing fails (recovery.fencing: tried)"
     barred = next((level.params for level in levels if isinstance(level.params, scsi.Scsi)), None)
@@ -189,5 +190,5 @@ def _how(cluster: Cluster, levels: tuple[FenceLevel, ...]) -> str:
     others = any(map(cuts_power, levels))
     return (
         f"its groups fail over only when its lease has expired and its key is removed from these disks"
-        f"{', or it is known to be off' if others else ''}: {scsi.protection(barred)}"
+        f"{', or it is known to be off' if others else ''}: {scsi.describe_protection(barred)}"
     )

@@ -5,17 +5,17 @@ from typing import Any, Mapping
 
 from sundog.config.fields import AbsPath, Address, Field, Name, Word, strangers
 from sundog.config.model import DiskHolder, NodeSpec, PassiveHolder, WitnessHolder, ZooKeeperHolder
-from sundog.config.problems import RISK, WARNING, Mark
+from sundog.config.problems import RISK, WARNING, SourcePosition
 from sundog.config.sections import devices
 from sundog.config.sections.placement import amounts
-from sundog.config.sections.scsi import whole
-from sundog.config.shape import Integer, Key, ListOf, Record, Report, Scalar, Section, Typed
+from sundog.config.sections.scsi import whole_disk
+from sundog.config.shape import Integer, Key, ListOf, ParsedSection, ProblemCollector, Scalar, Section, Typed
 
 ENSEMBLE = "zookeeper"
-_FOR_A_WITNESS_S = 1.0
+_MIN_TIMEOUT_WITH_WITNESS_S = 1.0
 
 
-class LedgerKeeper(Word):
+class LedgerBackend(Word):
     kind = "a ledger backend"
     allowed = ("holders", ENSEMBLE)
 
@@ -59,7 +59,7 @@ class ZnodePath(AbsPath):
         return super().objection(text) or strangers(text, "/-_.")
 
 
-HOLDER = Typed(
+QUORUM_DEVICE = Typed(
     {
         "disk": Section({"type": Key(Scalar(Name), required=True), **devices.KEYS}),
         "witness": Section(
@@ -82,14 +82,14 @@ ZOOKEEPER = Section(
 )
 
 
-def by_ensemble(top: Record) -> bool:
+def uses_zookeeper(top: ParsedSection) -> bool:
     """Return whether a ZooKeeper ensemble stores the ledger, and is therefore the only voter."""
     return bool(top.value("ledger") == ENSEMBLE)
 
 
-def nodes_of(top: Record) -> dict[str, NodeSpec]:
+def build_nodes(top: ParsedSection) -> dict[str, NodeSpec]:
     """Build the nodes. With ZooKeeper, none of them has a vote."""
-    default_votes = 0 if by_ensemble(top) else 1
+    default_votes = 0 if uses_zookeeper(top) else 1
     return {
         name: NodeSpec(
             name,
@@ -101,20 +101,20 @@ def nodes_of(top: Record) -> dict[str, NodeSpec]:
     }
 
 
-def holders_of(top: Record) -> dict[str, PassiveHolder]:
+def build_quorum_devices(top: ParsedSection) -> dict[str, PassiveHolder]:
     """Build the quorum devices from a configuration that has no errors."""
-    if by_ensemble(top):
-        return {ENSEMBLE: ensemble_of(top.record(ENSEMBLE))}
-    return {name: holder_of(name, spec) for name, spec in top.record("quorum").record("holders").records()}
+    if uses_zookeeper(top):
+        return {ENSEMBLE: build_ensemble(top.record(ENSEMBLE))}
+    return {name: build_quorum_device(name, spec) for name, spec in top.record("quorum").record("holders").records()}
 
 
-def holder_of(name: str, spec: Record) -> PassiveHolder:
+def build_quorum_device(name: str, spec: ParsedSection) -> PassiveHolder:
     if spec.value("type") == "witness":
         return WitnessHolder(name, str(spec.value("address")), spec.value("port", WitnessHolder.port))
-    return DiskHolder(name, *devices.of(spec))
+    return DiskHolder(name, *devices.build_paths(spec))
 
 
-def ensemble_of(spec: Record) -> ZooKeeperHolder:
+def build_ensemble(spec: ParsedSection) -> ZooKeeperHolder:
     tls = spec.record("tls")
     return ZooKeeperHolder(
         ENSEMBLE,
@@ -130,35 +130,37 @@ def ensemble_of(spec: Record) -> ZooKeeperHolder:
 # ---- checks
 
 
-def check_holders(top: Record, report: Report) -> None:
+def check_quorum_devices(top: ParsedSection, report: ProblemCollector) -> None:
     """Check that each quorum device has its own name and location, and does not fail together with a node."""
     holders = top.record("quorum").record("holders")
     for name, mark in top.record("nodes").names.items():
         # Votes are counted by name. Two voters with one name would count once, and the majority would be wrong.
-        if name in holders.names or (name == ENSEMBLE and by_ensemble(top)):
+        if name in holders.names or (name == ENSEMBLE and uses_zookeeper(top)):
             report.say(
                 holders.names.get(name, mark),
                 f"quorum device {name} has the same name as a node",
                 "choose another name",
             )
-    check_places(holders, top.record("nodes").names, report)
+    check_distinct_locations(holders, top.record("nodes").names, report)
     for name, spec in holders.records():
         if spec.value("type") == "disk":
             devices.check(f"quorum.holders.{name}", spec, top.record("nodes").names, report)
         if "address" in spec:
             check_witness(top, name, spec["address"].value, spec["address"].mark, report)
-            check_haste(top, name, report)
+            check_witness_timeout(top, name, report)
     check_ensemble(top, report)
 
 
-def check_places(holders: Record, nodes: Mapping[str, Mark], report: Report) -> None:
+def check_distinct_locations(
+    holders: ParsedSection, nodes: Mapping[str, SourcePosition], report: ProblemCollector
+) -> None:
     """Check that no two quorum devices use the same partition or witness."""
-    seen: dict[tuple[Any, ...], tuple[str, Mark]] = {}
+    seen: dict[tuple[Any, ...], tuple[str, SourcePosition]] = {}
     disks: dict[tuple[str, str], str] = {}
     for name, spec in holders.records():
         if "address" in spec:
             place = (spec.value("address").identity, spec.value("port", WitnessHolder.port))
-            _once(
+            _report_if_taken(
                 seen,
                 place,
                 name,
@@ -168,9 +170,9 @@ def check_places(holders: Record, nodes: Mapping[str, Mark], report: Report) -> 
                 report,
             )
         taken = {name}
-        for (node, device), found in devices.places(spec, nodes).items():
-            other = disks.setdefault((node, whole(device)), name) if device.startswith("/dev/rdsk/") else name
-            if _once(
+        for (node, device), found in devices.node_devices(spec, nodes).items():
+            other = disks.setdefault((node, whole_disk(device)), name) if device.startswith("/dev/rdsk/") else name
+            if _report_if_taken(
                 seen,
                 (node, device),
                 name,
@@ -183,21 +185,21 @@ def check_places(holders: Record, nodes: Mapping[str, Mark], report: Report) -> 
             if other not in taken:
                 report.say(
                     found.mark,
-                    f"quorum devices {other} and {name} are both on disk {whole(device)}: they fail together",
+                    f"quorum devices {other} and {name} are both on disk {whole_disk(device)}: they fail together",
                     "put each quorum device on its own disk",
                     WARNING,
                 )
             taken.add(other)
 
 
-def _once(
-    seen: dict[tuple[Any, ...], tuple[str, Mark]],
+def _report_if_taken(
+    seen: dict[tuple[Any, ...], tuple[str, SourcePosition]],
     place: tuple[Any, ...],
     name: str,
     label: str,
-    mark: Mark,
+    mark: SourcePosition,
     remedy: str,
-    report: Report,
+    report: ProblemCollector,
 ) -> bool:
     """Report an error if another quorum device already uses the location. Return whether one does."""
     other, where = seen.setdefault(place, (name, mark))
@@ -206,7 +208,9 @@ def _once(
     return other != name
 
 
-def check_witness(top: Record, name: str, address: Address, mark: Mark, report: Report) -> None:
+def check_witness(
+    top: ParsedSection, name: str, address: Address, mark: SourcePosition, report: ProblemCollector
+) -> None:
     if ipaddress.ip_address(address).is_loopback:
         report.say(
             mark,
@@ -223,13 +227,13 @@ def check_witness(top: Record, name: str, address: Address, mark: Mark, report: 
             )
 
 
-def check_haste(top: Record, name: str, report: Report) -> None:
+def check_witness_timeout(top: ParsedSection, name: str, report: ProblemCollector) -> None:
     """Warn if `timing.timeout` is too short for a witness.
 
     After the leader fails, a node must write to the witness and read it twice before its own lease expires.
     """
     timing = top.record("timing")
-    if "timeout" in timing and timing.value("timeout").seconds < _FOR_A_WITNESS_S:
+    if "timeout" in timing and timing.value("timeout").seconds < _MIN_TIMEOUT_WITH_WITNESS_S:
         report.say(
             timing["timeout"].mark,
             f"a timeout of {timing.value('timeout')} leaves a node little time to become leader through witness {name} "
@@ -239,8 +243,8 @@ def check_haste(top: Record, name: str, report: Report) -> None:
         )
 
 
-def check_ensemble(top: Record, report: Report) -> None:
-    if not by_ensemble(top):
+def check_ensemble(top: ParsedSection, report: ProblemCollector) -> None:
+    if not uses_zookeeper(top):
         if ENSEMBLE in top.names:
             report.say(
                 top.names[ENSEMBLE],
@@ -272,7 +276,7 @@ def check_ensemble(top: Record, report: Report) -> None:
     check_servers(top.record(ENSEMBLE), report)
 
 
-def check_servers(spec: Record, report: Report) -> None:
+def check_servers(spec: ParsedSection, report: ProblemCollector) -> None:
     servers = spec.value("servers", ())
     if len({found.value for found in servers}) < len(servers):
         report.say(spec["servers"].mark, "zookeeper.servers lists a server twice", "remove the duplicate")
@@ -308,7 +312,7 @@ def check_servers(spec: Record, report: Report) -> None:
         )
 
 
-def votes_of(top: Record) -> int:
+def count_votes(top: ParsedSection) -> int:
     """Return the total number of votes of the nodes and quorum devices."""
     voting = sum(spec.value("votes", 1) for _, spec in top.record("nodes").records())
     return int(voting) + len(top.record("quorum").record("holders").names)

@@ -7,10 +7,10 @@ from sundog.config.fields import Command, Duration, Fmri, Name, ZoneName, quoted
 from sundog.config.model import Monitor, Resource, Steps, Watch
 from sundog.config.problems import WARNING
 from sundog.config.sections import recovery, single
-from sundog.config.shape import Integer, Key, Record, Report, Scalar, nearest
+from sundog.config.shape import Integer, Key, ParsedSection, ProblemCollector, Scalar, closest_match
 from sundog.kinds import MONITORS
 
-MOST_TRIES = 20
+MAX_TRIES = 20
 
 
 class StartWait(Duration):
@@ -24,19 +24,19 @@ class StartWait(Duration):
 #: The keys that every monitor has.
 KEYS: Mapping[str, Key] = {
     "resource": Key(Scalar(Name)),
-    "every": Key(Scalar(recovery.Every)),
-    "within": Key(Scalar(recovery.Within)),
-    "tries": Key(Integer(1, MOST_TRIES)),
+    "every": Key(Scalar(recovery.CheckInterval)),
+    "within": Key(Scalar(recovery.CheckTimeout)),
+    "tries": Key(Integer(1, MAX_TRIES)),
     "start_wait": Key(Scalar(StartWait)),
     "zone": Key(Scalar(ZoneName)),
     "recovery": Key(recovery.RECOVERY),
 }
 
 
-def check(top: Record, report: Report) -> None:
+def check(top: ParsedSection, report: ProblemCollector) -> None:
     """Validate the monitors. A group's monitor must have its own name, and refer to a resource of that group."""
     _check_types(top.record("monitors"), report)
-    _check_own(top, report)
+    _check_host_monitors(top, report)
     for name, group in top.record("groups").records():
         _check_types(group.record("monitors"), report)
         resources = group.record("resources").names
@@ -50,7 +50,7 @@ def check(top: Record, report: Report) -> None:
         for monitor, params in group.record("monitors").records():
             target = params.value("resource")
             if target is not None and target not in resources:
-                near = nearest(target, resources)
+                near = closest_match(target, resources)
                 report.say(
                     params["resource"].mark,
                     f"monitor {monitor} is for resource {quoted(target)}, which is not in group {name}",
@@ -58,14 +58,14 @@ def check(top: Record, report: Report) -> None:
                 )
 
 
-def _check_types(monitors: Record, report: Report) -> None:
+def _check_types(monitors: ParsedSection, report: ProblemCollector) -> None:
     for name, spec in monitors.records():
         kind = MONITORS.module(str(spec.value("type")))
         # After an error, a key or list item may be missing, so the type's own validation is skipped.
         reason = (
             ""
             if report.failed or not hasattr(kind, "objection")
-            else kind.objection(_params(spec), spec.value("zone", ""))
+            else kind.objection(_build_params(spec), spec.value("zone", ""))
         )
         if reason:
             report.say(spec.mark, f"monitor {name}: {reason}", f"write it like {kind.EXAMPLE}")
@@ -73,7 +73,7 @@ def _check_types(monitors: Record, report: Report) -> None:
             _check_members(name, spec, monitors, report)
 
 
-def _check_members(name: str, spec: Record, monitors: Record, report: Report) -> None:
+def _check_members(name: str, spec: ParsedSection, monitors: ParsedSection, report: ProblemCollector) -> None:
     members = [item.value for item in spec.value("of")]
     if len(set(members)) < max(2, len(members)):
         report.say(spec["of"].mark, f"monitor {name} needs two or more different monitors", "list each monitor once")
@@ -96,7 +96,7 @@ def _check_members(name: str, spec: Record, monitors: Record, report: Report) ->
         )
 
 
-def _check_own(top: Record, report: Report) -> None:
+def _check_host_monitors(top: ParsedSection, report: ProblemCollector) -> None:
     for name, spec in top.record("monitors").records():
         steps = spec.record("recovery")
         if "resource" in spec or steps.value("moves") or steps.value("final") == "stop-group":
@@ -105,7 +105,7 @@ def _check_own(top: Record, report: Report) -> None:
                 f"monitor {name} is a host monitor, so it cannot act on a resource or group",
                 "move it to groups.NAME.monitors",
             )
-        if steps.value("final") == "reset-host" and not single.is_on(top):
+        if steps.value("final") == "reset-host" and not single.is_single_mode(top):
             report.say(
                 steps["final"].mark,
                 f"monitor {name} runs on every host, and could reset all of them at once",
@@ -113,18 +113,20 @@ def _check_own(top: Record, report: Report) -> None:
             )
 
 
-def build(section: Record, resources: Sequence[Resource] = ()) -> tuple[Monitor, ...]:
+def build(section: ParsedSection, resources: Sequence[Resource] = ()) -> tuple[Monitor, ...]:
     """Build the monitors of a group with these resources. Without resources, build the host monitors."""
-    built = {name: _monitor(name, params, resources) for name, params in section.records()}
+    built = {name: _build_monitor(name, params, resources) for name, params in section.records()}
     return tuple(
-        _combination(monitor, section.record(name), [built[member] for member in monitor.members], resources)
+        _build_combination(monitor, section.record(name), [built[member] for member in monitor.members], resources)
         if monitor.members
         else monitor
         for name, monitor in built.items()
     )
 
 
-def _combination(monitor: Monitor, spec: Record, members: Sequence[Monitor], resources: Sequence[Resource]) -> Monitor:
+def _build_combination(
+    monitor: Monitor, spec: ParsedSection, members: Sequence[Monitor], resources: Sequence[Resource]
+) -> Monitor:
     """Build a combined monitor.
 
     Its default resource is that of its first member. It takes the timing of its slowest member, because it needs that
@@ -134,14 +136,14 @@ def _combination(monitor: Monitor, spec: Record, members: Sequence[Monitor], res
         members, key=lambda member: member.start_wait_s + member.tries * (member.watch.every_s + member.watch.within_s)
     )
     return replace(
-        _monitor(monitor.name, spec, resources, members[0].resource),
+        _build_monitor(monitor.name, spec, resources, members[0].resource),
         watch=slowest.watch,
         tries=slowest.tries,
         start_wait_s=slowest.start_wait_s,
     )
 
 
-def _params(spec: Record) -> Any:
+def _build_params(spec: ParsedSection) -> Any:
     return MONITORS.module(str(spec.value("type"))).Params(
         **{
             key: tuple(item.value for item in found.value) if isinstance(found.value, tuple) else found.value
@@ -151,7 +153,9 @@ def _params(spec: Record) -> Any:
     )
 
 
-def _monitor(name: str, spec: Record, resources: Sequence[Resource], default_resource: str = "") -> Monitor:
+def _build_monitor(
+    name: str, spec: ParsedSection, resources: Sequence[Resource], default_resource: str = ""
+) -> Monitor:
     kind = MONITORS.module(str(spec.value("type")))
     zone = str(spec.value("zone", ""))
 
@@ -163,30 +167,33 @@ def _monitor(name: str, spec: Record, resources: Sequence[Resource], default_res
     if resources:
         resource = next(
             (candidate for candidate in resources if candidate.name == spec.value("resource", default_resource)), None
-        ) or next((candidate for candidate in resources if f"zone {zone}" in candidate.holds), serving(resources))
+        ) or next(
+            (candidate for candidate in resources if f"zone {zone}" in candidate.holds), default_resource_of(resources)
+        )
         resource_name = resource.name
         inherited = replace(resource.steps, restarts=getattr(kind, "RESTARTS", resource.steps.restarts))
     return Monitor(
         name,
         str(spec.value("type")),
-        _params(spec),
+        _build_params(spec),
         resource_name,
         Watch(True, seconds("every", Monitor.watch.every_s), seconds("within", Monitor.watch.within_s)),
         spec.value("tries", Monitor.tries),
         seconds("start_wait", Monitor.start_wait_s),
         zone,
-        recovery.steps(spec.record("recovery"), inherited),
+        recovery.build_recovery_policy(spec.record("recovery"), inherited),
         getattr(kind, "COMPARED", False),
     )
 
 
-def serving(resources: Sequence[Resource]) -> Resource:
+def default_resource_of(resources: Sequence[Resource]) -> Resource:
     """Return the group's last resource that runs programs (a command, service or zone), or else its last resource."""
     runners = [
         resource
         for resource in resources
         if any(
-            isinstance(value, (Command, Fmri)) or getattr(value, "exclusive", "") == "zone" for value in resource.words
+            isinstance(value, (Command, Fmri)) or getattr(value, "exclusive", "") == "zone"
+            for value in resource.param_values
         )
     ]
     return (runners or list(resources))[-1]

@@ -5,23 +5,23 @@ from typing import Any, ClassVar, Mapping, Optional, Union
 
 from sundog.config.fields import AbsPath, Name, Network
 from sundog.config.model import Cluster, DiskHolder, DiskLink, LanLink, NodeSpec, SerialLink
-from sundog.config.problems import RISK, Mark
+from sundog.config.problems import RISK, SourcePosition
 from sundog.config.sections import devices as of_disks
-from sundog.config.shape import Integer, Key, ListOf, Named, Record, Report, Scalar, Section, Typed
+from sundog.config.shape import Integer, Key, ListOf, Named, ParsedSection, ProblemCollector, Scalar, Section, Typed
 
 Link = Union[LanLink, SerialLink, DiskLink]
 
 
-class Speed(Integer):
+class SerialSpeed(Integer):
     """The speed of a serial line in bits per second, as termio(4I) supports it."""
 
     known: ClassVar[tuple[int, ...]] = (9600, 19200, 38400, 57600, 115200, 230400, 460800)
 
-    def read(self, node: Any, report: Report, path: str) -> Any:
+    def read(self, node: Any, report: ProblemCollector, path: str) -> Any:
         value = super().read(node, report, path)
         if value is not None and value not in self.known:
             report.say(
-                Mark(node.start_mark.line + 1, node.start_mark.column + 1),
+                SourcePosition(node.start_mark.line + 1, node.start_mark.column + 1),
                 f"{path} is {value}",
                 f"write one of {', '.join(map(str, self.known))}",
             )
@@ -44,7 +44,7 @@ LINK = Typed(
                 "nodes": Key(ListOf(Scalar(Name), least=1), required=True),
                 "device": Key(Scalar(AbsPath)),
                 "devices": Key(Named(Scalar(AbsPath), least=1)),
-                "speed": Key(Speed()),
+                "speed": Key(SerialSpeed()),
             }
         ),
         "disk": Section({"type": Key(Scalar(Name), required=True), **of_disks.KEYS}),
@@ -52,15 +52,15 @@ LINK = Typed(
 )
 
 
-def check(top: Record, report: Report) -> None:
+def check(top: ParsedSection, report: ProblemCollector) -> None:
     """Check that serial and disk links conflict neither with each other nor with the rest of the configuration."""
-    lines: dict[tuple[str, str], tuple[str, Mark]] = {}
-    disks: dict[tuple[str, str], tuple[str, Mark]] = {}
+    lines: dict[tuple[str, str], tuple[str, SourcePosition]] = {}
+    disks: dict[tuple[str, str], tuple[str, SourcePosition]] = {}
     nodes = top.record("nodes").names
     holders = {
         place: name
         for name, holder in top.record("quorum").record("holders").records()
-        for place in of_disks.places(holder, nodes)
+        for place in of_disks.node_devices(holder, nodes)
     }
     for name, link in top.record("links").records():
         kind = str(link.value("type", ""))
@@ -68,26 +68,32 @@ def check(top: Record, report: Report) -> None:
             _check_serial(name, link, top, lines, report)
         elif kind == "disk":
             of_disks.check(f"links.{name}", link, nodes, report)
-            for place, found in of_disks.places(link, nodes).items():
-                if _once(disks, place, name, found.mark, report):
+            for place, found in of_disks.node_devices(link, nodes).items():
+                if _report_if_taken(disks, place, name, found.mark, report):
                     break  # the other nodes would report the same error
             _check_name(name, link, holders, top, report)
 
 
-def _check_name(name: str, link: Record, holders: dict[of_disks.Place, str], top: Record, report: Report) -> None:
+def _check_name(
+    name: str,
+    link: ParsedSection,
+    holders: dict[of_disks.NodeDevice, str],
+    top: ParsedSection,
+    report: ProblemCollector,
+) -> None:
     """Check a disk link's name.
 
     Partitions are identified by name, so a link must not be mistaken for a voter or node.
     """
     mark = top.record("links").names[name]
-    overlapping = {holders.get(place) for place in of_disks.places(link, top.record("nodes").names)}
+    overlapping = {holders.get(place) for place in of_disks.node_devices(link, top.record("nodes").names)}
     holder = next(
         (candidate for candidate in overlapping if candidate not in (None, name)), name if name in overlapping else None
     )
     if holder not in (None, name):
         report.say(
             mark,
-            f"device {of_disks.told(link)} of link {name} is already used by quorum disk {holder}",
+            f"device {of_disks.describe_device(link)} of link {name} is already used by quorum disk {holder}",
             f"give both the same name, or remove the link: quorum disk {holder} already carries the disk heartbeat",
         )
     elif holder and None in overlapping:
@@ -101,8 +107,12 @@ def _check_name(name: str, link: Record, holders: dict[of_disks.Place, str], top
         report.say(mark, f"link {name} has the same name as an unrelated {other}", "choose another name")
 
 
-def _once(
-    known: dict[of_disks.Place, tuple[str, Mark]], at: of_disks.Place, name: str, mark: Mark, report: Report
+def _report_if_taken(
+    known: dict[of_disks.NodeDevice, tuple[str, SourcePosition]],
+    at: of_disks.NodeDevice,
+    name: str,
+    mark: SourcePosition,
+    report: ProblemCollector,
 ) -> bool:
     """Report an error if another link already uses the device. Return whether one does."""
     before = known.get(at)
@@ -116,8 +126,14 @@ def _once(
     return before is not None
 
 
-def _check_serial(name: str, link: Record, top: Record, lines: dict[Any, tuple[str, Mark]], report: Report) -> None:
-    ends = _ends(name, link, top, report)
+def _check_serial(
+    name: str,
+    link: ParsedSection,
+    top: ParsedSection,
+    lines: dict[Any, tuple[str, SourcePosition]],
+    report: ProblemCollector,
+) -> None:
+    ends = _serial_ends(name, link, top, report)
     devices = link.record("devices")
     if ("device" in link) == ("devices" in link):
         report.say(
@@ -134,10 +150,10 @@ def _check_serial(name: str, link: Record, top: Record, lines: dict[Any, tuple[s
         if found is None:
             report.say(link.mark, f"link {name} has no device on node {node}", f"add {node} to its devices")
         else:
-            _once(lines, (node, str(found.value)), name, found.mark, report)
+            _report_if_taken(lines, (node, str(found.value)), name, found.mark, report)
 
 
-def _ends(name: str, link: Record, top: Record, report: Report) -> list[str]:
+def _serial_ends(name: str, link: ParsedSection, top: ParsedSection, report: ProblemCollector) -> list[str]:
     """Return the two nodes that a serial line connects. If they are not two valid nodes, report that and return []."""
     if "nodes" not in link:
         return []
@@ -157,7 +173,7 @@ def _ends(name: str, link: Record, top: Record, report: Report) -> list[str]:
     return ends
 
 
-def check_enough(top: Record, report: Report, lans: int) -> None:
+def check_redundancy(top: ParsedSection, report: ProblemCollector, lans: int) -> None:
     """Check that there is a LAN link, and that the failure of one link does not look like the failure of a node."""
     links = top.record("links")
     holders = top.record("quorum").record("holders").names
@@ -182,15 +198,15 @@ def check_enough(top: Record, report: Report, lans: int) -> None:
         )
 
 
-def build(links: Record) -> Mapping[str, Link]:
+def build(links: ParsedSection) -> Mapping[str, Link]:
     """Build the links from a configuration that has no errors."""
-    return {name: _link(name, link) for name, link in links.records()}
+    return {name: _build_link(name, link) for name, link in links.records()}
 
 
-def _link(name: str, link: Record) -> Link:
+def _build_link(name: str, link: ParsedSection) -> Link:
     kind = str(link.value("type"))
     if kind == "disk":
-        return DiskLink(name, *of_disks.of(link))
+        return DiskLink(name, *of_disks.build_paths(link))
     if kind == "serial":
         ends = [str(node.value) for node in link.value("nodes")]
         devices = {node: str(found.value) for node, found in link.record("devices").items()}
@@ -208,7 +224,7 @@ def address_on(node: NodeSpec, link: LanLink) -> Optional[str]:
     return next((address for address in node.addresses if ipaddress.ip_address(address) in network), None)
 
 
-def seats(cluster: Cluster, node: str) -> Mapping[str, tuple[str, int]]:
+def lan_endpoints(cluster: Cluster, node: str) -> Mapping[str, tuple[str, int]]:
     """Return the node's address and the port for each LAN link to which the node is connected."""
     endpoints = {}
     for name, link in cluster.links.items():
@@ -218,11 +234,11 @@ def seats(cluster: Cluster, node: str) -> Mapping[str, tuple[str, int]]:
     return endpoints
 
 
-def shared(cluster: Cluster, one: str, other: str) -> tuple[str, ...]:
+def links_between(cluster: Cluster, one: str, other: str) -> tuple[str, ...]:
     """Return the links that carry frames between two nodes: their common networks, and serial lines that
     connect them.
     """
-    lans = seats(cluster, one).keys() & seats(cluster, other).keys()
+    lans = lan_endpoints(cluster, one).keys() & lan_endpoints(cluster, other).keys()
     return tuple(
         name
         for name, link in cluster.links.items()
@@ -230,7 +246,7 @@ def shared(cluster: Cluster, one: str, other: str) -> tuple[str, ...]:
     )
 
 
-def pulsing(cluster: Cluster) -> tuple[str, ...]:
+def disk_heartbeat_names(cluster: Cluster) -> tuple[str, ...]:
     """Return the names of all partitions that carry disk heartbeats: quorum disks and disk links."""
     votes = {name for name, holder in cluster.holders.items() if isinstance(holder, DiskHolder)}
-    return tuple(sorted({*votes, *cluster.beating}))
+    return tuple(sorted({*votes, *cluster.heartbeat_disks}))

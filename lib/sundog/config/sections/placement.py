@@ -8,7 +8,18 @@ from typing import Iterable, Mapping, Sequence
 from sundog.config.fields import BYTES, Field, Name, Size, Word, quoted
 from sundog.config.model import Cluster, Group, Rules
 from sundog.config.problems import WARNING
-from sundog.config.shape import Found, Integer, Key, ListOf, ListOrWord, Named, Record, Report, Scalar, nearest
+from sundog.config.shape import (
+    Integer,
+    Key,
+    ListOf,
+    ListOrWord,
+    LocatedValue,
+    Named,
+    ParsedSection,
+    ProblemCollector,
+    Scalar,
+    closest_match,
+)
 
 _NUMBER = re.compile(r"[0-9]{1,6}(\.[0-9]{1,3})?")
 _WINDOW = re.compile(r"([01]?[0-9]|2[0-3]):([0-5][0-9]) ?[-–] ?([01]?[0-9]|2[0-3]|24(?=:00)):([0-5][0-9])")
@@ -36,7 +47,7 @@ class Amount(Field):
         return float(Size(self).bytes if self.is_size else self)
 
 
-def written(amount: float) -> str:
+def format_amount(amount: float) -> str:
     """Format an amount as in the configuration. Only sizes reach a million."""
     unit = next((unit for unit in "PTGM" if amount >= BYTES[unit]), "")
     return f"{amount / BYTES[unit]:.4g}{unit}" if unit else f"{amount:g}"
@@ -60,7 +71,7 @@ def _minutes(window: str) -> tuple[int, int]:
     return 60 * hour + minute, 60 * last_hour + last_minute
 
 
-def window_is_open(failback: str, minute: int) -> bool:
+def is_window_open(failback: str, minute: int) -> bool:
     """Return whether `failback` is a time window that contains this minute of the day. A window may span midnight."""
     if not _WINDOW.fullmatch(failback):
         return False
@@ -68,11 +79,11 @@ def window_is_open(failback: str, minute: int) -> bool:
     return begin <= minute < end if begin < end else not end <= minute < begin
 
 
-class Place(Word):
+class PlacementPolicy(Word):
     allowed = ("order", "spread", "ready")
 
 
-class Start(Word):
+class StartMode(Word):
     allowed = ("automatic", "manual")
 
 
@@ -81,18 +92,18 @@ KEYS = {
     "nodes": Key(
         ListOrWord(Scalar(Name), 1, "any"), True, "the nodes that may run the group, in order of preference; or any"
     ),
-    "place": Key(Scalar(Place), False, "how the group's node is chosen", "order; spread with nodes: any"),
+    "place": Key(Scalar(PlacementPolicy), False, "how the group's node is chosen", "order; spread with nodes: any"),
     "uses": Key(AMOUNTS, False, "how much of a node's capacity the group uses", "nothing"),
     "priority": Key(Integer(0, 1000), False, "groups with a higher priority run first when not all groups fit", "0"),
     "together": Key(ListOf(Scalar(Name)), False, "affinity: groups that run on the same node"),
     "apart": Key(ListOf(Scalar(Name)), False, "anti-affinity: groups that never run on the same node"),
     "after": Key(ListOf(Scalar(Name)), False, "ordering: groups that start before this group and stop after it"),
     "failback": Key(Scalar(Failback), False, "when the group returns to a preferred node", "manual"),
-    "start": Key(Scalar(Start), False, "whether the group starts automatically", "automatic"),
+    "start": Key(Scalar(StartMode), False, "whether the group starts automatically", "automatic"),
 }
 
 
-def expand(top: Record) -> None:
+def expand_any_nodes(top: ParsedSection) -> None:
     """Replace `nodes: any` by the list of all nodes, so that the other checks always see a list."""
     for _, spec in top.record("groups").records():
         if spec.value("nodes") == ():
@@ -102,7 +113,7 @@ def expand(top: Record) -> None:
             spec.setdefault("place", found._replace(value="spread"))
 
 
-def check(top: Record, report: Report) -> None:
+def check(top: ParsedSection, report: ProblemCollector) -> None:
     groups = top.record("groups")
     for name, spec in groups.records():
         for key in _RELATIONS:
@@ -115,7 +126,7 @@ def check(top: Record, report: Report) -> None:
             )
     _check_units(top, report)
     try:
-        TopologicalSorter({name: _named(name, "after", groups) for name in groups}).prepare()
+        TopologicalSorter({name: _related_groups(name, "after", groups) for name in groups}).prepare()
     except CycleError as error:
         cycle = error.args[1][::-1]
         report.say(
@@ -123,22 +134,26 @@ def check(top: Record, report: Report) -> None:
             f"ordering cycle, so none of these groups can start: {' after '.join(cycle)}",
             "remove one of these rules",
         )
-    for bundle in dict.fromkeys(_bundles({name: _named(name, "together", groups) for name in groups}).values()):
-        _check_bundle(bundle, top, report)
+    for bundle in dict.fromkeys(
+        _affinity_sets({name: _related_groups(name, "together", groups) for name in groups}).values()
+    ):
+        _check_affinity_set(bundle, top, report)
 
 
-def _named(group: str, key: str, groups: Record) -> list[str]:
+def _related_groups(group: str, key: str, groups: ParsedSection) -> list[str]:
     return [
         str(item.value) for item in groups.record(group).value(key, ()) if item.value in groups and item.value != group
     ]
 
 
-def _check_names(group: str, key: str, named: Iterable[Found], groups: Record, report: Report) -> None:
+def _check_names(
+    group: str, key: str, named: Iterable[LocatedValue], groups: ParsedSection, report: ProblemCollector
+) -> None:
     for name, mark, _ in named:
         if name == group:
             report.say(mark, f"groups.{group}.{key} names the group itself", "remove it")
         elif name not in groups.names:
-            near = nearest(name, groups.names)
+            near = closest_match(name, groups.names)
             report.say(
                 mark,
                 f"groups.{group}.{key}: there is no group {quoted(name)}",
@@ -146,7 +161,7 @@ def _check_names(group: str, key: str, named: Iterable[Found], groups: Record, r
             )
 
 
-def _check_units(top: Record, report: Report) -> None:
+def _check_units(top: ParsedSection, report: ProblemCollector) -> None:
     """Check that each unit is always a size or always a number. A unit that some nodes lack is probably misspelt."""
     capacities = {name: spec.record("capacity") for name, spec in top.record("nodes").records()}
     uses = [spec.record("uses") for _, spec in top.record("groups").records()]
@@ -163,7 +178,7 @@ def _check_units(top: Record, report: Report) -> None:
     for unit, found in {unit: found for record in reversed(uses) for unit, found in record.items()}.items():
         unlimited = [node for node, record in capacities.items() if unit not in record.names]
         if known and unlimited:
-            near = "" if unit in known else nearest(unit, known)
+            near = "" if unit in known else closest_match(unit, known)
             report.say(
                 found.key,
                 f"{unit} has no limit on {', '.join(unlimited)}",
@@ -172,7 +187,7 @@ def _check_units(top: Record, report: Report) -> None:
             )
 
 
-def _check_bundle(bundle: Sequence[str], top: Record, report: Report) -> None:
+def _check_affinity_set(bundle: Sequence[str], top: ParsedSection, report: ProblemCollector) -> None:
     """Check that a set of groups with affinity, or a single group, has a common node with enough capacity."""
     specs = [top.record("groups").record(name) for name in bundle]
     uses: dict[str, float] = {}
@@ -207,12 +222,12 @@ def _check_bundle(bundle: Sequence[str], top: Record, report: Report) -> None:
         report.say(mark, f"{subject} fits on {fitting[0]} only and cannot fail over", "give it another node", WARNING)
 
 
-def amounts(record: Record) -> dict[str, float]:
+def amounts(record: ParsedSection) -> dict[str, float]:
     return {unit: found.value.number for unit, found in record.items()}
 
 
-def build(spec: Record) -> Rules:
-    """Build a group's rules as they are written. `resolved` adds the effects of other groups' rules."""
+def build(spec: ParsedSection) -> Rules:
+    """Build a group's rules as they are written. `resolve_rules` adds the effects of other groups' rules."""
     together, apart, after = (
         tuple(dict.fromkeys(str(item.value) for item in spec.value(key, ()))) for key in _RELATIONS
     )
@@ -228,20 +243,20 @@ def build(spec: Record) -> Rules:
     )
 
 
-def has_rules(cluster: Cluster) -> bool:
+def uses_placement_rules(cluster: Cluster) -> bool:
     """Return whether the configuration uses placement keys that the first release cannot read."""
     return any(node.capacity for node in cluster.nodes.values()) or any(
         group.rules != Rules() or _WINDOW.fullmatch(group.failback) for group in cluster.groups.values()
     )
 
 
-def resolved(groups: Mapping[str, Group]) -> dict[str, Group]:
+def resolve_rules(groups: Mapping[str, Group]) -> dict[str, Group]:
     """Return the groups, each with the effects of the other groups' rules added to its own."""
-    bundles = _bundles({name: group.rules.together for name, group in groups.items()})
-    apart = _reversed({name: group.rules.apart for name, group in groups.items()})
+    bundles = _affinity_sets({name: group.rules.together for name, group in groups.items()})
+    apart = _reverse_edges({name: group.rules.apart for name, group in groups.items()})
     after = {name: group.rules.after for name, group in groups.items()}
-    before = _reversed(after)
-    priorities = _inherited(groups, bundles)
+    before = _reverse_edges(after)
+    priorities = _inherited_priorities(groups, bundles)
     depth: dict[str, int] = {}
     for name in TopologicalSorter(after).static_order():
         depth[name] = max((depth[other] + 1 for other in after[name]), default=0)
@@ -267,7 +282,7 @@ def resolved(groups: Mapping[str, Group]) -> dict[str, Group]:
     return result
 
 
-def _reversed(edges: Mapping[str, Sequence[str]]) -> dict[str, list[str]]:
+def _reverse_edges(edges: Mapping[str, Sequence[str]]) -> dict[str, list[str]]:
     reverse: dict[str, list[str]] = {name: [] for name in edges}
     for name, others in edges.items():
         for other in others:
@@ -275,7 +290,7 @@ def _reversed(edges: Mapping[str, Sequence[str]]) -> dict[str, list[str]]:
     return reverse
 
 
-def _bundles(together: Mapping[str, Sequence[str]]) -> dict[str, tuple[str, ...]]:
+def _affinity_sets(together: Mapping[str, Sequence[str]]) -> dict[str, tuple[str, ...]]:
     """Return for each group the sorted names of all groups that must share its node, including itself."""
     sets: dict[str, tuple[str, ...]] = {name: (name,) for name in together}
     for name, others in together.items():
@@ -284,7 +299,7 @@ def _bundles(together: Mapping[str, Sequence[str]]) -> dict[str, tuple[str, ...]
     return sets
 
 
-def _inherited(groups: Mapping[str, Group], bundles: Mapping[str, Sequence[str]]) -> dict[str, int]:
+def _inherited_priorities(groups: Mapping[str, Group], bundles: Mapping[str, Sequence[str]]) -> dict[str, int]:
     """Return each group's effective priority.
 
     A group passes its priority to the groups that it needs, so it never displaces them.

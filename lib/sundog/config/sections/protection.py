@@ -4,7 +4,17 @@ from typing import Optional
 
 from sundog.config.fields import AbsPath, Address, Duration, Name, Size, Word, quoted, strangers
 from sundog.config.model import Probe, Protection, Watchdog
-from sundog.config.shape import Integer, Key, Named, Record, Report, Scalar, Section, Typed, nearest
+from sundog.config.shape import (
+    Integer,
+    Key,
+    Named,
+    ParsedSection,
+    ProblemCollector,
+    Scalar,
+    Section,
+    Typed,
+    closest_match,
+)
 from sundog.config.time_limits import LONGEST_SHUTDOWN_S
 
 
@@ -30,7 +40,7 @@ class Interrupt(Word):
     allowed = ("none", "nmi", "message")
 
 
-class Within(Duration):
+class ProbeTimeout(Duration):
     """How long a probe may fail continuously before its action is taken."""
 
     kind = "a probe timeout"
@@ -39,7 +49,7 @@ class Within(Duration):
     most_s = 3600
 
 
-class Stop(Duration):
+class ShutdownTimeout(Duration):
     """How long a node that shuts down may take to stop its groups."""
 
     kind = "a shutdown timeout"
@@ -48,7 +58,7 @@ class Stop(Duration):
     most_s = LONGEST_SHUTDOWN_S
 
 
-class Period(Duration):
+class WatchdogTimeout(Duration):
     """The watchdog's timeout. IPMI 2.0 (27.6) stores it as 16 bits in units of 100 ms."""
 
     kind = "a watchdog timeout"
@@ -57,14 +67,14 @@ class Period(Duration):
     most_s = 3600
 
 
-class Reserve(Size):
+class MemoryReserve(Size):
     @classmethod
     def objection(cls, text: str) -> str:
         reason = super().objection(text)
         return reason or ("" if 1 << 20 <= Size(text).bytes <= 1 << 30 else "it is not between 1M and 1G")
 
 
-class User(Name):
+class IpmiUser(Name):
     """An IPMI user name, which has at most 16 characters (IPMI 2.0, 22.28)."""
 
     kind = "an IPMI user name"
@@ -75,7 +85,7 @@ class User(Name):
         return strangers(text, "-_.") or ("" if 0 < len(text) <= 16 else "it is empty or longer than 16 characters")
 
 
-_PROBE = {"action": Key(Scalar(Action)), "within": Key(Scalar(Within))}
+_PROBE = {"action": Key(Scalar(Action)), "within": Key(Scalar(ProbeTimeout))}
 WATCHDOG = Typed(
     {
         "ipmi": Section(
@@ -83,9 +93,9 @@ WATCHDOG = Typed(
                 "type": Key(Scalar(Name), required=True),
                 "interface": Key(Scalar(Interface)),
                 "interrupt": Key(Scalar(Interrupt)),
-                "timeout": Key(Scalar(Period)),
+                "timeout": Key(Scalar(WatchdogTimeout)),
                 "addresses": Key(Named(Scalar(Address))),
-                "user": Key(Scalar(User)),
+                "user": Key(Scalar(IpmiUser)),
                 "password_file": Key(Scalar(AbsPath)),
                 "cipher": Key(Integer(0, 17)),
             }
@@ -98,14 +108,14 @@ SECTION = Section(
         "expiry": Key(Scalar(Expiry)),
         "watchdog": Key(WATCHDOG),
         "processes": Key(Section(_PROBE)),
-        "memory": Key(Section({**_PROBE, "reserve": Key(Scalar(Reserve))})),
+        "memory": Key(Section({**_PROBE, "reserve": Key(Scalar(MemoryReserve))})),
         "root_disk": Key(Section(_PROBE)),
-        "shutdown": Key(Scalar(Stop)),
+        "shutdown": Key(Scalar(ShutdownTimeout)),
     }
 )
 
 
-def default_period_s(timeout_s: float) -> float:
+def default_watchdog_timeout_s(timeout_s: float) -> float:
     """Return the default watchdog timeout.
 
     It is several times `timing.timeout`, so that failfast acts first and keepalives cost little
@@ -114,7 +124,7 @@ def default_period_s(timeout_s: float) -> float:
     return max(20.0, 5 * timeout_s)
 
 
-def check(top: Record, report: Report) -> None:
+def check(top: ParsedSection, report: ProblemCollector) -> None:
     """Check that the watchdog can reach its controllers, and that it expires later than failfast."""
     protection = top.record("protection")
     if "watchdog" not in protection or protection.record("watchdog").value("type") != "ipmi":
@@ -144,15 +154,15 @@ def check(top: Record, report: Report) -> None:
             watchdog["timeout"].mark,
             f"protection.watchdog.timeout {watchdog.value('timeout')} is not longer "
             "than timing.timeout: the controller would act before failfast",
-            f"write {default_period_s(timeout_s):g}s, or remove the key",
+            f"write {default_watchdog_timeout_s(timeout_s):g}s, or remove the key",
         )
 
 
-def check_addresses(watchdog: Record, nodes: Record, report: Report) -> None:
+def check_addresses(watchdog: ParsedSection, nodes: ParsedSection, report: ProblemCollector) -> None:
     addresses = watchdog.record("addresses")
     for name, mark in addresses.names.items():
         if nodes.names and name not in nodes.names:
-            near = nearest(name, nodes.names)
+            near = closest_match(name, nodes.names)
             report.say(
                 mark,
                 f"protection.watchdog.addresses names node {quoted(name)}, which does not exist",
@@ -176,34 +186,34 @@ def check_addresses(watchdog: Record, nodes: Record, report: Report) -> None:
         )
 
 
-def build(section: Record, timeout_s: float) -> Protection:
+def build(section: ParsedSection, timeout_s: float) -> Protection:
     """Build the model from a section that has no errors. `timeout_s` is `timing.timeout`."""
     default = Protection()
     reserve = section.record("memory").value("reserve")
     shutdown = section.value("shutdown")
     return Protection(
         expiry=str(section.value("expiry", default.expiry)),
-        watchdog=_watchdog(section.record("watchdog"), timeout_s),
-        processes=_probe(section.record("processes"), default.processes),
-        memory=_probe(section.record("memory"), default.memory),
+        watchdog=_build_watchdog(section.record("watchdog"), timeout_s),
+        processes=_build_probe(section.record("processes"), default.processes),
+        memory=_build_probe(section.record("memory"), default.memory),
         reserve_bytes=default.reserve_bytes if reserve is None else reserve.bytes,
-        root_disk=_probe(section.record("root_disk"), default.root_disk),
+        root_disk=_build_probe(section.record("root_disk"), default.root_disk),
         shutdown_s=default.shutdown_s if shutdown is None else shutdown.seconds,
         is_shutdown_given=shutdown is not None,
     )
 
 
-def _probe(section: Record, default: Probe) -> Probe:
+def _build_probe(section: ParsedSection, default: Probe) -> Probe:
     within = section.value("within")
     return Probe(str(section.value("action", default.action)), default.within_s if within is None else within.seconds)
 
 
-def _watchdog(section: Record, timeout_s: float) -> Optional[Watchdog]:
+def _build_watchdog(section: ParsedSection, timeout_s: float) -> Optional[Watchdog]:
     if section.value("type") != "ipmi":
         return None
     period = section.value("timeout")
     return Watchdog(
-        default_period_s(timeout_s) if period is None else period.seconds,
+        default_watchdog_timeout_s(timeout_s) if period is None else period.seconds,
         str(section.value("interface", Watchdog.interface)),
         str(section.value("interrupt", Watchdog.interrupt)),
         {name: str(found.value) for name, found in section.record("addresses").items()},

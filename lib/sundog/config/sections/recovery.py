@@ -1,4 +1,5 @@
-"""The keys `watch` and `recovery`: the health checks of resources, and the recovery actions for unhealthy ones.
+"""The keys `build_check_settings` and `recovery`: the health checks of resources, and the recovery actions for
+unhealthy ones.
 
 A resource inherits the `recovery` settings that it does not set from its group, and the group from the cluster.
 """
@@ -9,13 +10,24 @@ from typing import Mapping
 from sundog.config.fields import AbsPath, Duration, Word
 from sundog.config.model import Steps, Watch
 from sundog.config.problems import WARNING
-from sundog.config.shape import OFF, Integer, Key, OnOff, Record, Report, Scalar, Section, Shape, Switch
+from sundog.config.shape import (
+    OFF,
+    Integer,
+    Key,
+    OnOff,
+    ParsedSection,
+    ProblemCollector,
+    Scalar,
+    Section,
+    Shape,
+    Switch,
+)
 
-MOST_RESTARTS = 100
-MOST_MOVES = 31
+MAX_RESTARTS = 100
+MAX_FAILOVERS = 31
 
 
-class Every(Duration):
+class CheckInterval(Duration):
     """The time from the start of one health check to the start of the next."""
 
     kind = "a health check interval"
@@ -24,7 +36,7 @@ class Every(Duration):
     most_s = 3600
 
 
-class Within(Duration):
+class CheckTimeout(Duration):
     """The timeout of one health check."""
 
     kind = "a health check timeout"
@@ -33,11 +45,11 @@ class Within(Duration):
     most_s = 600
 
 
-class Final(Word):
+class FinalAction(Word):
     allowed = ("nothing", "stop-group", "reset-host")
 
 
-class Script(AbsPath):
+class RecoveryScript(AbsPath):
     """The path of a program that is run directly, without a shell or arguments."""
 
     kind = "the path of a program"
@@ -49,45 +61,45 @@ class Script(AbsPath):
 
 
 STEPS: Mapping[str, Key] = {
-    "restarts": Key(Integer(0, MOST_RESTARTS)),
+    "restarts": Key(Integer(0, MAX_RESTARTS)),
     "restart_window": Key(Scalar(Duration)),
-    "moves": Key(Integer(0, MOST_MOVES)),
-    "final": Key(Scalar(Final)),
-    "script": Key(Scalar(Script)),
+    "moves": Key(Integer(0, MAX_FAILOVERS)),
+    "final": Key(Scalar(FinalAction)),
+    "script": Key(Scalar(RecoveryScript)),
 }
 RECOVERY = Section(STEPS)
 WATCH: Shape = Switch(
     Section(
-        {"every": Key(Scalar(Every)), "within": Key(Scalar(Within)), "standby": Key(OnOff())},
+        {"every": Key(Scalar(CheckInterval)), "within": Key(Scalar(CheckTimeout)), "standby": Key(OnOff())},
         {"interval": "every", "period": "every", "timeout": "within"},
     )
 )
 
 
-def check(top: Record, report: Report) -> None:
+def check(top: ParsedSection, report: ProblemCollector) -> None:
     """Warn of recovery actions that can never be reached."""
-    cluster = steps(top.record("recovery"), Steps())
-    contradictions(top.record("recovery"), "recovery", cluster, Watch(), report)
+    cluster = build_recovery_policy(top.record("recovery"), Steps())
+    check_restart_window(top.record("recovery"), "recovery", cluster, Watch(), report)
     for name, group in top.record("groups").records():
-        group_steps = steps(group.record("recovery"), cluster)
+        group_steps = build_recovery_policy(group.record("recovery"), cluster)
         has_one_node = len(group.value("nodes", ())) == 1
-        nowhere(group.record("recovery"), f"groups.{name}.recovery", has_one_node, report)
-        contradictions(group.record("recovery"), f"groups.{name}.recovery", group_steps, Watch(), report)
+        check_can_fail_over(group.record("recovery"), f"groups.{name}.recovery", has_one_node, report)
+        check_restart_window(group.record("recovery"), f"groups.{name}.recovery", group_steps, Watch(), report)
         for resource, params in group.record("resources").records():
             where = f"groups.{name}.resources.{resource}"
-            checks = watch(params)
+            checks = build_check_settings(params)
             resource_recovery = params.record("recovery")
-            nowhere(resource_recovery, f"{where}.recovery", has_one_node, report)
-            contradictions(
+            check_can_fail_over(resource_recovery, f"{where}.recovery", has_one_node, report)
+            check_restart_window(
                 resource_recovery if resource_recovery.names else params,
                 f"{where}.recovery",
-                steps(resource_recovery, group_steps),
+                build_recovery_policy(resource_recovery, group_steps),
                 checks,
                 report,
             )
 
 
-def nowhere(record: Record, where: str, has_one_node: bool, report: Report) -> None:
+def check_can_fail_over(record: ParsedSection, where: str, has_one_node: bool, report: ProblemCollector) -> None:
     """Warn if `moves` is set for a group that has only one node."""
     if has_one_node and record.value("moves", 0):
         report.say(
@@ -98,7 +110,9 @@ def nowhere(record: Record, where: str, has_one_node: bool, report: Report) -> N
         )
 
 
-def contradictions(record: Record, where: str, policy: Steps, checks: Watch, report: Report) -> None:
+def check_restart_window(
+    record: ParsedSection, where: str, policy: Steps, checks: Watch, report: ProblemCollector
+) -> None:
     """Warn if the restart window is too short for health checks to reach the restart limit.
 
     The warning is given only for the section that sets one of the keys involved.
@@ -116,7 +130,7 @@ def contradictions(record: Record, where: str, policy: Steps, checks: Watch, rep
         )
 
 
-def steps(record: Record, inherited: Steps) -> Steps:
+def build_recovery_policy(record: ParsedSection, inherited: Steps) -> Steps:
     """Build the settings of a `recovery` section, and inherit those that it does not set."""
     window = record.value("restart_window")
     return replace(
@@ -129,8 +143,8 @@ def steps(record: Record, inherited: Steps) -> Steps:
     )
 
 
-def watch(resource: Record) -> Watch:
-    """Build a resource's health check settings from its key `watch`."""
+def build_check_settings(resource: ParsedSection) -> Watch:
+    """Build a resource's health check settings from its key `build_check_settings`."""
     setting = resource.value("watch")
     if setting == OFF:
         return Watch(on=False)

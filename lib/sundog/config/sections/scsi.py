@@ -10,7 +10,7 @@ from typing import Any, Mapping, NamedTuple, Sequence
 from sundog.config.fields import AbsPath, Word, quoted
 from sundog.config.model import Cluster, FenceLevel
 from sundog.config.sections import devices
-from sundog.config.shape import Found, Key, ListOf, Named, Record, Report, Scalar
+from sundog.config.shape import Key, ListOf, LocatedValue, Named, ParsedSection, ProblemCollector, Scalar
 from sundog.kinds import FENCES
 
 PREEMPT_ABORT = "preempt-abort"
@@ -19,7 +19,7 @@ PREEMPT = "preempt"
 _SLICE = re.compile(r"(?<=\d)[sp]\d+$")
 
 
-class Method(Word):
+class PreemptMethod(Word):
     """How a key is removed from a disk.
 
     With PREEMPT, the disk still runs the commands that the node has already queued.
@@ -46,38 +46,40 @@ KEYS: Mapping[str, Key] = {
     "disks": Key(_DISKS, False, "raw devices, with the same paths on every node", "`devices` is required"),
     "devices": Key(Named(_DISKS, least=1), False, "the raw devices of each node", "`disks` is required"),
     "method": Key(
-        Scalar(Method), False, "`preempt` is for disks that do not support `preempt-abort`", "`preempt-abort`"
+        Scalar(PreemptMethod), False, "`preempt` is for disks that do not support `preempt-abort`", "`preempt-abort`"
     ),
 }
 
 
-def key(cluster: str, node: str) -> int:
+def reservation_key(cluster: str, node: str) -> int:
     """Return a node's reservation key: 64 bits, never 0, and the same after every boot."""
     return crc32(cluster.encode()) << 32 | (crc32(node.encode()) or 1)
 
 
-def is_of(cluster: str, one: int) -> bool:
+def is_cluster_key(cluster: str, one: int) -> bool:
     """Return whether a reservation key belongs to a node of the cluster."""
     return one >> 32 == crc32(cluster.encode())
 
 
-def whole(path: str) -> str:
+def whole_disk(path: str) -> str:
     """Return the name of the disk that contains a block or raw slice. A reservation covers that disk."""
     return _SLICE.sub("", path.rpartition("/")[2])
 
 
-def _bars(level: FenceLevel) -> bool:
+def _is_scsi_level(level: FenceLevel) -> bool:
     return isinstance(level.params, Scsi)
 
 
-def disks_of(cluster: Cluster, node: str) -> tuple[str, ...]:
+def disks_to_register(cluster: Cluster, node: str) -> tuple[str, ...]:
     """Return the disks on which the node must register its key before it starts any group."""
     return tuple(
-        dict.fromkeys(disk for level in cluster.fence.get(node, ()) if _bars(level) for disk in level.params.on(node))
+        dict.fromkeys(
+            disk for level in cluster.fence.get(node, ()) if _is_scsi_level(level) for disk in level.params.on(node)
+        )
     )
 
 
-def all_disks(cluster: Cluster, me: str) -> tuple[str, ...]:
+def all_fence_disks(cluster: Cluster, me: str) -> tuple[str, ...]:
     """Return the fence disks of all nodes, by their paths on node `me`.
 
     The leader needs its own key on a disk in order to remove another node's key.
@@ -87,23 +89,27 @@ def all_disks(cluster: Cluster, me: str) -> tuple[str, ...]:
             disk
             for levels in cluster.fence.values()
             for level in levels
-            if _bars(level)
+            if _is_scsi_level(level)
             for disk in level.params.on(me)
         )
     )
 
 
-def unnamed(cluster: Cluster, node: str, disks: Sequence[str]) -> list[str]:
+def unfenced_disks(cluster: Cluster, node: str, disks: Sequence[str]) -> list[str]:
     """Return the disks of a pool to which the node could still write after a SCSI level has fenced it.
 
     Each level counts as proof by itself, so each must list all the disks. The result is empty if the node has no SCSI
     level.
     """
-    named = [{whole(disk) for disk in level.params.on(node)} for level in cluster.fence.get(node, ()) if _bars(level)]
-    return [disk for disk in disks if any(whole(disk) not in level_disks for level_disks in named)]
+    named = [
+        {whole_disk(disk) for disk in level.params.on(node)}
+        for level in cluster.fence.get(node, ())
+        if _is_scsi_level(level)
+    ]
+    return [disk for disk in disks if any(whole_disk(disk) not in level_disks for level_disks in named)]
 
 
-def check(top: Record, report: Report) -> None:
+def check(top: ParsedSection, report: ProblemCollector) -> None:
     """Check that no disk is listed twice or is needed before a node has registered, and that no two nodes
     share a key.
     """
@@ -114,7 +120,7 @@ def check(top: Record, report: Report) -> None:
         if FENCES.trait(item.value.value("type"), "BARS")
     ]
     nodes = top.record("nodes").names
-    unfenceable = _without_a_key(top)
+    unfenceable = _quorum_and_link_disks(top)
     for node, level in levels:
         devices.check(f"fence.{node}", level, nodes, report, "disks")
         by_node = level.record("devices")
@@ -132,11 +138,13 @@ def check(top: Record, report: Report) -> None:
         _check_keys(top, report)
 
 
-def _check_disks(node: str, where: str, disks: Found, unfenceable: dict[devices.Place, str], report: Report) -> None:
+def _check_disks(
+    node: str, where: str, disks: LocatedValue, unfenceable: dict[devices.NodeDevice, str], report: ProblemCollector
+) -> None:
     """Check a level's disks by their paths on node `where`, or on all nodes if `where` is empty."""
     seen: set[str] = set()
     for found in disks.value:
-        disk = whole(str(found.value))
+        disk = whole_disk(str(found.value))
         if disk in seen:
             report.say(found.mark, f"fence.{node}: disk {disk} is listed twice", "remove the duplicate")
         seen.add(disk)
@@ -152,23 +160,23 @@ def _check_disks(node: str, where: str, disks: Found, unfenceable: dict[devices.
             )
 
 
-def _without_a_key(top: Record) -> dict[devices.Place, str]:
+def _quorum_and_link_disks(top: ParsedSection) -> dict[devices.NodeDevice, str]:
     """Return the quorum device or link that uses each disk, by node and disk."""
-    users: dict[devices.Place, str] = {}
+    users: dict[devices.NodeDevice, str] = {}
     holders = top.record("quorum").record("holders")
     links = top.record("links")
     for section, records in (("quorum.holders", holders), ("links", links)):
         for name, record in records.records():
             if record.value("type") == "disk":
-                for node, device in devices.places(record, top.record("nodes").names):
-                    users.setdefault((node, whole(device)), f"{section}.{name}")
+                for node, device in devices.node_devices(record, top.record("nodes").names):
+                    users.setdefault((node, whole_disk(device)), f"{section}.{name}")
     return users
 
 
-def _check_keys(top: Record, report: Report) -> None:
+def _check_keys(top: ParsedSection, report: ProblemCollector) -> None:
     owners: dict[int, str] = {}
     for node, mark in top.record("nodes").names.items():
-        other = owners.setdefault(key("", node), node)
+        other = owners.setdefault(reservation_key("", node), node)
         if other != node:
             report.say(
                 mark,
@@ -177,7 +185,7 @@ def _check_keys(top: Record, report: Report) -> None:
             )
 
 
-def level_of(spec: Record, cluster: str) -> Scsi:
+def build_params(spec: ParsedSection, cluster: str) -> Scsi:
     """Build the parameters of a fence level that has no errors."""
     options: dict[str, Any] = {"method": str(spec.value("method"))} if "method" in spec else {}
     if "devices" in spec:
@@ -185,11 +193,11 @@ def level_of(spec: Record, cluster: str) -> Scsi:
     return Scsi(_paths(spec["disks"]) if "disks" in spec else (), cluster, **options)
 
 
-def _paths(disks: Found) -> tuple[str, ...]:
+def _paths(disks: LocatedValue) -> tuple[str, ...]:
     return tuple(str(found.value) for found in disks.value)
 
 
-def protection(level: Scsi) -> str:
+def describe_protection(level: Scsi) -> str:
     """Describe for `sundog check` what SCSI fencing protects against, and what it does not."""
     text = "a paused host cannot write to these disks, but can write to all others: list the disks of all its pools"
     if level.method == PREEMPT:

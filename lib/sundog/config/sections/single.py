@@ -5,10 +5,10 @@ from dataclasses import replace
 from yaml.nodes import MappingNode, Node
 
 from sundog.config.fields import Word
-from sundog.config.shape import Found, Named, Record, Report, Section
+from sundog.config.shape import LocatedValue, Named, ParsedSection, ProblemCollector, Section
 
 SINGLE = "single"
-OF_CLUSTERS = ("nodes", "links", "quorum", "ledger", "zookeeper", "fence", "on_double_owner")
+CLUSTER_ONLY_KEYS = ("nodes", "links", "quorum", "ledger", "zookeeper", "fence", "on_double_owner")
 
 
 class Mode(Word):
@@ -23,27 +23,30 @@ def shape_for(tree: Node, top: Section) -> Section:
         return top
     groups = top.keys["groups"]
     assert isinstance(groups.shape, Named) and isinstance(groups.shape.item, Section)
-    groups = replace(groups, shape=replace(groups.shape, item=_relaxed(groups.shape.item)))
-    return _relaxed(replace(top, keys={**top.keys, "groups": groups}))
+    groups = replace(groups, shape=replace(groups.shape, item=_without_cluster_requirements(groups.shape.item)))
+    return _without_cluster_requirements(replace(top, keys={**top.keys, "groups": groups}))
 
 
-def _relaxed(section: Section) -> Section:
+def _without_cluster_requirements(section: Section) -> Section:
     return replace(
         section,
-        keys={name: replace(key, required=False) if name in OF_CLUSTERS else key for name, key in section.keys.items()},
+        keys={
+            name: replace(key, required=False) if name in CLUSTER_ONLY_KEYS else key
+            for name, key in section.keys.items()
+        },
     )
 
 
-def is_on(top: Record) -> bool:
+def is_single_mode(top: ParsedSection) -> bool:
     return bool(top.value("mode") == SINGLE)
 
 
-def complete(top: Record, report: Report) -> None:
+def add_implicit_node(top: ParsedSection, report: ProblemCollector) -> None:
     """In single mode, reject the cluster-only keys and add the one node, so that all other checks apply unchanged."""
-    if not is_on(top):
+    if not is_single_mode(top):
         return
     groups = [group for _, group in top.record("groups").records()]
-    for record, key in [*((top, key) for key in OF_CLUSTERS), *((group, "nodes") for group in groups)]:
+    for record, key in [*((top, key) for key in CLUSTER_ONLY_KEYS), *((group, "nodes") for group in groups)]:
         if key in record.names:
             report.say(
                 record.names.pop(key),
@@ -53,13 +56,13 @@ def complete(top: Record, report: Report) -> None:
             record.pop(key, None)
     name = top.value("cluster", SINGLE)
     mark = top["mode"].mark
-    node = Record(mark)
-    nodes = Record(mark)
+    node = ParsedSection(mark)
+    nodes = ParsedSection(mark)
     for record, key, value in (
         (node, "addresses", ()),
         (nodes, str(name), node),
         (top, "nodes", nodes),
-        *((group, "nodes", (Found(name, mark, mark),)) for group in groups),
+        *((group, "nodes", (LocatedValue(name, mark, mark),)) for group in groups),
     ):
-        record[key] = Found(value, mark, mark)
+        record[key] = LocatedValue(value, mark, mark)
         record.names[key] = mark

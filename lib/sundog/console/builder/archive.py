@@ -8,7 +8,7 @@ from pathlib import PurePosixPath
 from typing import Mapping
 
 from sundog.config.fields import quoted
-from sundog.config.install import FILE, PRIVATE, place
+from sundog.config.install import FILE, PRIVATE_MODE, path_inside
 from sundog.config.limits import MAX_FILE_BYTES, larger_than_limit
 from sundog.errors import ConfigProblem
 
@@ -18,11 +18,11 @@ def packed(draft: Mapping[str, str]) -> bytes:
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
         for name, text in draft.items():
-            place(".", name)
+            path_inside(".", name)
             member = tarfile.TarInfo(name)
             raw = text.encode()
             member.size = len(raw)
-            member.mode = PRIVATE
+            member.mode = PRIVATE_MODE
             member.mtime = int(time.time())
             archive.addfile(member, io.BytesIO(raw))
     return buffer.getvalue()

@@ -5,9 +5,9 @@ from typing import Any, Mapping, NamedTuple, Optional, Sequence
 from sundog.config import yaml_editor
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.config.problems import ConfigError
-from sundog.config.textdiff import LineMatcher, unified
+from sundog.config.textdiff import LineMatcher, unified_diff
 from sundog.resource import parameters
 
 #: The text of each file by name, including cluster.yaml.
@@ -36,9 +36,9 @@ def checked(draft: Draft, in_force: bool = False) -> dict[str, Any]:
             raise BadValue(f"file {quoted(name)} is not in the draft", "import it, or select it above the text editor")
         return draft[name]
 
-    reading = examine(draft[FILE], name=FILE, types=parameters(), fetch=fetch, in_force=in_force)
+    reading = validate(draft[FILE], name=FILE, types=parameters(), fetch=fetch, in_force=in_force)
     try:
-        root = yaml_editor.root_of(draft[FILE])
+        root = yaml_editor.parse_root(draft[FILE])
     except ConfigError:
         root = None
     return {
@@ -63,7 +63,9 @@ def tolerated_error(draft: Draft) -> Optional[dict[str, Any]]:
 
 def difference(old: Draft, new: Draft) -> list[str]:
     """Return the differences as the lines of `diff -u`."""
-    return [line for name in {**old, **new} for line in unified(old.get(name, ""), new.get(name, ""), name, name, 2)]
+    return [
+        line for name in {**old, **new} for line in unified_diff(old.get(name, ""), new.get(name, ""), name, name, 2)
+    ]
 
 
 def merged(base: Draft, mine: Draft, theirs: Draft) -> tuple[Draft, int]:

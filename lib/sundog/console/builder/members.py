@@ -3,7 +3,7 @@
 from typing import Any
 
 from sundog.config import yaml_editor
-from sundog.config.edit import CannotEdit, without_holder, without_node
+from sundog.config.edit import CannotEdit, without_node, without_quorum_device
 from sundog.config.install import FILE
 from sundog.console.builder import drafts
 
@@ -20,7 +20,7 @@ def changed(draft: drafts.Draft, kind: str, name: str, value: Any) -> dict[str, 
     for key in PLACES[kind]:
         present = present.get(key) or {}
     if value is None:
-        source = (without_node if kind == "node" else without_holder)(draft[FILE], name)
+        source = (without_node if kind == "node" else without_quorum_device)(draft[FILE], name)
     elif name in present:
         raise CannotEdit(f"{name} is already in the cluster", "choose another name")
     else:

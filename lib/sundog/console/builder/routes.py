@@ -53,7 +53,7 @@ def _route(name: str, handler: Callable[[Words], Answer]) -> Route:
 
 
 def _schema(fields: Words) -> Answer:
-    return {"schema": json_schema.document(schema.cluster(parameters()), FILE)}
+    return {"schema": json_schema.schema_document(schema.cluster_shape(parameters()), FILE)}
 
 
 def _check(fields: Words) -> Answer:
@@ -68,11 +68,11 @@ def _edit(fields: Words) -> Answer:
     if not isinstance(path, list) or len(path) > MAX_DEPTH or any(type(step) not in (str, int) for step in path):
         raise BadRequest("path is not a list of keys and indexes")
     if "name" in fields:
-        source = yaml_editor.renamed(source, path, value_of("name", TEXT, fields))
+        source = yaml_editor.with_key_renamed(source, path, value_of("name", TEXT, fields))
         path = [*path[:-1], fields["name"]]
     else:
         source = yaml_editor.with_value(source, path, value)
-    return {"source": source, "line": yaml_editor.line_of(yaml_editor.root_of(source), path)}
+    return {"source": source, "line": yaml_editor.line_of(yaml_editor.parse_root(source), path)}
 
 
 def _member(fields: Words) -> Answer:

@@ -13,7 +13,7 @@ becomes unhealthy, the agent restarts it locally, and reports the failure to the
 from dataclasses import dataclass, field, replace
 from typing import Final, Literal, Mapping, Optional, Union
 
-from sundog.config.diff import affected
+from sundog.config.diff import resources_to_stop
 from sundog.config.model import Cluster
 from sundog.core.cause import codes, legacy, sentences
 from sundog.core.cause.codes import NO_CAUSE, Cause
@@ -137,7 +137,7 @@ class Agent:
         self._reconciled = None
 
         def replaced(name: str) -> list[str]:
-            return affected(old, cluster, name) if name in old.groups and name in cluster.groups else []
+            return resources_to_stop(old, cluster, name) if name in old.groups and name in cluster.groups else []
 
         self._ills.forget_restarts(lambda name, resource: resource in replaced(name))
         for name, record in list(self.local.items()):

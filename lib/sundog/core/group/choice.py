@@ -58,7 +58,7 @@ def choose(group: Group, nodes: Nodes, ledger: Ledger) -> Optional[Choice]:
     order = ranked(group, nodes, ledger)
     if entry.target is not None and entry.target in order:
         order = [entry.target, *order]
-    if entry.state == OFFLINE and nodes.load is not None and not group.rules.independent:
+    if entry.state == OFFLINE and nodes.load is not None and not group.rules.is_independent:
         chosen = _among_others(group, order, nodes, nodes.load.follow(ledger.groups), ledger)
     else:
         chosen = next(

@@ -11,7 +11,7 @@ changes or removes.
 from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
-from sundog.config.diff import Diff
+from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster, Group
 from sundog.core.group import moves
 from sundog.core.ledger import formats
@@ -31,7 +31,7 @@ def changes(groups: Iterable[str], ledger: Ledger) -> Ledger:
     return ledger
 
 
-def live(change: Diff, new: Cluster, ledger: Ledger) -> dict[str, tuple[str, ...]]:
+def live(change: ConfigDiff, new: Cluster, ledger: Ledger) -> dict[str, tuple[str, ...]]:
     """Return the groups that stay online during a change, each with the exclusive resources that it holds
     afterwards.
     """

@@ -72,7 +72,7 @@ def by_others(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional
     A running group takes its affinity partners along, so the node must be able to run them too.
     """
     entry = ledger.groups.get(group.name, NEW)
-    if nodes.load is None or group.rules.independent or (entry.state != OFFLINE and entry.owner == node):
+    if nodes.load is None or group.rules.is_independent or (entry.state != OFFLINE and entry.owner == node):
         return None
     load = nodes.load.follow(ledger.groups)
     if not group.rules.together:
@@ -158,7 +158,7 @@ def misplaced(group: Group, load: Load) -> str:
         return ""
     if node not in group.nodes:
         return sentences.sentence(Cause(codes.NODE_REMOVED, node))
-    if group.rules.independent:
+    if group.rules.is_independent:
         return ""
     for name in group.rules.together:
         if load.entries[name].state == ONLINE and load.entries[name].owner != node:

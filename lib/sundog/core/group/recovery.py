@@ -52,7 +52,7 @@ def shown_within_s(group: Group, resource: Resource) -> float:
         if monitor.resource == resource.name
     ]
     if resource.watch.on:
-        periods.append(_LOOKS * (resource.watch.every_s + resource.watch.within_s) + resource.settles_s)
+        periods.append(_LOOKS * (resource.watch.every_s + resource.watch.within_s) + resource.startup_timeout_s)
     return max(periods, default=0.0)
 
 

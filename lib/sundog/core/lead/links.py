@@ -49,7 +49,7 @@ class Watch:
         self._links = cluster.links
         self._nodes = cluster.nodes
         self.ways: Mapping[str, tuple[str, ...]] = {
-            node: paths.shared(cluster, self.me, node) for node in cluster.nodes if node != self.me
+            node: paths.links_between(cluster, self.me, node) for node in cluster.nodes if node != self.me
         }
         self._pause_s = cluster.timing.timeout_s / _LOOKS
         self.patience_s = cluster.timing.timeout_s + _TURNS * max(len(self.ways), 1) * cluster.timing.beat_s

@@ -20,7 +20,7 @@ def place(view: View, draft: Draft, nodes: placement.Nodes) -> None:
         return
     for group in due if draft.ledger.config_version > 1 else ():
         entry = draft.entry(group.name)
-        if entry.cause.code in codes.NEVER_STARTED and not group.rules.independent:
+        if entry.cause.code in codes.NEVER_STARTED and not group.rules.is_independent:
             draft.put(group.name, replace(entry, reconfigured=True))
     barred = _barred(view, draft, due)
     # A group that no node can run is due at every heartbeat. Skip unchanged inputs, or many such groups would keep the

@@ -76,7 +76,7 @@ def definition(cluster: Cluster, group: Group, resource: str) -> int:
     resources = sorted(rechecks.covered(group, resource), key=lambda item: item.name)
     names = {item.name for item in resources}
     monitors = sorted((item for item in group.monitors if item.resource in names), key=lambda item: item.name)
-    files = [cluster.files.get(word) for item in resources for word in item.words if isinstance(word, str)]
+    files = [cluster.files.get(word) for item in resources for word in item.param_values if isinstance(word, str)]
     described = (
         [(item.name, item.type, item.needs, item.params, item.watch) for item in resources],
         files,

@@ -9,7 +9,7 @@ from typing import AbstractSet, Iterable, Mapping, Optional
 from sundog.config.fields import quoted
 from sundog.config.model import Cluster, SerialLink
 from sundog.config.sections import paths
-from sundog.config.shape import nearest
+from sundog.config.shape import closest_match
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.vote import voters
 from sundog.errors import ConfigProblem
@@ -55,7 +55,7 @@ def kinds(cluster: Cluster, names: Iterable[str]) -> dict[str, str]:
     for name in names:
         node, _, component = name.partition(":")
         if name not in known and (node not in cluster.nodes or known.get(component, "node") == "node"):
-            near = nearest(name, known)
+            near = closest_match(name, known)
             raise ConfigProblem(
                 f"{quoted(name)} is not a node, link or quorum device of this cluster",
                 (f"did you mean '{near}'? " if near else "") + f"name one of {', '.join(sorted(known))}"
@@ -115,7 +115,7 @@ def _reach(cluster: Cluster, alive: list[str], failed: AbstractSet[str], present
     links = {
         node: {
             link
-            for link in (*paths.seats(cluster, node), *(line.name for line in lines if node in line.devices))
+            for link in (*paths.lan_endpoints(cluster, node), *(line.name for line in lines if node in line.devices))
             if _works(node, link, failed)
         }
         for node in alive

@@ -37,7 +37,7 @@ def addresses(cluster: Cluster, failed: Collection[str]) -> Cut:
         (name, resource, value.address)
         for name, group in cluster.groups.items()
         for resource in group.resources
-        for value in resource.words
+        for value in resource.param_values
         if isinstance(value, Cidr)
     ]
     cut: dict[str, dict[str, LostAddress]] = {}

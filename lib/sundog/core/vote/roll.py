@@ -49,7 +49,7 @@ class Roll:
         earlier = {*self.disks.by_name, *cluster.retired}
         if self.ledger.voters:
             earlier &= named
-        self.disks.follow(sorted({*cluster.holders, *cluster.beating, *earlier}))
+        self.disks.follow(sorted({*cluster.holders, *cluster.heartbeat_disks, *earlier}))
         # The nodes that have a vote in the ledger or in the configuration.
         self._electors = named.union(voters.wanted(cluster)).intersection(nodes)
         watches = self.name in candidacy.order(nodes, self._electors)[: candidacy.WATCHERS]

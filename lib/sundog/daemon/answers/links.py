@@ -30,7 +30,7 @@ async def matrix(daemon: Coordinator) -> LinkMatrix:
     for node in daemon.cluster.nodes:
         for peer in daemon.cluster.nodes:
             if node != peer:
-                shared = (*paths.shared(daemon.cluster, node, peer), *pulses.links(daemon.cluster))
+                shared = (*paths.links_between(daemon.cluster, node, peer), *pulses.links(daemon.cluster))
                 rows += [_row(daemon, reported, node, peer, link) for link in shared]
     return {"leader": leader, "node": daemon.name, "links": rows}
 

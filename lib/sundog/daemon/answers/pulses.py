@@ -26,7 +26,7 @@ Tell = Callable[[str, str, str, str, str], None]  # code, severity, text, group,
 
 def links(cluster: Cluster) -> tuple[str, ...]:
     """Return the link names of the configuration's heartbeat partitions."""
-    return tuple(DISK + name for name in paths.pulsing(cluster))
+    return tuple(DISK + name for name in paths.disk_heartbeat_names(cluster))
 
 
 class Pulses:

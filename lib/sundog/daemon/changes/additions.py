@@ -25,7 +25,7 @@ async def unstarted(
     A group that is stopped in the meantime is left out. `failures` has each group's failures from before the change. A
     new failure counts as a failed start, because recovery may move the group before its owner is polled.
     """
-    timeout_s = WITHIN_S + time_limits.in_turn_s(daemon.settlement.cluster, added)
+    timeout_s = WITHIN_S + time_limits.ordered_restart_s(daemon.settlement.cluster, added)
     failed = {}
     waiting = dict(added)
     until = daemon.loop.time() + timeout_s

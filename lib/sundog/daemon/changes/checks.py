@@ -11,7 +11,7 @@ from typing import Any, Callable, Mapping
 
 from sundog import alert
 from sundog.config.model import Cluster, Group, Resource, ZooKeeperHolder
-from sundog.config.survival import fragile
+from sundog.config.survival import no_redundancy_warnings
 from sundog.core.cause import legacy
 from sundog.core.group.ills import needed
 from sundog.core.lead import whole
@@ -56,7 +56,7 @@ async def on_every_host(daemon: Daemon, new: Cluster) -> dict[str, Verdict]:
             result = results.get(owner(daemon.node.ledger, group) or "") or next(iter(results.values()))
             result["warnings"].append(f"group {group}: {text}")
     if daemon.name in results and daemon.settlement.cluster.nodes.keys() - new.nodes.keys():
-        results[daemon.name]["warnings"] += fragile(new)
+        results[daemon.name]["warnings"] += no_redundancy_warnings(new)
     return results
 
 
@@ -163,7 +163,7 @@ def _plans(daemon: Daemon, new: Cluster, groups: list[Group]) -> list[Planned]:
         )
         for resource in reduced.resources:
             has_preflight = running.isdisjoint(resource.holds) and not any(
-                argument in unwritten for argument in resource.words
+                argument in unwritten for argument in resource.param_values
             )
             plans.append(
                 Planned(
@@ -183,7 +183,7 @@ def _is_supported(group: Group, resource: Resource, online: set[str]) -> bool:
     """
     implicit = {other.name for other in group.resources if any(held.startswith(_FOUNDATIONS) for held in other.holds)}
     dependents = needing(group, resource.name)
-    return bool(online or group.rules.independent) and (needed(group, resource) | implicit) - dependents <= online
+    return bool(online or group.rules.is_independent) and (needed(group, resource) | implicit) - dependents <= online
 
 
 def _with_preflight(groups: list[Group], plans: list[Planned]) -> list[Group]:

@@ -3,9 +3,9 @@
 from dataclasses import replace
 from typing import Collection, Iterator, Mapping, NamedTuple, Optional
 
-from sundog.config.diff import Diff, affected
+from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster, Group
-from sundog.config.textdiff import unified
+from sundog.config.textdiff import unified_diff
 from sundog.core.group.objections import Nodes
 from sundog.core.lead import failback, upkeep, whole
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
@@ -42,7 +42,7 @@ def owner(ledger: Ledger, group: str) -> Optional[str]:
     return None if entry.state == OFFLINE else entry.owner
 
 
-def must_stop(change: Diff, ledger: Ledger, extended: Collection[str]) -> list[str]:
+def must_stop(change: ConfigDiff, ledger: Ledger, extended: Collection[str]) -> list[str]:
     """Return the groups that must be offline for the change, and are not."""
     return [name for name in change.removed + change.changed if name not in extended and owner(ledger, name)]
 
@@ -58,7 +58,12 @@ def dependents(cluster: Cluster, ledger: Ledger, groups: Collection[str]) -> lis
 
 
 def impacts(
-    old: Cluster, new: Cluster, change: Diff, ledger: Ledger, extended: Collection[str], times: Mapping[str, Times]
+    old: Cluster,
+    new: Cluster,
+    change: ConfigDiff,
+    ledger: Ledger,
+    extended: Collection[str],
+    times: Mapping[str, Times],
 ) -> list[Impact]:
     """Return the impact on each affected group, the most disruptive first."""
     stopped = must_stop(change, ledger, extended)
@@ -132,7 +137,7 @@ def impacts(
 
 
 def _partial_restart(old: Cluster, new: Cluster, name: str, node: Optional[str], reason: str) -> Impact:
-    stops = tuple(affected(old, new, name))
+    stops = tuple(resources_to_stop(old, new, name))
     keeps = tuple(resource.name for resource in old.groups[name].resources if resource.name not in stops)
     starts = tuple(resource.name for resource in new.groups[name].resources if resource.name not in keeps)
     return Impact(name, RESTART, node, node, reason, None, stops, starts, keeps)
@@ -156,7 +161,7 @@ def altered(old: Cluster, new: Cluster, group: Group) -> list[str]:
     return [
         resource.name
         for resource in group.resources
-        if resource not in before or any(argument in files for argument in resource.words)
+        if resource not in before or any(argument in files for argument in resource.param_values)
     ]
 
 
@@ -190,5 +195,5 @@ def lines(old: Cluster, new: Cluster) -> list[str]:
     return [
         line
         for name in {**before, **after}
-        for line in unified(before.get(name, ""), after.get(name, ""), f"old/{name}", f"new/{name}")
+        for line in unified_diff(before.get(name, ""), after.get(name, ""), f"old/{name}", f"new/{name}")
     ]

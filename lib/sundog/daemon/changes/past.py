@@ -4,7 +4,7 @@ import os
 from functools import partial
 from typing import Iterable
 
-from sundog.config.edit import removal_step
+from sundog.config.edit import nodes_removed_by_step
 from sundog.daemon.changes import versions
 from sundog.daemon.loop import Daemon
 from sundog.daemon.settings.history import KEPT, Record
@@ -82,4 +82,4 @@ async def _removed_after(daemon: Daemon, version: int) -> list[str]:
         before, after = [(await configuration(daemon, other))["source"] for other in (version - 1, version + 1)]
     except SundogError:  # one of the versions is no longer stored
         return []
-    return list(await in_thread(daemon.loop, partial(removal_step, before, step, after)))
+    return list(await in_thread(daemon.loop, partial(nodes_removed_by_step, before, step, after)))

@@ -13,7 +13,7 @@ compares the new configuration with the one that it has, which may be an older o
 from dataclasses import dataclass
 from typing import Any, Collection, Mapping, Optional, Sequence
 
-from sundog.config.diff import Diff, affected
+from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster
 from sundog.core.lead import requests
 from sundog.core.ledger import upkeep
@@ -36,7 +36,7 @@ class ChangePlan:
     new: Cluster
     #: The version on which the operator based the change; None if any version will do.
     base: Optional[int]
-    diff: Diff
+    diff: ConfigDiff
     #: The groups that this coordinator has stopped for the change that this one rolls back.
     own_groups: frozenset[str]
 
@@ -115,13 +115,18 @@ async def submit(
 
 
 def _evaluate(
-    settlement: Settlement, old: Cluster, new: Cluster, base: Optional[int], diff: Diff, own_groups: frozenset[str]
+    settlement: Settlement,
+    old: Cluster,
+    new: Cluster,
+    base: Optional[int],
+    diff: ConfigDiff,
+    own_groups: frozenset[str],
 ) -> ChangePlan:
     ledger = settlement.ledger()
     live_groups = settlement.extensible(diff, new)
     groups = impact.must_stop(diff, ledger, live_groups)
     groups += impact.dependents(old, ledger, groups)
-    resources = {name: affected(old, new, name) for name in diff.partial if name in live_groups}
+    resources = {name: resources_to_stop(old, new, name) for name in diff.partial if name in live_groups}
     return ChangePlan(
         old=old,
         new=new,
@@ -140,9 +145,9 @@ def _evaluate(
     )
 
 
-def _link_states(settlement: Settlement, old: Cluster, diff: Diff) -> LinkStatesByNode:
+def _link_states(settlement: Settlement, old: Cluster, diff: ConfigDiff) -> LinkStatesByNode:
     """Copy the states of the links, if the change depends on them. They are not in the ledger."""
-    if not diff.heartbeats:
+    if not diff.heartbeat_sections:
         return {}
     return {node: dict(settlement.link_states(node)) for node in old.nodes if node not in diff.going}
 
@@ -162,7 +167,7 @@ def _find_conflict(settlement: Settlement, ledger: Ledger, own_groups: Collectio
     return None
 
 
-def _validate(settlement: Settlement, new: Cluster, base: Optional[int], diff: Diff) -> Optional[SundogError]:
+def _validate(settlement: Settlement, new: Cluster, base: Optional[int], diff: ConfigDiff) -> Optional[SundogError]:
     try:
         settlement.must_be_based_on(base, new)
         settlement.must_be_possible(diff, new)
@@ -172,7 +177,7 @@ def _validate(settlement: Settlement, new: Cluster, base: Optional[int], diff: D
 
 
 def _find_blocker(
-    ledger: Ledger, diff: Diff, groups: Sequence[str], resources: Mapping[str, Sequence[str]]
+    ledger: Ledger, diff: ConfigDiff, groups: Sequence[str], resources: Mapping[str, Sequence[str]]
 ) -> Optional[SundogError]:
     try:
         must_be_fenced(diff.going, ledger)

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Optional, Sequence
 
 from sundog.config import time_limits
-from sundog.config.diff import Diff
+from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster
 from sundog.core.lead import departure, requests
 from sundog.core.ledger import formats
@@ -62,14 +62,14 @@ class RemovalDeadline:
         daemon = self._daemon
         timeout_s = WITHIN_S
         if any(daemon.node.ledger.groups[name].state in (STOPPING, STARTING) for name in self._groups):
-            timeout_s = MOVES_WITHIN_S + time_limits.in_turn_s(daemon.settlement.cluster, self._groups)
+            timeout_s = MOVES_WITHIN_S + time_limits.ordered_restart_s(daemon.settlement.cluster, self._groups)
         return daemon.loop.time() > self._began_at + timeout_s
 
 
 class Removal:
     """A context during which the nodes to be removed get no groups and no votes. Raises NotPermitted."""
 
-    def __init__(self, daemon: Daemon, new: Cluster, change: Diff) -> None:
+    def __init__(self, daemon: Daemon, new: Cluster, change: ConfigDiff) -> None:
         self._daemon = daemon
         self._new = new
         self._going = change.going

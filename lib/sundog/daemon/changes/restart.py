@@ -188,7 +188,7 @@ class Restart:
         """
         loop = self._daemon.loop
         began_at = progress_at = loop.time()
-        timeout_s = WITHIN_S + time_limits.in_turn_s(self._daemon.settlement.cluster, groups)
+        timeout_s = WITHIN_S + time_limits.ordered_restart_s(self._daemon.settlement.cluster, groups)
         while True:
             entries = self._daemon.node.ledger.groups
             results = {name: judge(entries[name]) for name in groups}

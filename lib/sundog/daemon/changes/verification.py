@@ -113,7 +113,7 @@ class Verification:
         `started` names the groups in which resources start for the change.
         """
         loop = self._daemon.loop
-        timeout_s = WITHIN_S + time_limits.in_turn_s(new, self._progress)
+        timeout_s = WITHIN_S + time_limits.ordered_restart_s(new, self._progress)
         until = loop.time() + timeout_s
         poll_at = loop.time()
         while self._progress and loop.time() < until:

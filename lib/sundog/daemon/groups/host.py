@@ -268,7 +268,9 @@ class ThisHost(Surroundings):
             addresses = tuple(
                 one
                 for one in group.resources
-                if any(isinstance(value, Cidr) or getattr(value, "exclusive", "") == "vnic" for value in one.words)
+                if any(
+                    isinstance(value, Cidr) or getattr(value, "exclusive", "") == "vnic" for value in one.param_values
+                )
             )
             if node in group.nodes and group.name not in active:
                 for name, text in problems_of(host, group, only=addresses)[:1]:
@@ -353,18 +355,18 @@ def _unguarded(host: Host, cluster: Cluster, node: str, groups: Sequence[Group])
     every disk of the host.
     """
     problems: dict[str, list[tuple[str, str]]] = {group.name: [] for group in groups}
-    if not scsi.disks_of(cluster, node):
+    if not scsi.disks_to_register(cluster, node):
         return problems
     fragile = [
         (group.name, one, value)
         for group in groups
         for one in group.resources
-        for value in one.words
+        for value in one.param_values
         if getattr(value, "fragile", False)
     ]
     pools = [held for held in fragile if isinstance(held[2], PoolName)]
     for group, one, disk in fragile:
-        if not isinstance(disk, PoolName) and scsi.unnamed(cluster, node, (disk,)):
+        if not isinstance(disk, PoolName) and scsi.unfenced_disks(cluster, node, (disk,)):
             problems[group].append((one.name, f"the scsi fence of {node} does not list {disk}; add it to fence.{node}"))
     if not pools:
         return problems
@@ -375,7 +377,7 @@ def _unguarded(host: Host, cluster: Cluster, node: str, groups: Sequence[Group])
             problems[group].append((one.name, f"cannot determine the disks of pool {pool}: {error}"))
         return problems
     for group, one, pool in pools:
-        disks = scsi.unnamed(cluster, node, listed[pool].disks if pool in listed else ())
+        disks = scsi.unfenced_disks(cluster, node, listed[pool].disks if pool in listed else ())
         if disks:
             problems[group].append(
                 (

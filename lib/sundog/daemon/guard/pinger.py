@@ -63,7 +63,7 @@ def addresses_of(cluster: Cluster) -> dict[str, str]:
         value.address: group.name
         for group in cluster.groups.values()
         for resource in group.resources
-        for value in resource.words
+        for value in resource.param_values
         if isinstance(value, Cidr)
     }
 

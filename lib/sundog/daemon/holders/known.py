@@ -9,7 +9,7 @@ import json
 from dataclasses import replace
 from typing import Any, Iterable, Mapping
 
-from sundog.config.install import write_whole
+from sundog.config.install import write_atomically
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder, WitnessHolder, ZooKeeperHolder
 from sundog.errors import ConfigProblem
 
@@ -38,7 +38,7 @@ class Racks:
         earlier = {
             name: device
             for name, device in self.known.items()
-            if name not in cluster.holders and name not in cluster.beating
+            if name not in cluster.holders and name not in cluster.heartbeat_disks
         }
         self.follow(cluster, earlier)
         return replace(cluster, retired=earlier)
@@ -48,11 +48,15 @@ class Racks:
 
         The file is durable on return.
         """
-        new = {**{name: self.known[name] for name in keep if name in self.known}, **cluster.holders, **cluster.beating}
+        new = {
+            **{name: self.known[name] for name in keep if name in self.known},
+            **cluster.holders,
+            **cluster.heartbeat_disks,
+        }
         if new != self.known:
             self.known = new
             specs = {name: {"kind": device.kind, **_spec(device)} for name, device in sorted(new.items())}
-            write_whole(self._path, json.dumps(specs).encode() + b"\n")
+            write_atomically(self._path, json.dumps(specs).encode() + b"\n")
 
 
 def _spec(device: PassiveHolder) -> dict[str, Any]:

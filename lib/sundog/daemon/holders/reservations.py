@@ -84,7 +84,7 @@ class Reservations:
         starting here.
         """
         refusing = {disk: text for disk, (state, text) in self._states.items() if state in (BARRED, FAILED)}
-        own_disks = scsi.disks_of(self.cluster(), self.name) if refusing else ()
+        own_disks = scsi.disks_to_register(self.cluster(), self.name) if refusing else ()
         return [refusing[disk] for disk in own_disks if disk in refusing]
 
     def follow(self, heard: bool = False) -> None:
@@ -108,7 +108,7 @@ class Reservations:
     async def keep(self) -> None:
         """Check the disks until the task is cancelled."""
         while True:
-            disks = scsi.all_disks(self.cluster(), self.name)
+            disks = scsi.all_fence_disks(self.cluster(), self.name)
             if disks and self.right:
                 await self._look(disks)
             has_open_disk = any(state == OPEN for state, _ in self._states.values())
@@ -127,7 +127,7 @@ class Reservations:
         """
         if group in self._writers:
             return False
-        disks = scsi.disks_of(self.cluster(), self.name)
+        disks = scsi.disks_to_register(self.cluster(), self.name)
         claims = await self._look(disks) if disks else {}
         problems = [claim.text for claim in claims.values() if claim.state in (BARRED, FAILED)]
         if problems:
@@ -174,8 +174,8 @@ class Reservations:
         name = self.cluster().name
         claimant = Claimant(
             name,
-            scsi.key(name, self.name),
-            {node: scsi.key(name, node) for node in self.members()},
+            scsi.reservation_key(name, self.name),
+            {node: scsi.reservation_key(name, node) for node in self.members()},
             lambda: self.right and not self._writers,
             frozenset(self._keyed),
         )

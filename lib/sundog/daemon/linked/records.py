@@ -12,7 +12,7 @@ import time
 from functools import partial
 from typing import NamedTuple, Optional
 
-from sundog.config.install import write_whole
+from sundog.config.install import write_atomically
 from sundog.daemon.linked.wire import WAITING
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -82,4 +82,4 @@ class Records:
         for key in old:
             with contextlib.suppress(FileNotFoundError):
                 os.unlink(os.path.join(self._folder, key))
-        write_whole(os.path.join(self._folder, record.key), json.dumps(record).encode(), 0o600)
+        write_atomically(os.path.join(self._folder, record.key), json.dumps(record).encode(), 0o600)

@@ -5,7 +5,7 @@ import os
 from concurrent.futures import Executor
 from typing import Optional
 
-from sundog.config.install import write_whole
+from sundog.config.install import write_atomically
 from sundog.config.model import Cluster
 from sundog.control.connection import STRETCH
 from sundog.core.ledger.timeouts import factor
@@ -66,8 +66,8 @@ class Stretching:
         self._writing = False
 
     def _write(self, cluster: Cluster, factors: dict[str, float]) -> None:
-        write_whole(self._sign, b"")
-        write_whole(self._factors, "".join(f"{group} {times}\n" for group, times in factors.items()).encode())
+        write_atomically(self._sign, b"")
+        write_atomically(self._factors, "".join(f"{group} {times}\n" for group, times in factors.items()).encode())
         self._host.stretch(cluster, factors)
         if not factors:
             os.unlink(self._factors)

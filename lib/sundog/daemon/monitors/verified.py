@@ -10,7 +10,7 @@ import contextlib
 from functools import partial
 from typing import Any, Callable, Coroutine, Iterable
 
-from sundog.config.install import write_whole
+from sundog.config.install import write_atomically
 from sundog.config.model import Cluster
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -111,7 +111,7 @@ class VerifiedQuestions:
         if keys != self._saved:
             text = "".join(f"{key}\n" for key in sorted(keys)).encode()
             with contextlib.suppress(OSError, SundogError):  # a full disk: the next round tries again
-                await in_thread(asyncio.get_running_loop(), partial(write_whole, self._path, text))
+                await in_thread(asyncio.get_running_loop(), partial(write_atomically, self._path, text))
                 self._saved = keys
 
     async def _send(self) -> None:

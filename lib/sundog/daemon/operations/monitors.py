@@ -12,8 +12,8 @@ from typing import Any, Awaitable, Iterable, Sequence
 
 from sundog.config.fields import quoted
 from sundog.config.model import Monitor
-from sundog.config.sections.monitors import MOST_TRIES
-from sundog.config.sections.recovery import Within
+from sundog.config.sections.monitors import MAX_TRIES
+from sundog.config.sections.recovery import CheckTimeout
 from sundog.control.operations import BadRequest
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.check_result import UNKNOWN
@@ -179,8 +179,8 @@ async def monitor_replay(
     steps_window_s = call.daemon.settlement.cluster.recovery.window_s
     within_s = within_s or configured.watch.within_s
     tries = tries or configured.tries
-    _bounded("within_s", within_s, Within.least_s, Within.most_s)
-    _bounded("tries", tries, 1, MOST_TRIES)
+    _bounded("within_s", within_s, CheckTimeout.least_s, CheckTimeout.most_s)
+    _bounded("tries", tries, 1, MAX_TRIES)
     settings = [(configured.watch.within_s, configured.tries), (within_s, tries)]
     local = call.daemon.queries.run("replayed", **_stored(call, group, configured, since_s), settings=settings)
     if here:

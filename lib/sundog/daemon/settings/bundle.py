@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Awaitable, Callable, Collection, Mapping, Optional, Union
 
-from sundog.config.install import PRIVATE, install, place, write_whole
+from sundog.config.install import PRIVATE_MODE, install, path_inside, write_atomically
 from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.config.model import Cluster
 from sundog.daemon.tasks import Tasks, in_thread
@@ -104,7 +104,7 @@ class Shelf:
         """Store a bundle, so that it is available when the ledger names it. Raises NotKept."""
         try:
             os.makedirs(self.kept, 0o700, exist_ok=True)
-            write_whole(os.path.join(self.kept, bundle.digest), bundle.packed(), 0o600)
+            write_atomically(os.path.join(self.kept, bundle.digest), bundle.packed(), 0o600)
         except OSError as error:
             raise not_kept(error, self.kept) from error
 
@@ -132,9 +132,9 @@ class Shelf:
     def lay_out(self, files: Mapping[str, str]) -> None:
         """Write the files that resources read to files/NAME. Raises ConfigProblem."""
         for name, text in files.items():
-            path = place(os.path.join(self.etc, "files"), name)
+            path = path_inside(os.path.join(self.etc, "files"), name)
             os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
-            write_whole(path, text.encode(), PRIVATE)
+            write_atomically(path, text.encode(), PRIVATE_MODE)
 
 
 class BundleServer:

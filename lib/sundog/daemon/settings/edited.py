@@ -10,7 +10,7 @@ import os
 from typing import Callable, Mapping, Optional
 
 from sundog.config.diff import diff
-from sundog.config.install import ASIDE, FILE, install, named
+from sundog.config.install import EDITED_SUBDIR, FILE, install, resolve_file
 from sundog.config.load import load, parse
 from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
@@ -32,14 +32,14 @@ def in_force(shelf: Shelf, laid_out: str, types: Mapping[str, type], runs: Calla
         if previous is None:
             raise
         source = _text(path)
-        files = {name: _text(named(shelf.etc, name)) for name in previous.files}
+        files = {name: _text(resolve_file(shelf.etc, name)) for name in previous.files}
     else:
         previous = None if loaded.digest == laid_out else _before(shelf, laid_out, types, runs)
         if previous is None or _works_alike(previous, loaded):
             return loaded, ""
         source = loaded.source
         files = dict(loaded.files)
-    aside = install(source, files, os.path.join(shelf.etc, ASIDE))
+    aside = install(source, files, os.path.join(shelf.etc, EDITED_SUBDIR))
     shelf.install(Bundle(previous.source, previous.files))
     return previous, aside
 

@@ -6,7 +6,7 @@ Nodes activate a configuration one by one, so nodes with the old and the new one
 from itertools import combinations
 from typing import Callable, Mapping
 
-from sundog.config.diff import Diff
+from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster
 from sundog.config.sections import paths
 from sundog.core.lead.links import UP
@@ -18,9 +18,9 @@ from sundog.errors import ConfigProblem
 LinkStates = Callable[[str], Mapping[str, str]]  # peer -> link -> state of the link, as seen from this node
 
 
-def must_stay_in_touch(old: Cluster, new: Cluster, change: Diff, ledger: Ledger, states: LinkStates) -> None:
+def must_stay_in_touch(old: Cluster, new: Cluster, change: ConfigDiff, ledger: Ledger, states: LinkStates) -> None:
     """Raise ConfigProblem if a node with the new configuration might lose contact with a node that has the old."""
-    sections = ", ".join(change.heartbeats)
+    sections = ", ".join(change.heartbeat_sections)
     if sections and ledger.format < formats.SECOND:
         raise ConfigProblem(
             f"{sections}: cannot change while the cluster runs until all nodes have this version", TOO_EARLY[1]
@@ -30,13 +30,13 @@ def must_stay_in_touch(old: Cluster, new: Cluster, change: Diff, ledger: Ledger,
             f"{sections}: cannot change while {ledger.alone} runs without the other node",
             "bring the other node back first",
         )
-    if change.heartbeats in ((), ("timing",)):
+    if change.heartbeat_sections in ((), ("timing",)):
         return
     staying = [node for node in old.nodes if node in new.nodes]
     failed = {node: _silent(states(node)) for node in staying}
     for first, second in combinations(staying, 2):
         links = kept(old, new, first, second)
-        if not links and paths.shared(old, first, second):
+        if not links and paths.links_between(old, first, second):
             raise ConfigProblem(
                 f"{sections}: no heartbeat link between {first} and {second} stays unchanged",
                 "apply it in two steps: add the new link, wait until 'sundog link list' shows it up, then remove "
@@ -58,7 +58,7 @@ def kept(old: Cluster, new: Cluster, *pair: str) -> list[str]:
     """Return the links that carry frames between two nodes, whichever of the two configurations each node has."""
 
     def is_unchanged(link: str) -> bool:
-        endpoints = [[paths.seats(cluster, node).get(link) for node in pair] for cluster in (old, new)]
+        endpoints = [[paths.lan_endpoints(cluster, node).get(link) for node in pair] for cluster in (old, new)]
         return endpoints[0] == endpoints[1] and (None not in endpoints[0] or old.links[link] == new.links.get(link))
 
-    return [link for link in paths.shared(old, *pair) if is_unchanged(link)]
+    return [link for link in paths.links_between(old, *pair) if is_unchanged(link)]

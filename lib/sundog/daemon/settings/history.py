@@ -12,7 +12,7 @@ import threading
 import time
 from typing import Any, Callable, Mapping, NamedTuple, Optional
 
-from sundog.config.install import PRIVATE, sync_directory, write_whole
+from sundog.config.install import PRIVATE_MODE, sync_directory, write_atomically
 from sundog.config.model import Cluster
 
 KEPT = 20
@@ -82,7 +82,7 @@ class History:
             os.makedirs(self._folder, 0o700, exist_ok=True)
             now = int(time.time())
             record = {"version": version, "time": now, "change": change, **texts}
-            write_whole(self._path(version), json.dumps(record).encode(), PRIVATE)
+            write_atomically(self._path(version), json.dumps(record).encode(), PRIVATE_MODE)
             summary = self._summary(version)
             if summary is None or not summary.is_about(cluster.digest):
                 self._write_summary(Summary(version, now, change, digest=cluster.digest))
@@ -153,7 +153,7 @@ class History:
         return None
 
     def _write_summary(self, summary: Summary) -> None:
-        write_whole(self._path(summary.version) + _SUMMARY, json.dumps(summary._asdict()).encode(), PRIVATE)
+        write_atomically(self._path(summary.version) + _SUMMARY, json.dumps(summary._asdict()).encode(), PRIVATE_MODE)
 
     def _numbers(self) -> list[int]:
         with contextlib.suppress(OSError):

@@ -9,7 +9,7 @@ import contextlib
 import os
 from typing import Callable, Optional, TypeVar
 
-from sundog.config.install import write_whole
+from sundog.config.install import write_atomically
 from sundog.config.model import Cluster
 from sundog.errors import ConfigProblem
 from sundog.link.key import Key, accepted, load_key, must_be_ours, written
@@ -47,13 +47,13 @@ class Identity:
         key_path = os.path.join(folder, "key")
         self.name = _decided(lambda: self._name(cluster), _name_in(name_path, cluster), runs)
         if cluster.single and not os.path.lexists(cluster.key_file):
-            write_whole(cluster.key_file, written(os.urandom(32)), 0o600)  # no other host has to share it
+            write_atomically(cluster.key_file, written(os.urandom(32)), 0o600)  # no other host has to share it
         # A new key that also accepts the saved one is the next step of a cluster-wide key change.
         self.key = _decided(
             lambda: load_key(cluster.key_file), _key_in(key_path), runs, lambda kept, found: kept in accepted(found)
         )
-        write_whole(name_path, self.name.encode(), 0o600)
-        write_whole(key_path, written(self.key), 0o600)
+        write_atomically(name_path, self.name.encode(), 0o600)
+        write_atomically(key_path, written(self.key), 0o600)
 
     def _name(self, cluster: Cluster) -> str:
         return self._given or own_name(cluster)

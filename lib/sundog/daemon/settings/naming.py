@@ -4,7 +4,7 @@ import contextlib
 import os
 
 from sundog import fmris
-from sundog.config.install import write_whole
+from sundog.config.install import write_atomically
 from sundog.daemon.groups.findings import DISABLED, States
 
 #: A file below /var/sundog. It preserves the dotted form while the node has no instances.
@@ -21,7 +21,7 @@ def instance_separator(states: States, var: str) -> str:
     dotted = any(fmris.separator_of(fmri) == fmris.DOT for fmri in in_use or resources)
     with contextlib.suppress(OSError):  # a full file system must not keep the coordinator from starting
         if dotted and not os.path.exists(marker):
-            write_whole(marker, b"")
+            write_atomically(marker, b"")
         elif not dotted and os.path.exists(marker):
             os.unlink(marker)
     return fmris.DOT if dotted else fmris.COMMA

@@ -34,7 +34,7 @@ def _new_keys(cluster: Cluster) -> Iterator[str]:
     if cluster.protection.shutdown_s > _EARLIER_SHUTDOWN_S:
         yield "protection.shutdown above 29m"
     yield from _new_type_keys(MONITORS, "monitors", cluster.monitors)
-    yield from alerts.newer_keys(cluster.alerts)
+    yield from alerts.keys_needing_format_3(cluster.alerts)
     for group in cluster.groups.values():
         yield from _new_type_keys(MONITORS, f"groups.{group.name}.monitors", group.monitors)
         for resource in group.resources:

@@ -20,14 +20,14 @@ from functools import partial
 from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, Sequence, TypeVar
 
 from sundog.config import limits
-from sundog.config.diff import Diff, affected, diff
-from sundog.config.edit import without_work
-from sundog.config.install import BEFORE, install
+from sundog.config.diff import ConfigDiff, diff, resources_to_stop
+from sundog.config.edit import with_node_retired
+from sundog.config.install import PREVIOUS_SUBDIR, install
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.config.sections import paths
-from sundog.config.sections.placement import has_rules
-from sundog.config.smf_values import too_long
+from sundog.config.sections.placement import uses_placement_rules
+from sundog.config.smf_values import length_problem
 from sundog.control.client import END
 from sundog.core.cause import codes
 from sundog.core.group import holdings
@@ -61,7 +61,7 @@ MAX_REASON = 300  # characters of a cause that go into a heartbeat
 LAID_OUT_WITHIN_S = 330.0  # longer than the timeout of svccfg
 
 Result = TypeVar("Result")
-Taken = tuple[Bundle, Cluster, Diff, Mapping[str, str]]
+Taken = tuple[Bundle, Cluster, ConfigDiff, Mapping[str, str]]
 Ask = Callable[[LeaderRequest], Coroutine[Any, Any, Answer]]
 
 
@@ -111,7 +111,7 @@ class Settlement:
         self._replaced = ledger().config_version if named not in ("", cluster.digest) and shelf.get(named) else 0
         self.history = History(os.path.join(os.path.dirname(shelf.kept), "configurations"), self._superseded_by)
         self._read = cluster  # cached, because a configuration is first checked and then applied
-        self._compared: Optional[tuple[Cluster, Cluster, Diff]] = None
+        self._compared: Optional[tuple[Cluster, Cluster, ConfigDiff]] = None
         self._tasks = Tasks(loop, "a new configuration")
         # digests that this coordinator has proposed, and that the leader may still accept
         self._asked: set[str] = set()
@@ -135,7 +135,7 @@ class Settlement:
 
     async def open(self) -> None:
         """Serve bundles on this node's addresses."""
-        await self.server.open(list(paths.seats(self.cluster, self.name).values()))
+        await self.server.open(list(paths.lan_endpoints(self.cluster, self.name).values()))
 
     async def close(self) -> None:
         self._tasks.cancel()
@@ -247,7 +247,7 @@ class Settlement:
             self._read = parsed.with_separator(self.cluster.separator)
         return self._read
 
-    def difference(self, old: Cluster, new: Cluster) -> Diff:
+    def difference(self, old: Cluster, new: Cluster) -> ConfigDiff:
         """Compare two configurations.
 
         The last result is kept, because the preview, the apply and this node's own update all need the same one.
@@ -279,7 +279,7 @@ class Settlement:
             except OSError as error:
                 raise not_kept(error, "the active configuration") from error
 
-    def extensible(self, change: Diff, new: Cluster) -> dict[str, tuple[str, ...]]:
+    def extensible(self, change: ConfigDiff, new: Cluster) -> dict[str, tuple[str, ...]]:
         """Return the groups that stay online while their resources change, for `ApplyConfiguration.live_groups`."""
         return holdings.live(change, new, self.ledger())
 
@@ -309,7 +309,7 @@ class Settlement:
         """Propose the active configuration, with the nodes in `leaving` stripped of their groups and votes."""
         text = self.cluster.source
         for name in leaving:
-            text = without_work(text, name)
+            text = with_node_retired(text, name)
         intermediate = parse(text, name="cluster.yaml", types=self.types, files=self.cluster.files)
         _must_keep_size_limits(intermediate, self.cluster, self.ledger())
         change = diff(self.cluster, intermediate)
@@ -321,7 +321,7 @@ class Settlement:
         return answer
 
     async def propose(
-        self, new: Cluster, change: Diff, bundle: Bundle, extends: Mapping[str, tuple[str, ...]]
+        self, new: Cluster, change: ConfigDiff, bundle: Bundle, extends: Mapping[str, tuple[str, ...]]
     ) -> Answer:
         """Store a validated configuration, and ask the leader to activate it. `extends` is from `extensible`."""
         ledger = self.ledger()
@@ -355,7 +355,7 @@ class Settlement:
                 "upgrade the other nodes first",
             ) from error
 
-    def must_be_possible(self, change: Diff, new: Cluster) -> None:
+    def must_be_possible(self, change: ConfigDiff, new: Cluster) -> None:
         """Raise ConfigProblem if the running cluster cannot change to `new`."""
         if new.name != self.cluster.name:
             raise ConfigProblem(
@@ -547,7 +547,7 @@ class Settlement:
             raise error
         change = self.difference(self.cluster, new)
         heartbeats_may_change = self.ledger().timeouts is not None and order.version != self._replaced
-        fixed = change.fixed if heartbeats_may_change else change.fixed + change.heartbeats
+        fixed = change.fixed if heartbeats_may_change else change.fixed + change.heartbeat_sections
         if fixed:
             raise ConfigProblem(
                 f"{', '.join(fixed)}: differs from what this node was started with",
@@ -565,7 +565,7 @@ class Settlement:
                 f"group {', '.join(running)}: its resources change while it is active on this node",
                 f"run 'sundog group offline {running[0]}', and bring it online afterwards",
             )
-        paused = {name: affected(self.cluster, new, name) for name in extended.difference(change.extended)}
+        paused = {name: resources_to_stop(self.cluster, new, name) for name in extended.difference(change.extended)}
         await self._pauses.stop(order.version, paused)
         if self._late is not None:
             self._late.cancel()  # the instances of the new configuration are set up instead
@@ -582,12 +582,12 @@ class Settlement:
         return bundle, new, change, refused
 
     def _follow(
-        self, order: FetchConfig, bundle: Bundle, new: Cluster, change: Diff, refused: Mapping[str, str]
+        self, order: FetchConfig, bundle: Bundle, new: Cluster, change: ConfigDiff, refused: Mapping[str, str]
     ) -> None:
         self.cluster = new
         self.outside = ""
         self.server.current = bundle
-        if change.heartbeats:
+        if change.heartbeat_sections:
             self._tasks.begin(self.open())
         self._asked.discard(bundle.digest)
         self.shelf.clear(keep={bundle.digest, *self._asked})
@@ -598,12 +598,12 @@ class Settlement:
         self.happen(Configured(new, order.version))
         self.groups_changed(set(change.changed))
 
-    def _put_in_force(self, bundle: Bundle, new: Cluster, version: int, change: Diff) -> None:
+    def _put_in_force(self, bundle: Bundle, new: Cluster, version: int, change: ConfigDiff) -> None:
         with self._files:
             if self._over:
                 return
             # Back up the previous configuration: it may have been edited by hand, and exist nowhere else.
-            install(self.cluster.source, self.cluster.files, os.path.join(self.shelf.etc, BEFORE))
+            install(self.cluster.source, self.cluster.files, os.path.join(self.shelf.etc, PREVIOUS_SUBDIR))
             self.shelf.put(bundle)  # edited.py needs it, even if another node applied it
             self.history.keep(version, new, str(change))
             self.shelf.install(bundle)
@@ -628,8 +628,8 @@ class Settlement:
     def _addresses(self, peer: str) -> list[tuple[str, int]]:
         if peer not in self.cluster.nodes or peer == self.name:
             return []
-        endpoints = paths.seats(self.cluster, peer)
-        own_endpoints = paths.seats(self.cluster, self.name)
+        endpoints = paths.lan_endpoints(self.cluster, peer)
+        own_endpoints = paths.lan_endpoints(self.cluster, self.name)
         return [endpoint for link, endpoint in endpoints.items() if link in own_endpoints]
 
 
@@ -643,14 +643,14 @@ def _second_format_feature(cluster: Cluster) -> str:
         return "hosts have monitors"
     if cluster.cluster_links:
         return "there are cluster links"
-    return "there are placement rules" if has_rules(cluster) else ""
+    return "there are placement rules" if uses_placement_rules(cluster) else ""
 
 
 def _must_keep_size_limits(new: Cluster, old: Cluster, ledger: Ledger) -> None:
     """Enforce the size limits that `parse` cannot apply, because they depend on the running cluster."""
-    after, before = (limits.texts(config.source, config.files) for config in (new, old))
-    limits.must_fit(after, before)
-    refusal = limits.earlier_refusal(after, before) if ledger.format < formats.THIRD else None
+    after, before = (limits.all_texts(config.source, config.files) for config in (new, old))
+    limits.require_total_fits(after, before)
+    refusal = limits.refusal_for_old_versions(after, before) if ledger.format < formats.THIRD else None
     if refusal is not None:
         raise refusal
 
@@ -665,7 +665,7 @@ def _must_fit_into_smf(new: Cluster, old: Cluster) -> None:
         for resource in group.resources:
             keys = () if resource in before else type(resource.params).__annotations__
             for key in keys:
-                problem = too_long(
+                problem = length_problem(
                     f"groups.{group.name}.resources.{resource.name}.{key}", getattr(resource.params, key)
                 )
                 if problem is not None:

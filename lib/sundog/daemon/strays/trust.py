@@ -26,7 +26,7 @@ import re
 from typing import Iterable
 
 from sundog.config.fields import Cidr
-from sundog.config.install import write_whole
+from sundog.config.install import write_atomically
 from sundog.config.model import Cluster, Resource
 from sundog.resource.parts.activity import probe_command
 
@@ -57,7 +57,7 @@ def names_floating_address(cluster: Cluster, resource: Resource) -> bool:
         isinstance(value, Cidr) and value.address.lower() in addresses
         for group in cluster.groups.values()
         for one in group.resources
-        for value in one.words
+        for value in one.param_values
     )
 
 
@@ -164,7 +164,7 @@ class ProbeTrust:
     def save(self, text: bytes) -> None:
         """Write the facts; this blocks. If the disk is full, the facts are learned again after a restart."""
         with contextlib.suppress(OSError):
-            write_whole(self._path, text)
+            write_atomically(self._path, text)
 
     def _remove(self, key: str, fact: str) -> None:
         if fact in self._facts.get(key, ()):

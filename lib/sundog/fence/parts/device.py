@@ -4,7 +4,7 @@ import os
 from typing import Optional
 
 from sundog.config.model import FenceLevel
-from sundog.config.sections.fencing import name_of
+from sundog.config.sections.fencing import level_label
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.key import password_of
 
@@ -47,7 +47,7 @@ class Device:
     def __init__(self, level: FenceLevel, node: str) -> None:
         self.level = level
         self.node = node
-        self.name = name_of(level)
+        self.name = level_label(level)
 
     def ready(self) -> None:
         """Check this host's prerequisites for the device, without contacting the device. Raises FenceFailed."""

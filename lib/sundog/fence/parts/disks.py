@@ -21,7 +21,12 @@ def refuse_strangers(disk: Disk, cluster: str, keys: frozenset[int], reservation
     An all-registrants reservation has the key 0.
     """
     foreign = next(
-        (key for key in (*keys, reservation.key if reservation else 0) if key and not scsi.is_of(cluster, key)), 0
+        (
+            key
+            for key in (*keys, reservation.key if reservation else 0)
+            if key and not scsi.is_cluster_key(cluster, key)
+        ),
+        0,
     )
     if foreign:
         problem = f"key {foreign:#x}, which does not belong to this cluster"

@@ -7,7 +7,7 @@ import time
 from itertools import combinations
 from typing import Optional, Sequence
 
-from sundog.config.install import write_whole
+from sundog.config.install import write_atomically
 
 FOLDER = "/var/sundog/filling"
 HOUR_S = 3600
@@ -30,7 +30,7 @@ def sampled(pool: str, now: float, used: int) -> list[Sample]:
         samples.append((int(now), used))
         with contextlib.suppress(OSError):  # a full root pool must still be reported
             os.makedirs(FOLDER, 0o700, exist_ok=True)
-            write_whole(path, json.dumps(samples).encode())
+            write_atomically(path, json.dumps(samples).encode())
     return samples
 
 

@@ -10,8 +10,8 @@ from typing import AbstractSet, Mapping, NamedTuple, Optional, Sequence
 from sundog import fmris
 from sundog.config.fields import ZoneName
 from sundog.config.model import Cluster, Group, Resource
-from sundog.config.smf_values import placed as placed
-from sundog.config.smf_values import written as written
+from sundog.config.smf_values import property_value as property_value
+from sundog.config.smf_values import with_host_paths as with_host_paths
 from sundog.control.operations import CONFIGURE, MANAGE
 from sundog.control.rights import AUTHORISATIONS, group_authorisations
 from sundog.resource import hook, module, trait
@@ -225,7 +225,7 @@ def deletion(obsolete: AbstractSet[str]) -> str:
 
 
 def properties(group: Group, resource: Resource) -> Mapping[str, str]:
-    values = {name: written(getattr(resource.params, name)) for name in names(resource.type)}
+    values = {name: property_value(getattr(resource.params, name)) for name in names(resource.type)}
     return {"group": group.name, "resource": resource.name, **values}
 
 

@@ -9,7 +9,7 @@ import contextlib
 import os
 from typing import Iterable, Mapping, Sequence
 
-from sundog.config.install import sync_directory, write_whole
+from sundog.config.install import sync_directory, write_atomically
 from sundog.errors import ConfigProblem
 from sundog.folders import make_directory
 from sundog.kinds import Permit, Problem, accept
@@ -30,7 +30,7 @@ def record(pools: Mapping[str, str]) -> None:
         make_directory(os.path.dirname(FOLDER), 0o700)
         make_directory(FOLDER, 0o700)
     for pool, guid in pools.items():
-        write_whole(os.path.join(FOLDER, os.path.basename(pool)), guid.encode())
+        write_atomically(os.path.join(FOLDER, os.path.basename(pool)), guid.encode())
 
 
 def pending() -> dict[str, str]:

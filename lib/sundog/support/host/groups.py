@@ -40,4 +40,4 @@ def laid_out(resource: Resource) -> bool:
 
     They arrive when its coordinator starts with this configuration.
     """
-    return all(os.path.exists(f"{CARRIED}/{value}") for value in resource.words if isinstance(value, FileName))
+    return all(os.path.exists(f"{CARRIED}/{value}") for value in resource.param_values if isinstance(value, FileName))

@@ -84,7 +84,7 @@ def link_objections(cluster: Cluster, name: str, link: Link) -> list[str]:
         return [] if address is None else address_objections(link.name, address)
     if isinstance(link, SerialLink):
         return device_objections(f"link {link.name}", link.devices.get(name), PORT)
-    beating = cluster.beating.get(link.name)
+    beating = cluster.heartbeat_disks.get(link.name)
     return partition_objections(f"link {link.name}", beating.on(name)) if beating else []
 
 

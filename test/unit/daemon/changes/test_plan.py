@@ -18,8 +18,8 @@ from unit.daemon.settings.test_settle import NEW, OLD, Scene
 @pytest.fixture
 def diffs(monkeypatch):
     """Count the differences that any module computes."""
-    counter = Mock(wraps=diff_module.Diff)
-    monkeypatch.setattr(diff_module, "Diff", counter)
+    counter = Mock(wraps=diff_module.ConfigDiff)
+    monkeypatch.setattr(diff_module, "ConfigDiff", counter)
     return counter
 
 

@@ -9,7 +9,7 @@ from typing import Mapping, NamedTuple
 import pytest
 
 from sundog.config.fields import Cidr
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.config.model import Cluster, LanLink, NodeSpec, PingArbiter, Timing
 from sundog.core.lead import fork
 from sundog.core.ledger.events import Arbitrated
@@ -40,7 +40,7 @@ groups:
 
 def said(text: str) -> list[str]:
     types: Mapping[str, type] = {"floating-ip": Ip}
-    return [str(problem)[7:] for problem in examine(text, name="c.yaml", types=types, fetch=str).problems]
+    return [str(problem)[7:] for problem in validate(text, name="c.yaml", types=types, fetch=str).problems]
 
 
 def errors(text: str) -> list[str]:
@@ -89,7 +89,7 @@ def test_of_two_that_would_shoot_each_other_the_first_by_name_has_a_head_start()
     assert any("risk: arbiter ping with fence devices" in line for line in said(GOOD + devices))
 
     def delays(text: str) -> "dict[str, list[float]]":
-        cluster = examine(text, name="c.yaml", types={"floating-ip": Ip}, fetch=str).cluster
+        cluster = validate(text, name="c.yaml", types={"floating-ip": Ip}, fetch=str).cluster
         assert cluster is not None
         return {node: [level.delay_s for level in levels] for node, levels in cluster.fence.items()}
 

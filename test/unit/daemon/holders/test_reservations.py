@@ -8,7 +8,7 @@ from typing import Any, AsyncIterator, Callable, Coroutine, Optional
 import pytest
 
 from sundog.config.model import Cluster, FenceLevel, Timing
-from sundog.config.sections.scsi import Scsi, key
+from sundog.config.sections.scsi import Scsi, reservation_key
 from sundog.daemon.holders import reservations
 from sundog.daemon.holders.reservations import Reservations
 from sundog.errors import NotPermitted
@@ -69,7 +69,7 @@ class World:
 
     def other_joins(self) -> None:
         for disk in (A, B):
-            self.array.disks[disk]["n2"] = key("shop", "n2")
+            self.array.disks[disk]["n2"] = reservation_key("shop", "n2")
 
     def other_takes(self, disk: str) -> None:
         """n2 fences n1."""

@@ -5,7 +5,7 @@ monitor.
 import asyncio
 import time
 
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.daemon.monitors.verified import VerifiedQuestions
 from sundog.daemon.tasks import Tasks
 from sundog.monitord.questions import question_key, read_verified
@@ -20,7 +20,7 @@ def cluster(monitors=PAGE):
         "groups: {web: {nodes: [n1, n2], resources: {server: {type: exec, start: /opt/web}}, "
         f"monitors: {{{monitors}}}}}}}"
     )
-    found = examine(text, name="c.yaml", types=parameters(), fetch=lambda name: "")
+    found = validate(text, name="c.yaml", types=parameters(), fetch=lambda name: "")
     assert found.cluster is not None, found.problems
     return found.cluster
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from sundog.config.load import examine
+from sundog.config.load import validate
 from sundog.config.model import Cluster
 from sundog.core.ledger.check_result import CheckResult, failed_check
 from sundog.core.ledger.events import Activated, Identified, ResourceIll, ResourceWell, Restarted, Tick
@@ -56,7 +56,7 @@ class Execution:
 
 class World:
     def __init__(self) -> None:
-        found = examine(GROUPS, name="c.yaml", types=parameters(), fetch=lambda name: "")
+        found = validate(GROUPS, name="c.yaml", types=parameters(), fetch=lambda name: "")
         assert found.cluster is not None, found.problems
         self.loop = Loop()
         self.execution = Execution(found.cluster)

@@ -10,8 +10,8 @@ from typing import Any, Awaitable, Callable
 
 import pytest
 
-from sundog.config.install import install, keep_private
-from sundog.config.load import examine_file
+from sundog.config.install import install, restrict_permissions
+from sundog.config.load import validate_file
 from sundog.config.model import Cluster
 from sundog.daemon.settings.bundle import Bundle, BundleServer, FetchFailed, Shelf, fetch, unpacked
 from sundog.errors import ConfigProblem
@@ -213,7 +213,7 @@ def test_what_travels_takes_the_place_of_no_secret(tmp_path):
         shelf.install(Bundle(ZONE, {"keys/shop": text}))
         assert secret.read_text() == "sesame"
         assert (tmp_path / "etc/files/keys/shop").read_text() == text
-        reading = examine_file(str(tmp_path / "etc/cluster.yaml"), parameters())
+        reading = validate_file(str(tmp_path / "etc/cluster.yaml"), parameters())
         assert reading.cluster.files == {"keys/shop": text}
         assert f"{secret} is a local file and is ignored: the cluster uses {tmp_path}/etc/files/keys/shop" in str(
             reading.problems[-1]
@@ -227,7 +227,7 @@ def test_nor_is_a_folder_in_the_way_of_what_travels(tmp_path):
     shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
     (tmp_path / "etc/keys/shop").mkdir(parents=True)
     shelf.install(Bundle(ZONE, {"keys/shop": "create -b\n"}))
-    assert examine_file(str(tmp_path / "etc/cluster.yaml"), parameters()).cluster.files == {"keys/shop": "create -b\n"}
+    assert validate_file(str(tmp_path / "etc/cluster.yaml"), parameters()).cluster.files == {"keys/shop": "create -b\n"}
 
 
 def test_a_file_that_was_edited_in_its_place_counts_and_is_replaced_when_the_next_travels(tmp_path):
@@ -236,13 +236,15 @@ def test_a_file_that_was_edited_in_its_place_counts_and_is_replaced_when_the_nex
     edited = tmp_path / "etc/keys/shop"
     shelf.install(Bundle(ZONE, {"keys/shop": "create -b\n"}))
     edited.write_text("create\n")
-    mine = examine_file(str(tmp_path / "etc/cluster.yaml"), parameters()).cluster.files
+    mine = validate_file(str(tmp_path / "etc/cluster.yaml"), parameters()).cluster.files
     assert mine == {"keys/shop": "create\n"}
     shelf.install(Bundle(ZONE, mine))
     shelf.install(Bundle(ZONE, {"keys/shop": "create -t lx\n"}))
     assert edited.read_text() == "create -t lx\n"
     edited.unlink()
-    assert examine_file(str(tmp_path / "etc/cluster.yaml"), parameters()).cluster.files["keys/shop"] == "create -t lx\n"
+    assert (
+        validate_file(str(tmp_path / "etc/cluster.yaml"), parameters()).cluster.files["keys/shop"] == "create -t lx\n"
+    )
 
 
 def test_what_earlier_versions_let_everybody_read_is_closed(tmp_path):
@@ -253,7 +255,7 @@ def test_what_earlier_versions_let_everybody_read_is_closed(tmp_path):
     files = [tmp_path / "etc" / name for name in names]
     for file in files:
         file.chmod(0o644)
-    keep_private(shelf.etc, OURS.files)
+    restrict_permissions(shelf.etc, OURS.files)
     assert {file.stat().st_mode & 0o777 for file in files} == {0o600}
 
 

@@ -93,7 +93,7 @@ def test_the_key_changes_on_one_node_after_the_other_and_moves_nothing(tmp_path:
                         "n3 has not done the previous step",
                     ]
             assert (cluster.owner(), cluster.entry("n3").epoch) == ("n1", 1)
-        seats = [list(paths.seats(config, one.name).values()) for one in cluster.machines]
+        seats = [list(paths.lan_endpoints(config, one.name).values()) for one in cluster.machines]
         assert [await rekey.standing(one, THIRD, OLD) for one in seats] == [rekey.REFUSES] * 3
 
     play(tmp_path, 190, scene)
