@@ -14,7 +14,7 @@ from typing import NamedTuple, Optional
 
 from prometheus_client.parser import text_string_to_metric_families
 
-from sundog.console.endpoints import Local
+from sundog.console.endpoints import LocalEndpoint
 from sunlab.lab import LabError
 from unit.console.served import serve
 
@@ -43,7 +43,7 @@ class Verdict(NamedTuple):
         return any(problem[: len(start)] == start for problem in self.problems)
 
 
-class NodeSocket(Local):
+class NodeSocket(LocalEndpoint):
     """The control socket of a lab node. Its path changes with each boot."""
 
     def __init__(self, lab, node):

@@ -16,74 +16,77 @@ from starlette.routing import Route
 
 from sundog.config.install import FILE
 from sundog.config.limits import all_texts, refusal_for_old_versions
-from sundog.console.builder.drafts import tolerated_error
-from sundog.console.endpoints import Local, NotSent, Unreachable, within
+from sundog.console.builder.drafts import find_tolerated_error
+from sundog.console.endpoints import EndpointUnreachable, LocalEndpoint, RequestNotSent, wait_with_timeout
 from sundog.console.login.sessions import Session
-from sundog.console.openapi import description, offered
-from sundog.console.state import Console, Refusal, address_of, answered, body, console_of
+from sundog.console.openapi import api_operations, build_description
+from sundog.console.state import ConsoleState, HttpRefusal, client_address, get_console, json_response, read_json_body
 from sundog.control.operations import OPERATIONS, READ, BadRequest, understood
 from sundog.json_types import Answer
 from sundog.text import clean
 from sundog.version import VERSION
 
-READ_WITHIN_S = 120.0
+READ_TIMEOUT_S = 120.0
 #: Long enough for the slowest fence device, or for a preflight on all nodes.
-ACT_WITHIN_S = 900.0
-MOST_STREAMS_OF_A_USER = 32
+ACTION_TIMEOUT_S = 900.0
+MAX_STREAMS_PER_USER = 32
 _KEEP_ALIVE_S = 5.0
 #: The request fields that are written to the journal. Other fields may hold a configuration.
-_JOURNALLED = ("request", "group", "groups", "node", "name", "monitor", "user", "rights", "remove", "reason")
+_JOURNALLED_FIELDS = ("request", "group", "groups", "node", "name", "monitor", "user", "rights", "remove", "reason")
 
 
 def routes() -> list[Route]:
     return [
-        Route("/api/v1/openapi.json", openapi),
-        Route("/api/v1/clusters", clusters),
-        Route("/api/v1/clusters/{cluster}/{op}", operate, methods=["POST"]),
-        Route("/api/v1/events", events),
-        Route("/api/v1/relay/{cluster}", relay, methods=["POST"]),
+        Route("/api/v1/openapi.json", get_openapi),
+        Route("/api/v1/clusters", list_clusters),
+        Route("/api/v1/clusters/{cluster}/{op}", run_operation, methods=["POST"]),
+        Route("/api/v1/events", stream_events),
+        Route("/api/v1/relay/{cluster}", relay_request, methods=["POST"]),
     ]
 
 
-async def openapi(request: Request) -> Response:
-    return answered(description())
+async def get_openapi(request: Request) -> Response:
+    return json_response(build_description())
 
 
-async def clusters(request: Request) -> Response:
-    console = console_of(request)
+async def list_clusters(request: Request) -> Response:
+    console = get_console(request)
     summaries = [
-        console.feeds[name].told(rights) for name, rights in (await console.rights(request.state.session.user)).items()
+        console.feeds[name].to_json(rights)
+        for name, rights in (await console.rights(request.state.session.user)).items()
     ]
     return Response(b'{"ok":true,"clusters":[' + b",".join(summaries) + b"]}", media_type="application/json")
 
 
-async def operate(request: Request) -> Response:
+async def run_operation(request: Request) -> Response:
     path_params = request.path_params
-    answer = await ask(request, path_params["cluster"], {**await body(request), "op": path_params["op"]})
+    answer = await forward_request(
+        request, path_params["cluster"], {**await read_json_body(request), "op": path_params["op"]}
+    )
     if answer.get("code") == "rate-limited":
-        raise Refusal(429, answer["error"], answer["remedy"], fields=answer["fields"], **answer["fields"])
+        raise HttpRefusal(429, answer["error"], answer["remedy"], fields=answer["fields"], **answer["fields"])
     if answer["ok"]:
-        return answered(answer)
-    return answered(answer, 403 if answer.get("denied") else 409)
+        return json_response(answer)
+    return json_response(answer, 403 if answer.get("denied") else 409)
 
 
-async def ask(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answer:
+async def forward_request(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answer:
     """Send a request to a cluster on behalf of the logged-in user, and return the reply, which may be an error.
 
-    Raise `Refusal` if the request is invalid or the cluster is unreachable.
+    Raise `HttpRefusal` if the request is invalid or the cluster is unreachable.
     """
-    console = console_of(request)
+    console = get_console(request)
     user = request.state.session.user
     token = request.state.token
     feed = console.feed(cluster)
-    name = _checked(asked)
+    name = _validate_request(asked)
     person = request.state.session.person
     channel = f"token {token.name}" if token else "console"
-    origin = f"{address_of(request)} ({channel}, {person})" if person else f"{address_of(request)} ({channel})"
+    origin = f"{client_address(request)} ({channel}, {person})" if person else f"{client_address(request)} ({channel})"
     if name in ("diff", "apply") and asked.get("source"):
-        problem = await run_in_threadpool(tolerated_error, {**(asked.get("files") or {}), FILE: asked["source"]})
+        problem = await run_in_threadpool(find_tolerated_error, {**(asked.get("files") or {}), FILE: asked["source"]})
         if problem:
-            raise Refusal(409, f"{problem['file']}:{problem['line']}: {problem['text']}", problem["remedy"])
+            raise HttpRefusal(409, f"{problem['file']}:{problem['line']}: {problem['text']}", problem["remedy"])
     is_action = OPERATIONS[name].right != READ
     outcome = "no reply"
     is_refused = False
@@ -92,23 +95,25 @@ async def ask(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answe
             refusal_for_old_versions(all_texts(asked["source"], asked.get("files") or {})) if name == "apply" else None
         )
         # Only a coordinator that checks sizes itself reports the format.
-        if too_large and "format" not in (await feed.ask({"op": "quorum"}, READ_WITHIN_S)).get("quorum", ()):
+        if too_large and "format" not in (await feed.ask({"op": "quorum"}, READ_TIMEOUT_S)).get("quorum", ()):
             outcome = f"refused: {too_large.what}"
             is_refused = True
-            raise Refusal(409, too_large.what, too_large.remedy)
+            raise HttpRefusal(409, too_large.what, too_large.remedy)
         reply = await feed.ask(
-            {**asked, "as_user": user, "origin": origin}, ACT_WITHIN_S if is_action else READ_WITHIN_S
+            {**asked, "as_user": user, "origin": origin}, ACTION_TIMEOUT_S if is_action else READ_TIMEOUT_S
         )
         is_refused = not reply["ok"]
         outcome = "accepted" if reply["ok"] else f"refused: {reply.get('error')}"
         return reply
-    except Unreachable as error:
-        is_refused = isinstance(error, NotSent)
-        caveat = "; the request may have been carried out" if is_action and not isinstance(error, NotSent) else ""
-        raise Refusal(502, f"cluster {cluster}: {error.what}{caveat}", error.remedy) from None
+    except EndpointUnreachable as error:
+        is_refused = isinstance(error, RequestNotSent)
+        caveat = (
+            "; the request may have been carried out" if is_action and not isinstance(error, RequestNotSent) else ""
+        )
+        raise HttpRefusal(502, f"cluster {cluster}: {error.what}{caveat}", error.remedy) from None
     finally:
         if is_action:
-            details = "".join(f" {key}={clean(str(asked[key]), 100)}" for key in _JOURNALLED if asked.get(key))
+            details = "".join(f" {key}={clean(str(asked[key]), 100)}" for key in _JOURNALLED_FIELDS if asked.get(key))
             console.tell(
                 "CONSOLE-ACTION",
                 "notice",
@@ -119,37 +124,37 @@ async def ask(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answe
             )
 
 
-def _checked(payload: Mapping[str, Any]) -> str:
+def _validate_request(payload: Mapping[str, Any]) -> str:
     """Validate a request, and return the operation's name.
 
     An unknown field is refused: if a misspelt `group` were ignored, the request would apply to the whole cluster.
     """
     name = str(payload["op"])
-    operations = offered()
+    operations = api_operations()
     if name not in operations:
-        raise Refusal(404, f"there is no operation {name[:80]}", f"one of {', '.join(sorted(operations))}")
+        raise HttpRefusal(404, f"there is no operation {name[:80]}", f"one of {', '.join(sorted(operations))}")
     usage = f"{name} takes {', '.join(operations[name].words) or 'no fields'}"
     for key in payload:
         if key not in ("op", "by", *operations[name].words) and (key, payload[key]) != ("follow", False):
-            raise Refusal(400, f"unknown field {key[:80]!r}", usage)
+            raise HttpRefusal(400, f"unknown field {key[:80]!r}", usage)
     try:
         understood(dict(payload))
     except BadRequest as error:
-        raise Refusal(400, error.what, usage) from None
+        raise HttpRefusal(400, error.what, usage) from None
     return name
 
 
-async def events(request: Request) -> Response:
-    console = console_of(request)
+async def stream_events(request: Request) -> Response:
+    console = get_console(request)
     session = request.state.session
-    if len(console.streams.get(session.user, ())) >= MOST_STREAMS_OF_A_USER:
-        raise Refusal(429, f"{session.user} has {MOST_STREAMS_OF_A_USER} pages open", "close some of them")
+    if len(console.streams.get(session.user, ())) >= MAX_STREAMS_PER_USER:
+        raise HttpRefusal(429, f"{session.user} has {MAX_STREAMS_PER_USER} pages open", "close some of them")
     return StreamingResponse(
-        _events(console, session), media_type="text/event-stream", headers={"X-Accel-Buffering": "no"}
+        _generate_events(console, session), media_type="text/event-stream", headers={"X-Accel-Buffering": "no"}
     )
 
 
-async def _events(console: Console, session: Session) -> AsyncIterator[bytes]:
+async def _generate_events(console: ConsoleState, session: Session) -> AsyncIterator[bytes]:
     """Yield server-sent events. Nothing is queued: a slow client gets the latest state when it reads again."""
     changed = asyncio.Event()
     sent: dict[str, tuple[int, Any]] = {}
@@ -160,48 +165,48 @@ async def _events(console: Console, session: Session) -> AsyncIterator[bytes]:
         alive_at = time.monotonic()
         while True:
             changed.clear()
-            if not console.sessions.lasts(session):
+            if not console.sessions.is_valid(session):
                 yield b"event: ended\ndata: {}\n\n"
                 return
             for name, feed in console.feeds.items():
-                rights = feed.known_rights(session.user)
+                rights = feed.cached_rights(session.user)
                 has_no_rights = rights is not None and not rights.some
                 state = 0 if has_no_rights else feed.serial, rights
                 if sent.get(name, state if has_no_rights else None) != state:
                     sent[name] = state
-                    yield b"event: cluster\ndata: " + feed.told(rights) + b"\n\n"
+                    yield b"event: cluster\ndata: " + feed.to_json(rights) + b"\n\n"
             if time.monotonic() >= alive_at:
                 alive_at = time.monotonic() + _KEEP_ALIVE_S
                 # This is an event, because the page's script cannot see an SSE comment.
                 yield f'event: alive\ndata: {{"version":"{VERSION}"}}\n\n'.encode()
             with suppress(asyncio.TimeoutError):
-                await within(changed.wait(), alive_at - time.monotonic())
+                await wait_with_timeout(changed.wait(), alive_at - time.monotonic())
     finally:
         console.streams[session.user].discard(changed)
 
 
-async def relay(request: Request) -> Response:
+async def relay_request(request: Request) -> Response:
     """Forward another console's request to the local coordinator, and stream the lines of its reply."""
-    console = console_of(request)
-    payload = await body(request)
+    console = get_console(request)
+    payload = await read_json_body(request)
     endpoint = console.feed(request.path_params["cluster"]).endpoints[0]
     name = str(payload.get("op"))
-    if not isinstance(endpoint, Local):
-        raise Refusal(
+    if not isinstance(endpoint, LocalEndpoint):
+        raise HttpRefusal(
             404,
             "this console's host is not in that cluster",
             "list the consoles on the cluster's own nodes in console.yaml",
         )
-    if name not in (*offered(), "watch") or "as_user" not in payload and OPERATIONS[name].right != READ:
-        raise Refusal(403, f"a console may not relay {name[:80]}")
+    if name not in (*api_operations(), "watch") or "as_user" not in payload and OPERATIONS[name].right != READ:
+        raise HttpRefusal(403, f"a console may not relay {name[:80]}")
     payload["origin"] = (
-        f"{payload.get('origin', '')!s:.80} by way of {request.state.token.name} at {address_of(request)}"
+        f"{payload.get('origin', '')!s:.80} by way of {request.state.token.name} at {client_address(request)}"
     )
     stack = AsyncExitStack()
     try:
         reader = await stack.enter_async_context(endpoint.open(payload))
-    except Unreachable as error:
-        raise Refusal(502, error.what, error.remedy) from None
+    except EndpointUnreachable as error:
+        raise HttpRefusal(502, error.what, error.remedy) from None
 
     async def lines() -> AsyncIterator[bytes]:
         async with stack:

@@ -17,79 +17,79 @@ from sundog.console import api_routes as api
 from sundog.console import login_routes as login
 from sundog.console import metrics, pages
 from sundog.console.builder import routes as builder
-from sundog.console.guard import HEADERS, Guard
-from sundog.console.state import Console, Refusal
+from sundog.console.guard import SECURITY_HEADERS, SecurityMiddleware
+from sundog.console.state import ConsoleState, HttpRefusal
 
-MOST_CONNECTIONS = 512
-MOST_OF_AN_ADDRESS = 128
-REQUEST_WITHIN_S = 30.0
+MAX_CONNECTIONS = 512
+MAX_CONNECTIONS_PER_ADDRESS = 128
+REQUEST_TIMEOUT_S = 30.0
 
 
-def application(console: Console) -> Starlette:
+def create_application(console: ConsoleState) -> Starlette:
     app = Starlette(
         routes=[*login.routes(), *api.routes(), *metrics.routes(), *builder.routes(), *pages.routes()],
-        middleware=[Middleware(Guard)],
-        exception_handlers={HTTPException: _refused, Exception: _defect},
+        middleware=[Middleware(SecurityMiddleware)],
+        exception_handlers={HTTPException: _handle_http_error, Exception: _handle_internal_error},
     )
     app.router.redirect_slashes = False
     app.state.console = console
     return app
 
 
-async def _refused(request: Request, error: Any) -> Response:
-    response = Refusal(error.status_code, error.detail, "GET /api/v1/openapi.json describes the API").response()
+async def _handle_http_error(request: Request, error: Any) -> Response:
+    response = HttpRefusal(error.status_code, error.detail, "GET /api/v1/openapi.json describes the API").response()
     response.headers.update(error.headers or {})
     return response
 
 
-async def _defect(request: Request, error: Exception) -> Response:
-    response = Refusal(500, "internal error in the console", "see 'svcs -L sundog/console'").response()
+async def _handle_internal_error(request: Request, error: Exception) -> Response:
+    response = HttpRefusal(500, "internal error in the console", "see 'svcs -L sundog/console'").response()
     # Starlette sends this response from outside all middleware.
-    response.headers.update(HEADERS)
+    response.headers.update(SECURITY_HEADERS)
     return response
 
 
-class _Connection(H11Protocol):
+class _LimitedConnection(H11Protocol):
     """A connection with a request timeout and a limit for each client address. uvicorn has neither."""
 
     def connection_made(self, transport: Any) -> None:
         super().connection_made(transport)
-        self._patience = self.loop.call_later(REQUEST_WITHIN_S, self._overdue)
+        self._request_timer = self.loop.call_later(REQUEST_TIMEOUT_S, self._abort_if_waiting)
         addresses = [
             connection.client and connection.client[0]
             for connection in self.connections
-            if isinstance(connection, _Connection)
+            if isinstance(connection, _LimitedConnection)
         ]
-        if addresses.count(self.client and self.client[0]) > MOST_OF_AN_ADDRESS:
+        if addresses.count(self.client and self.client[0]) > MAX_CONNECTIONS_PER_ADDRESS:
             transport.abort()
 
     def on_response_complete(self) -> None:
-        self._patience.cancel()
-        self._patience = self.loop.call_later(REQUEST_WITHIN_S, self._overdue)
+        self._request_timer.cancel()
+        self._request_timer = self.loop.call_later(REQUEST_TIMEOUT_S, self._abort_if_waiting)
         super().on_response_complete()
 
     def connection_lost(self, exc: Optional[Exception]) -> None:
-        self._patience.cancel()
+        self._request_timer.cancel()
         super().connection_lost(exc)
 
-    def _overdue(self) -> None:
+    def _abort_if_waiting(self) -> None:
         if self.cycle is None or self.cycle.response_complete or self.cycle.more_body:
             self.transport.abort()
 
 
-class Server(uvicorn.Server):
-    def __init__(self, console: Console, certificate: ssl.SSLContext) -> None:
+class ConsoleServer(uvicorn.Server):
+    def __init__(self, console: ConsoleState, certificate: ssl.SSLContext) -> None:
         super().__init__(
             uvicorn.Config(
-                application(console),
-                http=_Connection,
+                create_application(console),
+                http=_LimitedConnection,
                 ws="none",
                 lifespan="off",
                 log_config=None,
                 access_log=False,
                 proxy_headers=False,
                 server_header=False,
-                limit_concurrency=MOST_CONNECTIONS,
+                limit_concurrency=MAX_CONNECTIONS,
                 timeout_graceful_shutdown=2,
             )
         )
@@ -98,7 +98,7 @@ class Server(uvicorn.Server):
         self.config.ssl = certificate
         self._console = console
 
-    async def live(self, listener: socket.socket) -> None:
+    async def run_until_stopped(self, listener: socket.socket) -> None:
         """Serve until SIGTERM sets `should_exit`. If a cluster feed fails, the console exits and SMF restarts it."""
         tasks = [
             asyncio.ensure_future(work)

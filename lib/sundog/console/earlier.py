@@ -7,7 +7,7 @@ from sundog.core.cause.legacy import causes_of
 from sundog.json_types import Answer
 
 
-def complete(answer: Answer) -> Answer:
+def add_missing_fields(answer: Answer) -> Answer:
     """Add the missing fields to a `status` or `quorum` reply in place, and return the reply."""
     status = answer.get("status", {})
     for group in status.get("groups", {}).values():
@@ -16,14 +16,14 @@ def complete(answer: Answer) -> Answer:
             group["cause"] = causes_of(group["why"], online_on)[0].as_json()
     for row in status.get("maintenance", ()):
         if "scope" not in row:
-            row["scope"] = _scope(row)
+            row["scope"] = _parse_scope(row)
     for voter in answer.get("quorum", {}).get("holders", {}).values():
         if "answers" not in voter:
             voter["answers"] = voter["state"].startswith(("answers", "votes in place", "stands by:"))
     return answer
 
 
-def _scope(row: Answer) -> dict[str, str]:
+def _parse_scope(row: Answer) -> dict[str, str]:
     kind, _, name = row["what"].partition(" ")
     scope = {"node": "", "group": "", "name": ""}
     if "factor" in row:

@@ -17,22 +17,22 @@ from sundog.errors import SundogError
 from sundog.json_types import Answer
 
 PORT = 3123
-LONGEST_LINE = MAX_MESSAGE_BYTES
-CONNECT_S = 3.0
+MAX_LINE_BYTES = MAX_MESSAGE_BYTES
+CONNECT_TIMEOUT_S = 3.0
 
 T = TypeVar("T")
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
-class Unreachable(SundogError):
+class EndpointUnreachable(SundogError):
     """No reply arrived."""
 
 
-class NotSent(Unreachable):
+class RequestNotSent(EndpointUnreachable):
     """The request did not reach a coordinator, so it is safe to send it to another one."""
 
 
-async def within(work: Awaitable[T], limit_s: float) -> T:
+async def wait_with_timeout(work: Awaitable[T], limit_s: float) -> T:
     """Wait like `asyncio.wait_for`, which may lose a cancellation before Python 3.12."""
     task = asyncio.ensure_future(work)
     try:
@@ -41,10 +41,10 @@ async def within(work: Awaitable[T], limit_s: float) -> T:
             raise asyncio.TimeoutError
         return task.result()
     finally:
-        drop([task])
+        cancel_tasks([task])
 
 
-def drop(tasks: "Iterable[asyncio.Future[Any]]") -> None:
+def cancel_tasks(tasks: "Iterable[asyncio.Future[Any]]") -> None:
     """Cancel the tasks, and ignore their results and exceptions."""
     for task in tasks:
         task.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
@@ -67,12 +67,12 @@ class Endpoint:
     async def open(self, request: Mapping[str, Any]) -> AsyncIterator[asyncio.StreamReader]:
         """Send the request, and yield the stream from which `next` reads the replies.
 
-        Raise `Unreachable` on failure.
+        Raise `EndpointUnreachable` on failure.
         """
         try:
-            reader, writer = await within(self.connect(), CONNECT_S)
+            reader, writer = await wait_with_timeout(self.connect(), CONNECT_TIMEOUT_S)
         except (OSError, asyncio.TimeoutError) as error:
-            raise NotSent(f"{self.name} does not respond: {_cause(error)}", self.remedy) from None
+            raise RequestNotSent(f"{self.name} does not respond: {_describe_error(error)}", self.remedy) from None
         try:
             await self.send(json.dumps(request).encode() + b"\n", reader, writer)
             yield reader
@@ -80,26 +80,26 @@ class Endpoint:
             writer.transport.abort()
 
     async def next(self, reader: asyncio.StreamReader) -> Answer:
-        """Read the next reply line. Raise `Unreachable` if the connection has closed."""
+        """Read the next reply line. Raise `EndpointUnreachable` if the connection has closed."""
         try:
             answer = json.loads(await reader.readline())
         except (OSError, ValueError):
             answer = None
         if not isinstance(answer, dict):
-            raise Unreachable(f"{self.name} has closed the connection", self.remedy)
+            raise EndpointUnreachable(f"{self.name} has closed the connection", self.remedy)
         return answer
 
     async def ask(self, request: Mapping[str, Any], within_s: float) -> Answer:
         """Send a request, and return the last line of the reply, with earlier lines under `entries` or `lines`.
 
-        Raise `Unreachable` on failure or timeout.
+        Raise `EndpointUnreachable` on failure or timeout.
         """
         try:
-            return await within(self._gather(request), within_s)
+            return await wait_with_timeout(self._collect_reply(request), within_s)
         except asyncio.TimeoutError:
-            raise Unreachable(f"{self.name} did not reply within {within_s:g} s", self.remedy) from None
+            raise EndpointUnreachable(f"{self.name} did not reply within {within_s:g} s", self.remedy) from None
 
-    async def _gather(self, request: Mapping[str, Any]) -> Answer:
+    async def _collect_reply(self, request: Mapping[str, Any]) -> Answer:
         before: Answer = {"entries": []} if request["op"] == "log" else {}
         async with self.open(request) as reader:
             while "ok" not in (line := await self.next(reader)):
@@ -107,7 +107,7 @@ class Endpoint:
         return {**before, **line}
 
 
-class Local(Endpoint):
+class LocalEndpoint(Endpoint):
     name = "the coordinator"
     remedy = "see 'svcs -x sundog/coordinator' on its host"
 
@@ -115,10 +115,10 @@ class Local(Endpoint):
         self.path = path
 
     async def connect(self) -> Streams:
-        return await asyncio.open_unix_connection(self.path, limit=LONGEST_LINE)
+        return await asyncio.open_unix_connection(self.path, limit=MAX_LINE_BYTES)
 
 
-class Remote(Endpoint):
+class RemoteEndpoint(Endpoint):
     remedy = "see 'svcs -x sundog/console' on that host, and console.yaml on both hosts"
 
     def __init__(self, url: str, cluster: str, token: str, trust: ssl.SSLContext) -> None:
@@ -130,7 +130,7 @@ class Remote(Endpoint):
 
     async def connect(self) -> Streams:
         return await asyncio.open_connection(
-            self._url.hostname, self._url.port or PORT, ssl=self._trust, limit=LONGEST_LINE
+            self._url.hostname, self._url.port or PORT, ssl=self._trust, limit=MAX_LINE_BYTES
         )
 
     async def send(self, line: bytes, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -142,15 +142,15 @@ class Remote(Endpoint):
             + line
         )
         try:
-            head = await within(reader.readuntil(b"\r\n\r\n"), 10 * CONNECT_S)
+            head = await wait_with_timeout(reader.readuntil(b"\r\n\r\n"), 10 * CONNECT_TIMEOUT_S)
             if head.split()[1:2] != [b"200"]:
-                refusal = await within(self.next(reader), CONNECT_S)
-                raise NotSent(f"{self.name}: {refusal.get('error')}", str(refusal.get("remedy", "")))
+                refusal = await wait_with_timeout(self.next(reader), CONNECT_TIMEOUT_S)
+                raise RequestNotSent(f"{self.name}: {refusal.get('error')}", str(refusal.get("remedy", "")))
         except (OSError, EOFError, asyncio.LimitOverrunError, asyncio.TimeoutError) as error:
-            raise Unreachable(f"{self.name} does not respond: {_cause(error)}", self.remedy) from None
+            raise EndpointUnreachable(f"{self.name} does not respond: {_describe_error(error)}", self.remedy) from None
 
 
-def _cause(error: Exception) -> str:
+def _describe_error(error: Exception) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"its certificate is not trusted by ca_file ({error.verify_message})"
     if isinstance(error, socket.gaierror):

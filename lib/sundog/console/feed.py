@@ -8,26 +8,26 @@ import json
 import time
 from typing import Any, Callable, Mapping, Optional
 
-from sundog.console.earlier import complete
-from sundog.console.endpoints import Endpoint, NotSent, Unreachable, drop
+from sundog.console.earlier import add_missing_fields
+from sundog.console.endpoints import Endpoint, EndpointUnreachable, RequestNotSent, cancel_tasks
 from sundog.control.rights import Rights, visible_status
 from sundog.json_types import Answer
 
-PROBE_EACH_S = 0.4
-PROBE_WITHIN_S = 5.0
-ALIVE_WITHIN_S = 10.0
+PROBE_INTERVAL_S = 0.4
+PROBE_TIMEOUT_S = 5.0
+LIVENESS_TIMEOUT_S = 10.0
 #: Ages in the status grow without any change that the subscription would report.
-REFRESH_EACH_S = 5.0
-RIGHTS_KEPT_S = 5.0
-RIGHTS_WITHIN_S = 10.0
+REFRESH_INTERVAL_S = 5.0
+RIGHTS_CACHE_S = 5.0
+RIGHTS_TIMEOUT_S = 10.0
 #: The coordinator accepts 32 connections for each uid. The subscription, probes and other consoles need some.
-MOST_REQUESTS = 16
-_AGAIN_S = 0.5
+MAX_CONCURRENT_REQUESTS = 16
+_RETRY_INTERVAL_S = 0.5
 #: The health of a cluster that is unreachable, or whose coordinator is too old to report it.
 UNKNOWN = "unknown"
 
 
-class Feed:
+class ClusterFeed:
     """The console's view of one cluster. `changed` is called whenever the result of `told` may have changed."""
 
     def __init__(self, name: str, endpoints: list[Endpoint], changed: Callable[[], None]) -> None:
@@ -38,12 +38,12 @@ class Feed:
         self.error: Optional[str] = "the console has just started, and has no reply from the cluster yet"
         self.serial = 0  # grows with each change
         self._current = endpoints[0]
-        self._whole: Optional[bytes] = None
+        self._full_json: Optional[bytes] = None
         self._rights: dict[str, Rights] = {}
-        self._asked: dict[str, tuple[float, "asyncio.Future[None]"]] = {}
-        self._room = asyncio.Semaphore(MOST_REQUESTS)
+        self._rights_requests: dict[str, tuple[float, "asyncio.Future[None]"]] = {}
+        self._request_slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
 
-    def told(self, rights: Optional[Rights]) -> bytes:
+    def to_json(self, rights: Optional[Rights]) -> bytes:
         """Return the cluster's state as JSON, filtered for these rights. `rights` is None if they are unknown."""
         if rights is None:
             return self._json(None, self.error or "the cluster has not reported your rights yet")
@@ -51,8 +51,8 @@ class Feed:
             return self._json(None, "you have no rights in this cluster")
         if not rights.read:
             return self._json(visible_status(rights, self.status) if self.status else None, self.error)
-        self._whole = self._whole or self._json(self.status, self.error)
-        return self._whole
+        self._full_json = self._full_json or self._json(self.status, self.error)
+        return self._full_json
 
     def _json(self, status: Optional[Answer], error: Optional[str]) -> bytes:
         health = status.get("health", UNKNOWN) if status and error is None else UNKNOWN
@@ -60,13 +60,15 @@ class Feed:
         return json.dumps(cluster, separators=(",", ":")).encode()
 
     async def ask(self, request: Mapping[str, Any], within_s: float) -> Answer:
-        """Send a request at most once, trying the current endpoint first. Raise `Unreachable` if no reply arrives."""
+        """Send a request at most once, trying the current endpoint first. Raise `EndpointUnreachable` if no reply
+        arrives.
+        """
         *others, last = sorted(self.endpoints, key=lambda candidate: candidate is not self._current)
-        async with self._room:
+        async with self._request_slots:
             for endpoint in others:
                 try:
                     return await self._ask_while_alive(endpoint, request, within_s)
-                except NotSent:
+                except RequestNotSent:
                     continue
             return await self._ask_while_alive(last, request, within_s)
 
@@ -77,43 +79,43 @@ class Feed:
         """
         answer = asyncio.ensure_future(endpoint.ask(request, within_s))
         try:
-            while not (await asyncio.wait({answer}, timeout=PROBE_EACH_S))[0]:
+            while not (await asyncio.wait({answer}, timeout=PROBE_INTERVAL_S))[0]:
                 if self.error is not None or endpoint is not self._current:
                     try:
-                        await endpoint.ask({"op": "rights"}, ALIVE_WITHIN_S)
-                    except Unreachable as error:
+                        await endpoint.ask({"op": "rights"}, LIVENESS_TIMEOUT_S)
+                    except EndpointUnreachable as error:
                         if not answer.done():
-                            # Never raise `NotSent` here: the request itself may have arrived.
-                            raise Unreachable(error.what, error.remedy) from None
-            return complete(answer.result())
+                            # Never raise `RequestNotSent` here: the request itself may have arrived.
+                            raise EndpointUnreachable(error.what, error.remedy) from None
+            return add_missing_fields(answer.result())
         finally:
-            drop([answer])
+            cancel_tasks([answer])
 
-    def known_rights(self, user: str) -> Optional[Rights]:
+    def cached_rights(self, user: str) -> Optional[Rights]:
         """Return the user's rights as the cluster last reported them, or None if it never has.
 
         Expired rights are refreshed in the background.
         """
-        requested_at, pending = self._asked.get(user, (float("-inf"), None))
+        requested_at, pending = self._rights_requests.get(user, (float("-inf"), None))
         if (
             self.error is None
-            and time.monotonic() >= requested_at + RIGHTS_KEPT_S
+            and time.monotonic() >= requested_at + RIGHTS_CACHE_S
             and (pending is None or pending.done())
         ):
-            self._asked[user] = time.monotonic(), asyncio.ensure_future(self._learn(user))
+            self._rights_requests[user] = time.monotonic(), asyncio.ensure_future(self._fetch_rights(user))
         return self._rights.get(user)
 
     async def rights(self, user: str) -> Optional[Rights]:
-        """Return the user's rights like `known_rights`, but wait for a refresh that is under way."""
-        self.known_rights(user)
-        if user in self._asked and self.error is None:
-            await asyncio.shield(self._asked[user][1])
+        """Return the user's rights like `cached_rights`, but wait for a refresh that is under way."""
+        self.cached_rights(user)
+        if user in self._rights_requests and self.error is None:
+            await asyncio.shield(self._rights_requests[user][1])
         return self._rights.get(user)
 
-    async def _learn(self, user: str) -> None:
+    async def _fetch_rights(self, user: str) -> None:
         try:
-            answer = await self._current.ask({"op": "rights", "as_user": user}, RIGHTS_WITHIN_S)
-        except Unreachable:
+            answer = await self._current.ask({"op": "rights", "as_user": user}, RIGHTS_TIMEOUT_S)
+        except EndpointUnreachable:
             return
         if answer["ok"] and (rights := Rights.from_plain(answer["rights"])) != self._rights.get(user):
             self._rights[user] = rights
@@ -122,7 +124,7 @@ class Feed:
     def _publish(self, status: Optional[Answer], error: Optional[str]) -> None:
         self.status = status
         self.error = error
-        self._whole = None
+        self._full_json = None
         self.serial += 1
         self._changed()
 
@@ -131,35 +133,37 @@ class Feed:
         while True:
             began = time.monotonic()
             try:
-                self._current, _ = await self._best()
-                await self._stay()
-            except Unreachable as error:
+                self._current, _ = await self._choose_endpoint()
+                await self._follow_current()
+            except EndpointUnreachable as error:
                 if str(error) != self.error:
                     self._publish(self.status, str(error))
-            await asyncio.sleep(began + _AGAIN_S - time.monotonic())
+            await asyncio.sleep(began + _RETRY_INTERVAL_S - time.monotonic())
 
-    async def _stay(self) -> None:
-        """Follow the current node until it fails or another is better. Raise `Unreachable` if it never replied."""
+    async def _follow_current(self) -> None:
+        """Follow the current node until it fails or another is better. Raise `EndpointUnreachable` if it never
+        replied.
+        """
         serial = self.serial
         tasks = [asyncio.ensure_future(work(self._current)) for work in (self._watch, self._probe)]
         try:
             await next(iter(asyncio.as_completed(tasks)))
-        except Unreachable:
+        except EndpointUnreachable:
             if serial == self.serial or len(self.endpoints) == 1:
                 raise
         finally:
-            drop(tasks)
+            cancel_tasks(tasks)
 
-    async def _best(self) -> tuple[Endpoint, bool]:
+    async def _choose_endpoint(self) -> tuple[Endpoint, bool]:
         """Return the first endpoint that replies and has a leader, or else any that replies, and whether it has a
         leader.
 
-        Raise `Unreachable` if none replies.
+        Raise `EndpointUnreachable` if none replies.
         """
 
         async def probe(endpoint: Endpoint, after_s: float) -> tuple[Endpoint, bool]:
             await asyncio.sleep(after_s)
-            return endpoint, bool(status_of(await endpoint.ask({"op": "status"}, PROBE_WITHIN_S))["leader"])
+            return endpoint, bool(extract_status(await endpoint.ask({"op": "status"}, PROBE_TIMEOUT_S))["leader"])
 
         # Earlier endpoints get a head start, so that the same one is chosen while all are healthy.
         tasks = [asyncio.ensure_future(probe(item, min(0.1 * index, 1))) for index, item in enumerate(self.endpoints)]
@@ -169,17 +173,17 @@ class Feed:
             for task in asyncio.as_completed(tasks):
                 try:
                     best = await task
-                except Unreachable as error:
+                except EndpointUnreachable as error:
                     errors.append(error)
-                if best and (best[1] or best[0] is not self._current and self._leads()):
+                if best and (best[1] or best[0] is not self._current and self._has_leader()):
                     break
         finally:
-            drop(tasks)
+            cancel_tasks(tasks)
         if best is None:
-            raise Unreachable("; ".join(sorted({item.what for item in errors})[:3]), errors[0].remedy)
+            raise EndpointUnreachable("; ".join(sorted({item.what for item in errors})[:3]), errors[0].remedy)
         return best
 
-    def _leads(self) -> bool:
+    def _has_leader(self) -> bool:
         """Return whether the last status names a leader.
 
         If so, the current status of any node is better than waiting for a dead node.
@@ -189,7 +193,7 @@ class Feed:
     async def _watch(self, endpoint: Endpoint) -> None:
         async with endpoint.open({"op": "watch"}) as reader:
             while True:
-                self._publish(status_of(await endpoint.next(reader)), None)
+                self._publish(extract_status(await endpoint.next(reader)), None)
 
     async def _probe(self, endpoint: Endpoint) -> None:
         """Probe the node, and return when another is better.
@@ -198,38 +202,38 @@ class Feed:
         """
         refreshed_at = time.monotonic()
         while True:
-            await asyncio.sleep(PROBE_EACH_S if len(self.endpoints) > 1 else 5 * PROBE_EACH_S)
+            await asyncio.sleep(PROBE_INTERVAL_S if len(self.endpoints) > 1 else 5 * PROBE_INTERVAL_S)
             if len(self.endpoints) == 1:
-                await endpoint.ask({"op": "rights"}, PROBE_WITHIN_S)
-            elif await self._has_better(endpoint):
+                await endpoint.ask({"op": "rights"}, PROBE_TIMEOUT_S)
+            elif await self._has_better_endpoint(endpoint):
                 return
-            if time.monotonic() > refreshed_at + REFRESH_EACH_S:
+            if time.monotonic() > refreshed_at + REFRESH_INTERVAL_S:
                 serial = self.serial
                 refreshed_at = time.monotonic()
-                status = status_of(await endpoint.ask({"op": "status"}, PROBE_WITHIN_S))
+                status = extract_status(await endpoint.ask({"op": "status"}, PROBE_TIMEOUT_S))
                 if serial == self.serial:
                     self._refresh(status)
 
     def _refresh(self, status: Answer) -> None:
         """Store a polled status. Browsers receive it only if its health or its problems have changed."""
-        if _verdict(status) == _verdict(self.status or {}):
+        if _health_summary(status) == _health_summary(self.status or {}):
             self.status = status
-            self._whole = None
+            self._full_json = None
         else:
             self._publish(status, None)
 
-    async def _has_better(self, endpoint: Endpoint) -> bool:
+    async def _has_better_endpoint(self, endpoint: Endpoint) -> bool:
         try:
-            await endpoint.ask({"op": "rights"}, PROBE_EACH_S)
-        except Unreachable:
-            return (await self._best())[0] is not endpoint
-        if self._leads():
+            await endpoint.ask({"op": "rights"}, PROBE_INTERVAL_S)
+        except EndpointUnreachable:
+            return (await self._choose_endpoint())[0] is not endpoint
+        if self._has_leader():
             return False
-        best, leads = await self._best()
+        best, leads = await self._choose_endpoint()
         return leads and best is not endpoint
 
 
-def _verdict(status: Answer) -> Any:
+def _health_summary(status: Answer) -> Any:
     problems = [
         (problem["code"], problem["severity"], problem["subject"], problem["node"])
         for problem in status.get("problems", ())
@@ -237,8 +241,8 @@ def _verdict(status: Answer) -> Any:
     return status.get("health"), problems
 
 
-def status_of(answer: Answer) -> Answer:
-    """Return the status in a coordinator's reply. Raise `Unreachable` if the reply is an error."""
+def extract_status(answer: Answer) -> Answer:
+    """Return the status in a coordinator's reply. Raise `EndpointUnreachable` if the reply is an error."""
     if not answer.get("ok"):
-        raise Unreachable(str(answer.get("error")), str(answer.get("remedy", "")))
-    return dict(complete(answer)["status"])
+        raise EndpointUnreachable(str(answer.get("error")), str(answer.get("remedy", "")))
+    return dict(add_missing_fields(answer)["status"])

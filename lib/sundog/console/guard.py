@@ -8,12 +8,12 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.console.login.sessions import Session, cookie_name
-from sundog.console.settings import CONSOLE, METRICS, USER, Token
-from sundog.console.state import Refusal, address_of, console_of, same
+from sundog.console.settings import CONSOLE, METRICS, USER, ApiToken
+from sundog.console.state import HttpRefusal, client_address, get_console, secrets_match
 
-LARGEST_BODY = 8 << 20
-LARGEST_BEFORE_LOGIN = 8 << 10
-HEADERS = {
+MAX_BODY_BYTES = 8 << 20
+MAX_ANONYMOUS_BODY_BYTES = 8 << 10
+SECURITY_HEADERS = {
     "Content-Security-Policy": "default-src 'self'; img-src 'self' data:; object-src 'none'; base-uri 'none'; "
     "form-action 'self'; frame-ancestors 'none'",
     "X-Content-Type-Options": "nosniff",
@@ -21,14 +21,14 @@ HEADERS = {
     "Cross-Origin-Opener-Policy": "same-origin",
     "Cross-Origin-Resource-Policy": "same-origin",
 }
-_PUBLIC = (("POST", "/api/v1/session"), ("GET", "/api/v1/openapi.json"))
-_RELAY = "/api/v1/relay/"
+_PUBLIC_ROUTES = (("POST", "/api/v1/session"), ("GET", "/api/v1/openapi.json"))
+_RELAY_PREFIX = "/api/v1/relay/"
 #: The path prefixes and suffixes of routes whose requests carry configurations.
-_LARGE_BELOW = (_RELAY, "/api/v1/builder/")
-_LARGE_OPERATIONS = ("/apply", "/diff", "/check")
+_LARGE_BODY_PREFIXES = (_RELAY_PREFIX, "/api/v1/builder/")
+_LARGE_BODY_SUFFIXES = ("/apply", "/diff", "/check")
 
 
-class Guard:
+class SecurityMiddleware:
     def __init__(self, app: ASGIApp) -> None:
         self._app = app
 
@@ -36,31 +36,31 @@ class Guard:
         async def with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
                 headers = MutableHeaders(scope=message)
-                headers.update(HEADERS)
+                headers.update(SECURITY_HEADERS)
                 headers.setdefault("Cache-Control", "no-cache" if "etag" in headers else "no-store")
             await send(message)
 
         try:
-            _admit(Request(scope))
+            _check_request(Request(scope))
             await self._app(scope, receive, with_headers)
-        except Refusal as refusal:
+        except HttpRefusal as refusal:
             await refusal.response()(scope, receive, with_headers)
         except ClientDisconnect:
             return
 
 
-def _admit(request: Request) -> None:
+def _check_request(request: Request) -> None:
     """Check a request, and set `session`, `token` and the name of the `cookie` in its state.
 
-    Raise `Refusal` to reject it.
+    Raise `HttpRefusal` to reject it.
     """
     # Use the router's path: `request.url` is built from the Host header, which the client controls.
-    console = console_of(request)
+    console = get_console(request)
     path = request.scope["path"]
     reads = request.method in ("GET", "HEAD")
-    guarded = path.startswith(("/api/", "/metrics")) and (request.method, path) not in _PUBLIC
+    guarded = path.startswith(("/api/", "/metrics")) and (request.method, path) not in _PUBLIC_ROUTES
     cookie = request.state.cookie = cookie_name(request.headers.get("host", ""))
-    token = request.state.token = _token(request) if guarded else None
+    token = request.state.token = _authenticate_token(request) if guarded else None
     session: Optional[Session] = None
     if token is None:
         session = console.sessions.find(request.cookies.get(cookie, ""))
@@ -68,19 +68,19 @@ def _admit(request: Request) -> None:
         session = Session(token.user)
     request.state.session = session
     if not reads and request.headers.get("sec-fetch-site", "none") not in ("same-origin", "none"):
-        raise Refusal(403, "the request comes from a page on another site")
+        raise HttpRefusal(403, "the request comes from a page on another site")
     if token is not None:
         if token.access not in _allowed_access(path):
-            raise Refusal(403, f"token {token.name} has access '{token.access}', which does not allow this request")
+            raise HttpRefusal(403, f"token {token.name} has access '{token.access}', which does not allow this request")
     elif guarded:
         if session is None:
             raise console.login_needed(
                 "the session has ended" if cookie in request.cookies else "you are not logged in"
             )
-        if path.startswith(_RELAY):
-            raise Refusal(403, "this route requires a token with access 'console'")
-        if not reads and not same(request.headers.get("x-csrf-token", ""), session.csrf):
-            raise Refusal(
+        if path.startswith(_RELAY_PREFIX):
+            raise HttpRefusal(403, "this route requires a token with access 'console'")
+        if not reads and not secrets_match(request.headers.get("x-csrf-token", ""), session.csrf):
+            raise HttpRefusal(
                 403,
                 "the header X-CSRF-Token is missing, or belongs to another session",
                 "GET /api/v1/session returns the token",
@@ -90,34 +90,34 @@ def _admit(request: Request) -> None:
         if path != "/api/v1/events" and "x-background" not in request.headers:
             console.sessions.touch(session)
     if "transfer-encoding" in request.headers:
-        raise Refusal(411, "the request has no Content-Length")
-    max_bytes = _max_body_bytes(path) if guarded else LARGEST_BEFORE_LOGIN
+        raise HttpRefusal(411, "the request has no Content-Length")
+    max_bytes = _max_body_bytes(path) if guarded else MAX_ANONYMOUS_BODY_BYTES
     if int(request.headers.get("content-length", 0)) > max_bytes:
-        raise Refusal(413, f"the request is larger than {max_bytes} bytes")
+        raise HttpRefusal(413, f"the request is larger than {max_bytes} bytes")
 
 
 def _allowed_access(path: str) -> tuple[str, ...]:
     """Return the access levels with which a token may use this path."""
-    if path.startswith(_RELAY):
+    if path.startswith(_RELAY_PREFIX):
         return (CONSOLE,)
     return (METRICS, USER) if path == "/metrics" else (USER,)
 
 
 def _max_body_bytes(path: str) -> int:
     """Return the size limit of an authenticated request to this path."""
-    is_large = path.startswith(_LARGE_BELOW) or path.endswith(_LARGE_OPERATIONS)
-    return MAX_MESSAGE_BYTES if is_large else LARGEST_BODY
+    is_large = path.startswith(_LARGE_BODY_PREFIXES) or path.endswith(_LARGE_BODY_SUFFIXES)
+    return MAX_MESSAGE_BYTES if is_large else MAX_BODY_BYTES
 
 
-def _token(request: Request) -> Optional[Token]:
+def _authenticate_token(request: Request) -> Optional[ApiToken]:
     scheme, _, given = request.headers.get("authorization", "").partition(" ")
     if scheme.lower() != "bearer":
         return None
-    console = console_of(request)
+    console = get_console(request)
     for token in console.settings.tokens:
-        if same(given.strip(), token.secret):
+        if secrets_match(given.strip(), token.secret):
             return token
     # A token is too long to guess. The rate limit only protects the journal from flooding.
-    if not console.attempts.begin("(token)", address_of(request)):
-        console.tell("LOGIN-FAILED", "warning", "unknown token", "", address_of(request))
+    if not console.attempts.begin("(token)", client_address(request)):
+        console.tell("LOGIN-FAILED", "warning", "unknown token", "", client_address(request))
     raise console.login_needed("the token is not known", "see 'tokens' in console.yaml")

@@ -18,7 +18,7 @@ from typing import Optional
 
 from sundog.config.problems import ERROR, ConfigError, Problem, SourcePosition
 from sundog.console import settings, tls, validity
-from sundog.console.login.checker import Checker
+from sundog.console.login.checker import PasswordChecker
 from sundog.control.rights import CONSOLE_USER
 from sundog.errors import ConfigProblem, SundogError
 from sundog.folders import make_directory, make_run_directory
@@ -31,16 +31,16 @@ from sundog.version import VERSION
 OK = 0
 FAILED = 1
 MISCONFIGURED = 96
-RUN = "/var/run/sundog"
-LOGS = "/var/log/sundog-console"
+RUN_DIRECTORY = "/var/run/sundog"
+LOG_DIRECTORY = "/var/log/sundog-console"
 ALERT_RULES = Path(__file__).with_name("alert-rules.yml")
 
 
-def say(text: str) -> None:
+def log_line(text: str) -> None:
     log(f"sundog-console: {text}")
 
 
-def parser() -> argparse.ArgumentParser:
+def build_parser() -> argparse.ArgumentParser:
     result = argparse.ArgumentParser(
         prog="sundog-console",
         description="The web console and API of Sundog. SMF runs it: svcadm enable "
@@ -68,7 +68,7 @@ def parser() -> argparse.ArgumentParser:
     return result
 
 
-def check(path: str, as_json: bool) -> int:
+def check_settings(path: str, as_json: bool) -> int:
     try:
         problems = certificate_problems(settings.load(path))
     except ConfigError as error:
@@ -82,29 +82,29 @@ def check(path: str, as_json: bool) -> int:
     return OK if is_good else MISCONFIGURED
 
 
-def certificate_problems(config: settings.Settings) -> list[Problem]:
+def certificate_problems(config: settings.ConsoleSettings) -> list[Problem]:
     own = check_self_signed() if config.certificate is None else []
     return [*own, *config.certificate_problems]
 
 
 def check_self_signed() -> list[Problem]:
     """Check the dates of the self-signed certificate from an earlier start, if there is one."""
-    path = os.path.join(tls.FOLDER, tls.CERTIFICATE)
+    path = os.path.join(tls.DIRECTORY, tls.CERTIFICATE)
     if not os.path.exists(path):
         return []
     renewal = f"remove {path} and run 'svcadm restart sundog/console'; clients that trust it need the new one"
     try:
-        findings = validity.check_own(path, time.time(), renewal)
+        findings = validity.check_server_chain(path, time.time(), renewal)
     except ConfigProblem as error:
-        findings = [validity.Finding(error.what, error.remedy, ERROR)]
+        findings = [validity.CertificateIssue(error.what, error.remedy, ERROR)]
     return [Problem(finding.severity, path, SourcePosition(1, 1), finding.text, finding.remedy) for finding in findings]
 
 
-def describe(grafana: bool) -> int:
-    from sundog.console.dashboard import dashboard
-    from sundog.console.openapi import description
+def print_description(grafana: bool) -> int:
+    from sundog.console.dashboard import build_dashboard
+    from sundog.console.openapi import build_description
 
-    sys.stdout.write(json.dumps(dashboard() if grafana else description(), indent=1) + "\n")
+    sys.stdout.write(json.dumps(build_dashboard() if grafana else build_description(), indent=1) + "\n")
     return OK
 
 
@@ -133,7 +133,7 @@ def listen(address: str, port: int) -> socket.socket:
     return listener
 
 
-def account() -> pwd.struct_passwd:
+def find_console_account() -> pwd.struct_passwd:
     """Return the account that the console runs as. Raise `ConfigProblem` if it is missing or the caller is not root."""
     if os.geteuid() != 0:
         raise ConfigProblem("only root can start the console", "svcadm enable sundog/console")
@@ -146,9 +146,9 @@ def account() -> pwd.struct_passwd:
         ) from None
 
 
-def give_up_root(user: pwd.struct_passwd) -> None:
-    make_directory(LOGS, 0o700)
-    os.chown(LOGS, user.pw_uid, user.pw_gid, follow_symlinks=False)
+def drop_privileges(user: pwd.struct_passwd) -> None:
+    make_directory(LOG_DIRECTORY, 0o700)
+    os.chown(LOG_DIRECTORY, user.pw_uid, user.pw_gid, follow_symlinks=False)
     os.chdir("/")
     os.setgroups([])
     os.setgid(user.pw_gid)
@@ -157,45 +157,45 @@ def give_up_root(user: pwd.struct_passwd) -> None:
 
 
 def serve(path: str, background: bool) -> int:
-    user = account()
+    user = find_console_account()
     config = settings.load(path)
     listener = listen(config.address, config.port)
     os.umask(0o022)
-    make_run_directory(RUN)
+    make_run_directory(RUN_DIRECTORY)
     with contextlib.suppress(FileNotFoundError):
-        os.unlink(f"{RUN}/passwords.{config.port}")  # the socket of earlier releases
-    checker = Checker(f"{RUN}/console.{config.port}/passwords", user.pw_uid, listener)
+        os.unlink(f"{RUN_DIRECTORY}/passwords.{config.port}")  # the socket of earlier releases
+    checker = PasswordChecker(f"{RUN_DIRECTORY}/console.{config.port}/passwords", user.pw_uid, listener)
     # Imported here, so that the process that stays root does not load the web server.
-    from sundog.console.app import Server
-    from sundog.console.state import Console
+    from sundog.console.app import ConsoleServer
+    from sundog.console.state import ConsoleState
 
     raise_limit()
-    certificate = config.certificate or tls.self_signed(tls.FOLDER, tls.listening_addresses(config.address))
+    certificate = config.certificate or tls.self_signed_context(tls.DIRECTORY, tls.listening_addresses(config.address))
     if config.certificate is None:
-        say(f"the certificate has the SHA-256 fingerprint {tls.fingerprint(tls.FOLDER)}")
+        log_line(f"the certificate has the SHA-256 fingerprint {tls.fingerprint(tls.DIRECTORY)}")
     for problem in certificate_problems(config):
-        say(str(problem))
-    give_up_root(user)
-    say(f"HTTPS on {config.address} port {config.port}, for {', '.join(config.clusters)}")
+        log_line(str(problem))
+    drop_privileges(user)
+    log_line(f"HTTPS on {config.address} port {config.port}, for {', '.join(config.clusters)}")
     if background:
         if os.fork():
             os._exit(OK)
         os.setsid()
 
     async def run_server() -> None:
-        journal = AuditedJournal(os.path.join(LOGS, "journal"), say, recent=0)
-        await Server(Console(config, checker.objection, journal), certificate).live(listener)
+        journal = AuditedJournal(os.path.join(LOG_DIRECTORY, "journal"), log_line, recent=0)
+        await ConsoleServer(ConsoleState(config, checker.objection, journal), certificate).run_until_stopped(listener)
 
     asyncio.run(run_server())
     return OK
 
 
 def main(arguments: Optional[list[str]] = None) -> int:
-    options = parser().parse_args(arguments)
+    options = build_parser().parse_args(arguments)
     if options.check:
-        return printing("sundog-console", lambda: check(options.config, options.json))
+        return printing("sundog-console", lambda: check_settings(options.config, options.json))
     if options.openapi or options.dashboard:
-        return printing("sundog-console", lambda: describe(options.dashboard))
+        return printing("sundog-console", lambda: print_description(options.dashboard))
     if options.alert_rules:
         return printing("sundog-console", print_alert_rules)
     try:
@@ -203,7 +203,7 @@ def main(arguments: Optional[list[str]] = None) -> int:
     except KeyboardInterrupt:
         return OK
     except (SundogError, OSError) as error:
-        say(str(error))
+        log_line(str(error))
         return MISCONFIGURED if isinstance(error, ConfigProblem) else FAILED
 
 

@@ -12,21 +12,21 @@ from starlette.responses import Response
 from starlette.routing import Route
 
 from sundog.console import earlier
-from sundog.console.endpoints import Unreachable, within
-from sundog.console.feed import UNKNOWN, Feed
-from sundog.console.state import Refusal, console_of
+from sundog.console.endpoints import EndpointUnreachable, wait_with_timeout
+from sundog.console.feed import UNKNOWN, ClusterFeed
+from sundog.console.state import HttpRefusal, get_console
 from sundog.json_types import Answer
 
 #: Prometheus's default scrape timeout is 10 s.
-WITHIN_S = 8.0
-_PROBLEM = "code severity kind subject node planned"
+SCRAPE_TIMEOUT_S = 8.0
+_PROBLEM_LABELS = "code severity kind subject node planned"
 #: For each metric name after `sundog_`: its labels after `cluster`, and its help text.
 METRICS = {
     "cluster_reachable": ("", "1 if a coordinator of the cluster responds"),
     "cluster_health": ("state", "1 for the current health, else 0: ok, degraded, critical, stopped or unknown"),
     "cluster_problems": ("severity", "Number of problems with this severity: critical, warning or unknown"),
-    "problem": (_PROBLEM, "1 for each current problem"),
-    "problem_age_seconds": (_PROBLEM, "Time since the problem began"),
+    "problem": (_PROBLEM_LABELS, "1 for each current problem"),
+    "problem_age_seconds": (_PROBLEM_LABELS, "Time since the problem began"),
     "cluster_has_leader": ("", "1 if the cluster has a leader"),
     "cluster_config_version": ("", "Version of the active configuration"),
     "cluster_maintenance": ("", "Number of active suspensions, drains and timeout multipliers"),
@@ -72,11 +72,11 @@ Samples = Iterator[tuple[Any, ...]]  # name, value, labels
 
 
 def routes() -> list[Route]:
-    return [Route("/metrics", metrics)]
+    return [Route("/metrics", get_metrics)]
 
 
-async def metrics(request: Request) -> Response:
-    console = console_of(request)
+async def get_metrics(request: Request) -> Response:
+    console = get_console(request)
     session = request.state.session
     names = (
         list(console.feeds)
@@ -84,19 +84,19 @@ async def metrics(request: Request) -> Response:
         else [name for name, rights in (await console.rights(session.user)).items() if rights and rights.read]
     )
     if not names:
-        raise Refusal(403, "metrics require solaris.sundog.read", "or use a token with access 'metrics'")
-    parts = await asyncio.gather(*(_parts(console.feeds[name]) for name in names))
-    scrape: Any = Scrape(dict(zip(names, parts)))
+        raise HttpRefusal(403, "metrics require solaris.sundog.read", "or use a token with access 'metrics'")
+    parts = await asyncio.gather(*(_fetch_parts(console.feeds[name]) for name in names))
+    scrape: Any = ScrapeCollector(dict(zip(names, parts)))
     return Response(await asyncio.to_thread(generate_latest, scrape), media_type="text/plain; version=0.0.4")
 
 
-async def _parts(feed: Feed) -> Optional[Answer]:
+async def _fetch_parts(feed: ClusterFeed) -> Optional[Answer]:
     """Return the cluster's current replies by operation, or None if it returns no status."""
 
     async def part(op: str) -> Any:
         try:
-            return (await within(feed.ask({"op": op}, WITHIN_S), WITHIN_S)).get(op)
-        except (Unreachable, asyncio.TimeoutError):
+            return (await wait_with_timeout(feed.ask({"op": op}, SCRAPE_TIMEOUT_S), SCRAPE_TIMEOUT_S)).get(op)
+        except (EndpointUnreachable, asyncio.TimeoutError):
             return None
 
     if feed.error is not None:
@@ -107,7 +107,7 @@ async def _parts(feed: Feed) -> Optional[Answer]:
     return None if parts["status"] is None else parts
 
 
-class Scrape:
+class ScrapeCollector:
     """A Prometheus collector for one scrape.
 
     It holds each cluster's replies by operation, or None if it is unreachable.
@@ -122,21 +122,21 @@ class Scrape:
             for name, (labels, text) in METRICS.items()
         }
         for cluster, parts in self._clusters.items():
-            for name, value, *labels in _cluster(parts):
+            for name, value, *labels in _cluster_samples(parts):
                 if value is not None:
                     families[name].add_metric([cluster, *(label or "" for label in labels)], value)
         return list(families.values())
 
 
-def _cluster(parts: Optional[Answer]) -> Samples:
+def _cluster_samples(parts: Optional[Answer]) -> Samples:
     yield "cluster_reachable", parts is not None
     if parts is None:
         return
     status = parts["status"]
-    yield from _health(status)
-    yield from _status(status)
-    yield from _ages(status)
-    yield from _monitor_states(status, parts.get("monitors") or [])
+    yield from _health_samples(status)
+    yield from _status_samples(status)
+    yield from _age_samples(status)
+    yield from _monitor_state_samples(status, parts.get("monitors") or [])
     for name, samples in _PARTS.items():
         if name in parts:
             yield "scrape_success", parts[name] is not None, name
@@ -144,10 +144,10 @@ def _cluster(parts: Optional[Answer]) -> Samples:
             yield from samples(parts[name], status)
     if "alerts" not in parts and "reports" in status:
         # Without an alert channel, export zeros, so that a sum over the channels is 0 instead of missing.
-        yield from _alerts([{"alert": "", "waiting": 0, "trouble": ""}], status)
+        yield from _alert_samples([{"alert": "", "waiting": 0, "trouble": ""}], status)
 
 
-def _health(status: Answer) -> Samples:
+def _health_samples(status: Answer) -> Samples:
     """Yield the health and problems that the coordinator reports. An earlier version reports neither."""
     health = status["health"] if status.get("health") in HEALTH_STATES else UNKNOWN
     for state in HEALTH_STATES:
@@ -164,7 +164,7 @@ def _health(status: Answer) -> Samples:
         yield "problem_age_seconds", problem["since_s"], *labels
 
 
-def _status(status: Answer) -> Samples:
+def _status_samples(status: Answer) -> Samples:
     yield "cluster_has_leader", bool(status["leader"])
     yield "cluster_config_version", status["config_version"]
     yield "cluster_maintenance", len(status.get("maintenance", ()))
@@ -185,7 +185,7 @@ def _status(status: Answer) -> Samples:
         yield "group_failures", sum(failure["count"] for failure in group["failures"]), name
 
 
-def _subjects(status: Answer, code: str) -> set[str]:
+def _problem_subjects(status: Answer, code: str) -> set[str]:
     return {problem["subject"]["name"] for problem in status.get("problems", ()) if problem["code"] == code}
 
 
@@ -194,19 +194,19 @@ def _online_groups(status: Answer) -> set[str]:
 
     The ledger keeps a group online while its owner is dead, and without quorum the ledger may be out of date.
     """
-    if _subjects(status, "no-quorum"):
+    if _problem_subjects(status, "no-quorum"):
         return set()
     recorded = {name for name, group in status["groups"].items() if group["state"] == "online"}
-    return recorded - _subjects(status, "group-owner-down")
+    return recorded - _problem_subjects(status, "group-owner-down")
 
 
 def _unhealthy_groups(status: Answer) -> set[str]:
     if "problems" in status:
-        return _subjects(status, "group-unhealthy")
+        return _problem_subjects(status, "group-unhealthy")
     return {name for name, group in status["groups"].items() if earlier.is_unhealthy(group)}
 
 
-def _ages(status: Answer) -> Samples:
+def _age_samples(status: Answer) -> Samples:
     def age_s(evidence: Answer) -> float:
         return math.inf if evidence["age_s"] is None else float(evidence["age_s"])
 
@@ -216,7 +216,7 @@ def _ages(status: Answer) -> Samples:
             yield "daemon_age_seconds", age_s(keepalive), node, daemon
 
 
-def _monitor_states(status: Answer, rows: list[Answer]) -> Samples:
+def _monitor_state_samples(status: Answer, rows: list[Answer]) -> Samples:
     """Yield a series for every configured monitor, even one without a result.
 
     The series of a group's monitors have no node label, so that they continue across moves.
@@ -232,12 +232,12 @@ def _monitor_states(status: Answer, rows: list[Answer]) -> Samples:
             yield "monitor_state", state == current, *labels, state
 
 
-def _links(reply: Answer, status: Answer) -> Samples:
+def _link_samples(reply: Answer, status: Answer) -> Samples:
     for link in reply["links"]:
         yield "link_up", {"up": 1, "unknown": None}.get(link["state"], 0), link["link"], link["from"], link["to"]
 
 
-def _quorum(reply: Answer, status: Answer) -> Samples:
+def _quorum_samples(reply: Answer, status: Answer) -> Samples:
     voters = {name: voter for name, voter in reply["holders"].items() if voter["votes"]}
     yield "votes", len(voters)
     yield "votes_needed", max(reply["majority"], default=None)
@@ -245,7 +245,7 @@ def _quorum(reply: Answer, status: Answer) -> Samples:
         yield "vote_answering", voter["answers"], name, voter["kind"]
 
 
-def _monitors(rows: list[Answer], status: Answer) -> Samples:
+def _monitor_samples(rows: list[Answer], status: Answer) -> Samples:
     for monitor in (row for row in rows if row["node"]):
         labels = monitor["group"], monitor["monitor"], monitor["node"]
         yield "monitor_good", {"good": 1, "bad": 0}.get(monitor["state"]), *labels
@@ -254,7 +254,7 @@ def _monitors(rows: list[Answer], status: Answer) -> Samples:
         yield "monitor_limit_seconds", monitor.get("within_s"), *labels
 
 
-def _outages(windows: Answer, status: Answer) -> Samples:
+def _outage_samples(windows: Answer, status: Answer) -> Samples:
     """Yield failovers and downtime, with zeros for a group that had no incident in the window."""
     no_outage = {"failovers": 0, "planned_s": 0, "unplanned_s": 0}
     for window, groups in windows.items():
@@ -264,7 +264,7 @@ def _outages(windows: Answer, status: Answer) -> Samples:
                 yield "group_away_seconds", round(totals[f"{cause}_s"], 1), name, window, cause
 
 
-def _alerts(rows: list[Answer], status: Answer) -> Samples:
+def _alert_samples(rows: list[Answer], status: Answer) -> Samples:
     for row in rows:
         yield "alert_waiting", row["waiting"], row["alert"]
         yield "alert_held", row.get("held", 0), row["alert"]
@@ -273,9 +273,9 @@ def _alerts(rows: list[Answer], status: Answer) -> Samples:
 
 #: For each operation, the function that turns its reply into samples.
 _PARTS: dict[str, Callable[[Any, Answer], Samples]] = {
-    "links": _links,
-    "quorum": _quorum,
-    "monitors": _monitors,
-    "outages": _outages,
-    "alerts": _alerts,
+    "links": _link_samples,
+    "quorum": _quorum_samples,
+    "monitors": _monitor_samples,
+    "outages": _outage_samples,
+    "alerts": _alert_samples,
 }

@@ -17,7 +17,7 @@ from sundog.version import VERSION
 
 _TEXT = {"type": "string"}
 _FLAG = {"type": "boolean"}
-_KINDS: dict[str, Plain] = {
+_FIELD_SCHEMAS: dict[str, Plain] = {
     "text": _TEXT,
     "number": {"type": "integer"},
     "real": {"type": "number"},
@@ -25,7 +25,7 @@ _KINDS: dict[str, Plain] = {
     "list": {"type": "array", "items": _TEXT},
     "texts": {"type": "object", "additionalProperties": _TEXT},
 }
-_REFUSALS = {
+_ERROR_RESPONSES = {
     400: "A field is missing, unknown or of the wrong type",
     401: "No session, or wrong credentials",
     403: "The right or the CSRF token is missing",
@@ -35,11 +35,11 @@ _REFUSALS = {
     502: "The cluster is unreachable",
     "default": "Another error, such as a request that is too large",
 }
-_CLUSTER = [{"name": "cluster", "in": "path", "required": True, "schema": _TEXT}]
-_WRITES: Any = [{"session": [], "csrf": []}, {"token": []}]
+_CLUSTER_PARAMETER = [{"name": "cluster", "in": "path", "required": True, "schema": _TEXT}]
+_WRITE_SECURITY: Any = [{"session": [], "csrf": []}, {"token": []}]
 
 
-def offered() -> dict[str, Operation]:
+def api_operations() -> dict[str, Operation]:
     """Return the operations that the web API offers.
 
     The fields `by` and `follow` are omitted: the session identifies the user, and /events streams the changes.
@@ -53,9 +53,9 @@ def offered() -> dict[str, Operation]:
     }
 
 
-def description() -> Plain:
+def build_description() -> Plain:
     rights = {**build_components([UserRights])[UserRights.__name__], "required": list(UserRights.__annotations__)}
-    replies = [REPLY_TYPES.get(name, Reply) for name in offered()]
+    replies = [REPLY_TYPES.get(name, Reply) for name in api_operations()]
     refusal = {**build_components([ErrorReply])[ErrorReply.__name__], "required": ["ok", "error", "remedy"]}
     health = {
         "type": "string",
@@ -82,10 +82,10 @@ def description() -> Plain:
         ],
         "security": [{"session": []}, {"token": []}],
         "paths": {
-            **_own_paths(),
+            **_console_paths(),
             **{
-                f"/api/v1/clusters/{{cluster}}/{name}": {"post": _operation(name, operation)}
-                for name, operation in offered().items()
+                f"/api/v1/clusters/{{cluster}}/{name}": {"post": _describe_operation(name, operation)}
+                for name, operation in api_operations().items()
             },
         },
         "components": {
@@ -100,13 +100,16 @@ def description() -> Plain:
                 "token": {"type": "http", "scheme": "bearer"},
             },
             "responses": {
-                str(status): {"description": text, **_content(_named("Refusal"))} for status, text in _REFUSALS.items()
+                str(status): {"description": text, **_content(_schema_reference("Refusal"))}
+                for status, text in _ERROR_RESPONSES.items()
             },
             "schemas": {
-                "Answer": _object(ok={"const": True}),
+                "Answer": _object_schema(ok={"const": True}),
                 "Refusal": refusal,
-                "Session": _object(user=_TEXT, csrf=_TEXT, rights={"type": "object", "additionalProperties": rights}),
-                "Cluster": _object(
+                "Session": _object_schema(
+                    user=_TEXT, csrf=_TEXT, rights={"type": "object", "additionalProperties": rights}
+                ),
+                "Cluster": _object_schema(
                     name=_TEXT, reachable=_FLAG, error={"type": ["string", "null"]}, health=health, status=status
                 ),
                 **build_components(replies),
@@ -115,12 +118,12 @@ def description() -> Plain:
     }
 
 
-def _own_paths() -> Plain:
-    session = _content(_named("Session"))
+def _console_paths() -> Plain:
+    session = _content(_schema_reference("Session"))
     return {
         "/api/v1/session": {
-            "get": _method("get-session", "The user, the CSRF token, and rights by cluster", session, 401),
-            "post": _method(
+            "get": _describe_method("get-session", "The user, the CSRF token, and rights by cluster", session, 401),
+            "post": _describe_method(
                 "log-in",
                 "A new session, in a cookie",
                 session,
@@ -129,22 +132,27 @@ def _own_paths() -> Plain:
                 403,
                 429,
                 security=[],
-                requestBody=_body(_object(user=_TEXT, password=_TEXT)),
+                requestBody=_request_body(_object_schema(user=_TEXT, password=_TEXT)),
             ),
-            "delete": _method(
-                "log-out", "The session has ended", _content(_named("Answer")), 401, 403, security=_WRITES
+            "delete": _describe_method(
+                "log-out",
+                "The session has ended",
+                _content(_schema_reference("Answer")),
+                401,
+                403,
+                security=_WRITE_SECURITY,
             ),
         },
         "/api/v1/clusters": {
-            "get": _method(
+            "get": _describe_method(
                 "list-clusters",
                 "The clusters that the user may see",
-                _content(_object(clusters={"type": "array", "items": _named("Cluster")})),
+                _content(_object_schema(clusters={"type": "array", "items": _schema_reference("Cluster")})),
                 401,
             )
         },
         "/api/v1/events": {
-            "get": _method(
+            "get": _describe_method(
                 "follow-events",
                 "The event `cluster` with a Cluster, at once and at each change; `alive` every 5 s; `ended` when the "
                 "session ends",
@@ -154,7 +162,7 @@ def _own_paths() -> Plain:
             )
         },
         "/api/v1/relay/{cluster}": {
-            "post": _method(
+            "post": _describe_method(
                 "relay",
                 "For other consoles: the control socket's lines, until the client closes",
                 _content(_TEXT, "application/x-ndjson"),
@@ -163,22 +171,22 @@ def _own_paths() -> Plain:
                 404,
                 502,
                 security=[{"token": []}],
-                parameters=_CLUSTER,
-                requestBody=_body(_object(op=_TEXT)),
+                parameters=_CLUSTER_PARAMETER,
+                requestBody=_request_body(_object_schema(op=_TEXT)),
             )
         },
         "/metrics": {
-            "get": _method(
+            "get": _describe_method(
                 "get-metrics", "The metrics in Prometheus's text format", _content(_TEXT, "text/plain"), 401, 403
             )
         },
     }
 
 
-def _operation(name: str, operation: Operation) -> Plain:
+def _describe_operation(name: str, operation: Operation) -> Plain:
     reply = REPLY_TYPES.get(name, Reply)
     purpose = SUMMARIES[name] if name == "log" else operation.description  # The web API collects the lines of `log`.
-    return _method(
+    return _describe_method(
         name,
         str(reply.__doc__),
         _content(build_schema(reply)),
@@ -188,23 +196,23 @@ def _operation(name: str, operation: Operation) -> Plain:
         404,
         409,
         502,
-        security=_WRITES,
+        security=_WRITE_SECURITY,
         tags=[operation.right],
-        parameters=_CLUSTER,
-        requestBody=_body(_words(operation.words)),
+        parameters=_CLUSTER_PARAMETER,
+        requestBody=_request_body(_request_schema(operation.words)),
         description=f"{purpose}. Requires `{AUTHORISATIONS[operation.right]}`"
         + ", or the authorisation for that group" * operation.by_group,
     )
 
 
-def _words(fields: Mapping[str, Word]) -> Plain:
+def _request_schema(fields: Mapping[str, Word]) -> Plain:
     return {
         "type": "object",
         "additionalProperties": False,
         "required": [key for key, field in fields.items() if field.default is NEEDED],
         "properties": {
             key: {
-                **_KINDS[field.kind],
+                **_FIELD_SCHEMAS[field.kind],
                 **({"enum": list(field.allowed)} if field.allowed else {}),
                 **({"default": field.default} if field.default not in (None, NEEDED) else {}),
             }
@@ -213,7 +221,7 @@ def _words(fields: Mapping[str, Word]) -> Plain:
     }
 
 
-def _method(name: str, answer: str, content: Plain, *refusals: int, **more: Any) -> Plain:
+def _describe_method(name: str, answer: str, content: Plain, *refusals: int, **more: Any) -> Plain:
     return {
         "operationId": name,
         "summary": SUMMARIES.get(name, name),
@@ -225,15 +233,15 @@ def _method(name: str, answer: str, content: Plain, *refusals: int, **more: Any)
     }
 
 
-def _object(**properties: Any) -> Plain:
+def _object_schema(**properties: Any) -> Plain:
     return {"type": "object", "required": list(properties), "properties": properties}
 
 
-def _named(schema: str) -> Plain:
+def _schema_reference(schema: str) -> Plain:
     return {"$ref": f"#/components/schemas/{schema}"}
 
 
-def _body(schema: Plain) -> Plain:
+def _request_body(schema: Plain) -> Plain:
     return {"required": bool(schema["required"]), **_content(schema)}
 
 

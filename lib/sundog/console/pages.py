@@ -16,17 +16,19 @@ from sundog.language import LANGUAGES, catalogue
 from sundog.version import VERSION
 
 HERE = Path(__file__).parent
-_TYPES = {".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
+_MEDIA_TYPES = {".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
 
 def routes() -> list[Route]:
-    files = {f"/{path.relative_to(HERE)}": path for path in sorted(HERE.glob("static/**/*")) if path.suffix in _TYPES}
+    files = {
+        f"/{path.relative_to(HERE)}": path for path in sorted(HERE.glob("static/**/*")) if path.suffix in _MEDIA_TYPES
+    }
     template = Environment(loader=FileSystemLoader(HERE / "templates"), autoescape=True).get_template("console.html")
     return [
-        _fixed("/", template.render(version=VERSION, languages=LANGUAGES, files=files).encode(), "text/html"),
-        *(_fixed(url, path.read_bytes(), _TYPES[path.suffix]) for url, path in files.items()),
+        _static_route("/", template.render(version=VERSION, languages=LANGUAGES, files=files).encode(), "text/html"),
+        *(_static_route(url, path.read_bytes(), _MEDIA_TYPES[path.suffix]) for url, path in files.items()),
         *(
-            _fixed(
+            _static_route(
                 f"/language/{code}.json", json.dumps(catalogue(code), ensure_ascii=False).encode(), "application/json"
             )
             for code in LANGUAGES
@@ -34,7 +36,7 @@ def routes() -> list[Route]:
     ]
 
 
-def _fixed(url: str, content: bytes, media_type: str) -> Route:
+def _static_route(url: str, content: bytes, media_type: str) -> Route:
     """Return a route for fixed content.
 
     Browsers revalidate at each load, so that they never mix modules of two versions.

@@ -19,7 +19,7 @@ from sundog.config.sections.holders import Server
 from sundog.config.shape import TOP, Key, ListOf, Named, ParsedSection, ProblemCollector, Scalar, Section, read_mapping
 from sundog.config.tree import compose
 from sundog.console import tls, validity
-from sundog.console.endpoints import PORT, Endpoint, Local, Remote
+from sundog.console.endpoints import PORT, Endpoint, LocalEndpoint, RemoteEndpoint
 from sundog.control.client import CLUSTER, CONTROL
 from sundog.errors import ConfigProblem
 from sundog.link.key import password_of
@@ -33,7 +33,7 @@ PASSWORD = "password"
 OIDC = "oidc"
 
 
-class Https(Field):
+class HttpsUrl(Field):
     kind = "an HTTPS address"
     example = "https://n1.example.com:3123"
 
@@ -53,7 +53,7 @@ class Https(Field):
         )
 
 
-class Account(Field):
+class AccountName(Field):
     kind = "a user name"
     example = "ann"
 
@@ -62,7 +62,7 @@ class Account(Field):
         return "" if is_user_name(text) else "a name has up to 64 letters, digits, '_', '.', '@' and '-'"
 
 
-class Scope(Field):
+class OauthScope(Field):
     kind = "an OAuth scope"
     example = "groups"
 
@@ -77,44 +77,48 @@ class Lifetime(Duration):
     most_s = 30 * 86400.0
 
 
-class Access(Word):
+class TokenAccess(Word):
     allowed = (METRICS, USER, CONSOLE)
 
 
-class Login(Word):
+class LoginMethod(Word):
     allowed = (PASSWORD, OIDC)
 
 
 _PATH = Key(Scalar(AbsPath))
-_NEEDED_PATH = Key(Scalar(AbsPath), required=True)
-_ACCOUNTS = Key(Named(Scalar(Account), least=1, names=Field))
+_REQUIRED_PATH = Key(Scalar(AbsPath), required=True)
+_ACCOUNTS = Key(Named(Scalar(AccountName), least=1, names=Field))
 SHAPE = Section(
     {
         "listen": Key(Scalar(Server)),
         "proxies": Key(ListOf(Scalar(Address))),
-        "tls": Key(Section({"certificate_file": _NEEDED_PATH, "key_file": _NEEDED_PATH})),
-        "logins": Key(ListOf(Scalar(Login))),
+        "tls": Key(Section({"certificate_file": _REQUIRED_PATH, "key_file": _REQUIRED_PATH})),
+        "logins": Key(ListOf(Scalar(LoginMethod))),
         "sessions": Key(Section({"idle": Key(Scalar(Lifetime)), "longest": Key(Scalar(Lifetime))})),
         "oidc": Key(
             Section(
                 {
-                    "issuer": Key(Scalar(Https), required=True),
-                    "console_url": Key(Scalar(Https), required=True),
+                    "issuer": Key(Scalar(HttpsUrl), required=True),
+                    "console_url": Key(Scalar(HttpsUrl), required=True),
                     "client_id": Key(Scalar(Field), required=True),
-                    "secret_file": _NEEDED_PATH,
+                    "secret_file": _REQUIRED_PATH,
                     "ca_file": _PATH,
                     "claim": Key(Scalar(Field)),
                     "users": _ACCOUNTS,
                     "groups_claim": Key(Scalar(Field)),
                     "groups": _ACCOUNTS,
-                    "scopes": Key(ListOf(Scalar(Scope))),
+                    "scopes": Key(ListOf(Scalar(OauthScope))),
                 }
             )
         ),
         "tokens": Key(
             Named(
                 Section(
-                    {"file": _NEEDED_PATH, "access": Key(Scalar(Access), required=True), "user": Key(Scalar(Account))}
+                    {
+                        "file": _REQUIRED_PATH,
+                        "access": Key(Scalar(TokenAccess), required=True),
+                        "user": Key(Scalar(AccountName)),
+                    }
                 )
             )
         ),
@@ -122,8 +126,8 @@ SHAPE = Section(
             Named(
                 Section(
                     {
-                        "consoles": Key(ListOf(Scalar(Https), least=1), required=True),
-                        "token_file": _NEEDED_PATH,
+                        "consoles": Key(ListOf(Scalar(HttpsUrl), least=1), required=True),
+                        "token_file": _REQUIRED_PATH,
                         "ca_file": _PATH,
                     }
                 )
@@ -134,14 +138,14 @@ SHAPE = Section(
 )
 
 
-class Token(NamedTuple):
+class ApiToken(NamedTuple):
     name: str
     secret: str
     access: str
     user: str = ""
 
 
-class Provider(NamedTuple):
+class OidcProvider(NamedTuple):
     """An OpenID Connect provider. `users` and `groups` map claim values to accounts on the clusters' hosts."""
 
     issuer: str
@@ -157,7 +161,7 @@ class Provider(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Settings:
+class ConsoleSettings:
     clusters: Mapping[str, list[Endpoint]] = field(default_factory=dict)
     address: str = "127.0.0.1"
     port: int = PORT
@@ -165,24 +169,26 @@ class Settings:
     logins: tuple[str, ...] = (PASSWORD,)
     idle_s: float = 1800.0
     longest_s: float = 12 * 3600.0
-    provider: Optional[Provider] = None
-    tokens: tuple[Token, ...] = ()
+    provider: Optional[OidcProvider] = None
+    tokens: tuple[ApiToken, ...] = ()
     proxies: tuple[str, ...] = ()
     #: Certificates that are invalid or expire soon. They fail `--check`, but do not keep the console from starting.
     certificate_problems: tuple[Problem, ...] = ()
 
 
-def load(path: str = FILE, cluster_file: str = CLUSTER, control: str = CONTROL) -> Settings:
+def load(path: str = FILE, cluster_file: str = CLUSTER, control: str = CONTROL) -> ConsoleSettings:
     """Load the console's settings. The default file need not exist. Raise `ConfigError` with all problems."""
     report = ProblemCollector(path, dict)
-    text = _text(path) if path != FILE or os.path.exists(path) else ""
+    text = _read_file(path) if path != FILE or os.path.exists(path) else ""
     top = (
         SHAPE.read(compose(text, path), report, TOP)
         if re.search(r"(?m)^\s*[^#\s]", text)
         else ParsedSection(SourcePosition(1, 1))
     )
     if top is not None and not report.failed:
-        settings = _settings(top, report, {name: [Local(control)] for name in _own_cluster(cluster_file)})
+        settings = _build_settings(
+            top, report, {name: [LocalEndpoint(control)] for name in _local_cluster_names(cluster_file)}
+        )
         if not report.failed:
             return replace(settings, certificate_problems=_check_certificates(top, path))
     raise ConfigError(tuple(sorted(report.problems, key=lambda problem: problem.mark)))
@@ -193,7 +199,7 @@ def _check_certificates(top: ParsedSection, path: str) -> tuple[Problem, ...]:
     report = ProblemCollector(path, dict)
     now = time.time()
 
-    def check(section: ParsedSection, key: str, checker: Callable[[str], list[validity.Finding]]) -> None:
+    def check(section: ParsedSection, key: str, checker: Callable[[str], list[validity.CertificateIssue]]) -> None:
         try:
             for finding in checker(section.value(key)) if key in section else ():
                 report.say(section.names[key], *finding)
@@ -201,30 +207,30 @@ def _check_certificates(top: ParsedSection, path: str) -> tuple[Problem, ...]:
             report.say(section.names[key], error.what, error.remedy, WARNING)
 
     renewal = "install a new certificate and run 'svcadm restart sundog/console'"
-    check(top.record("tls"), "certificate_file", lambda file: validity.check_own(file, now, renewal))
+    check(top.record("tls"), "certificate_file", lambda file: validity.check_server_chain(file, now, renewal))
     for section in (top.record("oidc"), *(cluster for _, cluster in top.record("clusters").records())):
         check(section, "ca_file", lambda file: validity.check_trusted(file, now))
     return tuple(report.problems)
 
 
-def _text(path: str) -> str:
+def _read_file(path: str) -> str:
     try:
         return read_text_file(Path(path))
     except BadValue as error:
         raise ConfigError((Problem(ERROR, path, SourcePosition(1, 1), error.what, error.remedy),)) from None
 
 
-def _own_cluster(path: str) -> list[str]:
+def _local_cluster_names(path: str) -> list[str]:
     """Return the name of this host's cluster as a list, which is empty if the host is in no cluster."""
     pairs = (
-        read_mapping(compose(_text(path), path), ProblemCollector(path, dict), TOP, "")
+        read_mapping(compose(_read_file(path), path), ProblemCollector(path, dict), TOP, "")
         if os.path.exists(path)
         else None
     )
     return [str(node.value) for key, _, node in pairs or () if key == "cluster"]
 
 
-def _token(path: str) -> str:
+def _read_token(path: str) -> str:
     secret = password_of(path).strip()
     if not re.fullmatch("[!-~]{32,512}", secret):
         raise ConfigProblem(
@@ -234,11 +240,13 @@ def _token(path: str) -> str:
     return secret
 
 
-def _accounts(mapped: ParsedSection) -> dict[str, str]:
+def _read_accounts(mapped: ParsedSection) -> dict[str, str]:
     return {name: str(account.value) for name, account in mapped.items()}
 
 
-def _settings(top: ParsedSection, report: ProblemCollector, clusters: dict[str, list[Endpoint]]) -> Settings:
+def _build_settings(
+    top: ParsedSection, report: ProblemCollector, clusters: dict[str, list[Endpoint]]
+) -> ConsoleSettings:
     def read(section: ParsedSection, key: str, reader: Callable[[str], Any]) -> Any:
         try:
             return reader(section.value(key, ""))
@@ -246,20 +254,22 @@ def _settings(top: ParsedSection, report: ProblemCollector, clusters: dict[str, 
             return report.say(section.names.get(key, section.mark), error.what, error.remedy)
 
     for name, item in top.record("clusters").records():
-        secret = read(item, "token_file", _token)
-        trust = read(item, "ca_file", tls.trusting)
-        clusters.setdefault(name, []).extend(Remote(url.value, name, secret, trust) for url in item.value("consoles"))
+        secret = read(item, "token_file", _read_token)
+        trust = read(item, "ca_file", tls.client_context)
+        clusters.setdefault(name, []).extend(
+            RemoteEndpoint(url.value, name, secret, trust) for url in item.value("consoles")
+        )
     if not clusters:
         report.say(
             top.mark,
             "this host is not in a cluster, and the file names no cluster",
             "add 'clusters:' (docs/reference/console.md), or run 'sundog init' first",
         )
-    tokens: list[Token] = []
+    tokens: list[ApiToken] = []
     for name, item in top.record("tokens").records():
         if ("user" in item) != (item.value("access") == USER):
             report.say(item.mark, f"tokens.{name}: 'user' and 'access: user' go together", "write both or neither")
-        token = Token(name, read(item, "file", _token), item.value("access"), item.value("user", ""))
+        token = ApiToken(name, read(item, "file", _read_token), item.value("access"), item.value("user", ""))
         if token.secret and any(token.secret == other.secret for other in tokens):
             report.say(
                 item.mark, f"tokens.{name} has the same secret as another token", "give each token its own secret"
@@ -270,16 +280,16 @@ def _settings(top: ParsedSection, report: ProblemCollector, clusters: dict[str, 
     sessions = top.record("sessions")
     # TLS replaces the ID token's signature, so the provider's name is always checked (OpenID Connect Core 16.17).
     provider = (
-        Provider(
+        OidcProvider(
             oidc.value("issuer"),
             oidc.value("console_url").rstrip("/"),
             oidc.value("client_id"),
             read(oidc, "secret_file", password_of),
-            read(oidc, "ca_file", lambda path: tls.trusting(path, by_name=True)),
+            read(oidc, "ca_file", lambda path: tls.client_context(path, by_name=True)),
             oidc.value("claim", "email"),
-            _accounts(oidc.record("users")),
+            _read_accounts(oidc.record("users")),
             oidc.value("groups_claim", "groups"),
-            _accounts(oidc.record("groups")),
+            _read_accounts(oidc.record("groups")),
             tuple(str(item.value) for item in oidc.value("scopes", ())),
         )
         if oidc
@@ -292,17 +302,17 @@ def _settings(top: ParsedSection, report: ProblemCollector, clusters: dict[str, 
         logins = tuple(str(method.value) for method in top.value("logins"))
     if OIDC in logins and not oidc:
         report.say(top["logins"].mark, "logins includes oidc, but the section 'oidc' is missing", "add 'oidc:'")
-    listen = top.value("listen", Server(f"{Settings.address}:{PORT}"))
-    return Settings(
+    listen = top.value("listen", Server(f"{ConsoleSettings.address}:{PORT}"))
+    return ConsoleSettings(
         clusters,
         listen.address,
         listen.port,
-        read(tls_section, "key_file", lambda key: tls.serving(tls_section.value("certificate_file"), key))
+        read(tls_section, "key_file", lambda key: tls.server_context(tls_section.value("certificate_file"), key))
         if tls_section
         else None,
         logins,
-        sessions.value("idle").seconds if "idle" in sessions else Settings.idle_s,
-        sessions.value("longest").seconds if "longest" in sessions else Settings.longest_s,
+        sessions.value("idle").seconds if "idle" in sessions else ConsoleSettings.idle_s,
+        sessions.value("longest").seconds if "longest" in sessions else ConsoleSettings.longest_s,
         provider if OIDC in logins else None,
         tuple(tokens),
         tuple(str(item.value) for item in top.value("proxies", ())),

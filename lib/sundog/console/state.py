@@ -10,18 +10,18 @@ from typing import Any, Awaitable, Callable, Mapping, Optional
 from starlette.requests import Request
 from starlette.responses import Response
 
-from sundog.console.feed import Feed
-from sundog.console.login.attempts import Attempts
-from sundog.console.login.oidc import Client
+from sundog.console.feed import ClusterFeed
+from sundog.console.login.attempts import LoginRateLimiter
+from sundog.console.login.oidc import OidcClient
 from sundog.console.login.sessions import Sessions
-from sundog.console.settings import Settings
+from sundog.console.settings import ConsoleSettings
 from sundog.control.rights import Rights
 from sundog.errors import SundogError
 from sundog.journal.writer import Journal
 from sundog.text import clean
 
 #: Takes a user, password and address. Returns the reason for refusing the login, or "".
-Passwords = Callable[[str, str, str], Awaitable[str]]
+PasswordCheck = Callable[[str, str, str], Awaitable[str]]
 #: The `code` of an error that the console itself returns with this HTTP status.
 HTTP_CODES = {
     400: "bad-request",
@@ -39,7 +39,7 @@ HTTP_CODES = {
 }
 
 
-class Refusal(SundogError):
+class HttpRefusal(SundogError):
     """Ends a request with an HTTP error status. `more` holds extra fields of the response."""
 
     def __init__(self, status: int, what: str, remedy: str = "", **more: Any) -> None:
@@ -48,7 +48,7 @@ class Refusal(SundogError):
         self.more = more
 
     def response(self) -> Response:
-        response = answered({**self.answer(), **self.more}, self.status)
+        response = json_response({**self.answer(), **self.more}, self.status)
         if "wait_s" in self.more:
             response.headers["Retry-After"] = str(self.more["wait_s"])
         if self.status == 401:
@@ -56,17 +56,17 @@ class Refusal(SundogError):
         return response
 
 
-class Console:
+class ConsoleState:
     """The console's cluster feeds, sessions and journal. Create it inside the event loop."""
 
-    def __init__(self, settings: Settings, passwords: Passwords, journal: Journal) -> None:
+    def __init__(self, settings: ConsoleSettings, passwords: PasswordCheck, journal: Journal) -> None:
         self.settings = settings
         self.passwords = passwords
         self._journal = journal
-        self.feeds = {name: Feed(name, endpoints, self.wake) for name, endpoints in settings.clusters.items()}
+        self.feeds = {name: ClusterFeed(name, endpoints, self.wake) for name, endpoints in settings.clusters.items()}
         self.sessions = Sessions(settings.idle_s, settings.longest_s)
-        self.attempts = Attempts()
-        self.oidc = Client(settings.provider) if settings.provider else None
+        self.attempts = LoginRateLimiter()
+        self.oidc = OidcClient(settings.provider) if settings.provider else None
         self.streams: dict[str, set[asyncio.Event]] = {}  # by user
 
     def wake(self) -> None:
@@ -75,9 +75,9 @@ class Console:
             for event in events:
                 event.set()
 
-    def feed(self, name: str) -> Feed:
+    def feed(self, name: str) -> ClusterFeed:
         if name not in self.feeds:
-            raise Refusal(404, f"there is no cluster {name[:80]}", "GET /api/v1/clusters lists them")
+            raise HttpRefusal(404, f"there is no cluster {name[:80]}", "GET /api/v1/clusters lists them")
         return self.feeds[name]
 
     async def rights(self, user: str) -> dict[str, Optional[Rights]]:
@@ -94,45 +94,47 @@ class Console:
             code, severity, clean(text), more={"user": clean(user, 80), "from": clean(origin, 200)}, fields=fields
         )
 
-    def login_needed(self, what: str, remedy: str = "log in") -> Refusal:
-        return Refusal(401, what, remedy, logins=self.settings.logins, oidc="/login/oidc" if self.oidc else None)
+    def login_needed(self, what: str, remedy: str = "log in") -> HttpRefusal:
+        return HttpRefusal(401, what, remedy, logins=self.settings.logins, oidc="/login/oidc" if self.oidc else None)
 
 
-def console_of(request: Request) -> Console:
-    console: Console = request.app.state.console
+def get_console(request: Request) -> ConsoleState:
+    console: ConsoleState = request.app.state.console
     return console
 
 
-def address_of(request: Request) -> str:
+def client_address(request: Request) -> str:
     """Return the client's address. Behind a configured proxy, only the last entry of X-Forwarded-For can be trusted."""
-    host = _unmapped(request.client.host) if request.client else "nowhere"
+    host = _strip_ipv4_mapping(request.client.host) if request.client else "nowhere"
     with suppress(ValueError):
-        if ip_address(host) in map(ip_address, console_of(request).settings.proxies):
+        if ip_address(host) in map(ip_address, get_console(request).settings.proxies):
             last = ",".join(request.headers.getlist("x-forwarded-for")).rpartition(",")[2]
-            return str(ip_address(_unmapped(last.strip())))
+            return str(ip_address(_strip_ipv4_mapping(last.strip())))
     return host
 
 
-def _unmapped(host: str) -> str:
+def _strip_ipv4_mapping(host: str) -> str:
     return host.removeprefix("::ffff:") if "." in host else host
 
 
-def same(given: str, secret: str) -> bool:
+def secrets_match(given: str, secret: str) -> bool:
     """Return whether the strings are equal, in constant time."""
     return hmac.compare_digest(given.encode(errors="replace"), secret.encode())
 
 
-def answered(answer: Any, status: int = 200) -> Response:
+def json_response(answer: Any, status: int = 200) -> Response:
     """Return a JSON response in ASCII, because a lone surrogate in a user's text cannot be encoded otherwise."""
     return Response(json.dumps(answer, separators=(",", ":")), status, media_type="application/json")
 
 
-async def body(request: Request) -> dict[str, Any]:
-    """Return the request's JSON object, or an empty one if it has no body. Raise `Refusal` if the body is invalid."""
+async def read_json_body(request: Request) -> dict[str, Any]:
+    """Return the request's JSON object, or an empty one if it has no body. Raise `HttpRefusal` if the body is
+    invalid.
+    """
     try:
         fields = json.loads(await request.body() or b"{}")
     except (ValueError, RecursionError) as error:
-        raise Refusal(400, f"the body is not JSON: {error}", 'send an object like {"group": "web"}') from None
+        raise HttpRefusal(400, f"the body is not JSON: {error}", 'send an object like {"group": "web"}') from None
     if not isinstance(fields, dict):
-        raise Refusal(400, "the body is not a JSON object", 'send an object like {"group": "web"}')
+        raise HttpRefusal(400, "the body is not a JSON object", 'send an object like {"group": "web"}')
     return fields

@@ -17,13 +17,13 @@ from sundog.link.tcp.certificate import write_certificate
 from sundog.solaris.net import ipadm
 from sundog.solaris.run import Run, run
 
-FOLDER = "/etc/sundog/console"
+DIRECTORY = "/etc/sundog/console"
 CERTIFICATE = "certificate.pem"
 KEY = "key.pem"
 #: Apple's systems refuse a server's certificate that is valid for longer.
-DAYS = 825
+VALIDITY_DAYS = 825
 _PARTIAL_CHAIN = 0x80000  # OpenSSL's value; Python 3.9 has no name for it
-_REQUEST = """[req]
+_REQUEST_TEMPLATE = """[req]
 distinguished_name = name
 x509_extensions = server
 prompt = no
@@ -39,7 +39,7 @@ subjectAltName = {names}
 """
 
 
-def serving(certificate: str, key: str) -> ssl.SSLContext:
+def server_context(certificate: str, key: str) -> ssl.SSLContext:
     """Return a server context with this certificate and key. Raise `ConfigProblem` if they cannot be used."""
     must_be_private(key)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -54,7 +54,7 @@ def serving(certificate: str, key: str) -> ssl.SSLContext:
     return context
 
 
-def trusting(ca_file: str, by_name: bool = False) -> ssl.SSLContext:
+def client_context(ca_file: str, by_name: bool = False) -> ssl.SSLContext:
     """Return a client context that trusts the certificates in `ca_file`, or the host's authorities if it is "".
 
     Raise `ConfigProblem` if the file cannot be used.
@@ -88,27 +88,29 @@ def listening_addresses(listen: str, run: Run = run) -> list[str]:
     return usable
 
 
-def self_signed(folder: str, addresses: Sequence[str] = ()) -> ssl.SSLContext:
+def self_signed_context(folder: str, addresses: Sequence[str] = ()) -> ssl.SSLContext:
     """Return a server context with the self-signed certificate, which is created if it is missing or about to expire.
 
     Raise `SundogError` or OSError on failure.
     """
     certificate = os.path.join(folder, CERTIFICATE)
     key = os.path.join(folder, KEY)
-    if not (os.path.exists(certificate) and os.path.exists(key)) or read_validities(certificate)[0].is_due(time.time()):
+    if not (os.path.exists(certificate) and os.path.exists(key)) or read_validities(certificate)[0].needs_renewal(
+        time.time()
+    ):
         os.makedirs(folder, 0o755, exist_ok=True)
         host = socket.gethostname()
         hosts = [name for name in (host, host.partition(".")[0], "localhost") if re.fullmatch(r"[A-Za-z0-9.-]+", name)]
         names = [*(f"DNS:{name}" for name in hosts), *(f"IP:{name}" for name in ("127.0.0.1", "::1", *addresses))]
         os.close(os.open(key, os.O_CREAT | os.O_WRONLY, 0o600))
         write_certificate(
-            _REQUEST.format(unique=os.urandom(4).hex(), host=hosts[0], names=", ".join(dict.fromkeys(names))),
-            DAYS,
+            _REQUEST_TEMPLATE.format(unique=os.urandom(4).hex(), host=hosts[0], names=", ".join(dict.fromkeys(names))),
+            VALIDITY_DAYS,
             key,
             certificate + ".new",
         )
         os.replace(certificate + ".new", certificate)
-    return serving(certificate, key)
+    return server_context(certificate, key)
 
 
 def fingerprint(folder: str) -> str:

@@ -22,12 +22,12 @@ class Validity(NamedTuple):
     def is_valid(self, now: float) -> bool:
         return self.not_before <= now <= self.not_after
 
-    def is_due(self, now: float) -> bool:
+    def needs_renewal(self, now: float) -> bool:
         """Return whether the certificate has expired or expires soon."""
         return now + WARN_BEFORE_S > self.not_after
 
 
-class Finding(NamedTuple):
+class CertificateIssue(NamedTuple):
     text: str
     remedy: str
     severity: str
@@ -57,25 +57,25 @@ def read_validities(path: str) -> list[Validity]:
     return validities
 
 
-def check_own(path: str, now: float, renewal: str) -> list[Finding]:
+def check_server_chain(path: str, now: float, renewal: str) -> list[CertificateIssue]:
     """Check the chain that the console presents. `renewal` is the remedy that explains how to get a new certificate.
 
     Only the first certificate can cause an error, because a client may find a valid path that avoids the others.
     """
     own, *chain = read_validities(path)
-    findings = [_finding(f"the certificate in {path}", own, now, renewal, ERROR)]
+    findings = [_check_dates(f"the certificate in {path}", own, now, renewal, ERROR)]
     for number, validity in enumerate(chain, 2):
-        findings.append(_finding(f"certificate {number} in {path}", validity, now, renewal, WARNING))
+        findings.append(_check_dates(f"certificate {number} in {path}", validity, now, renewal, WARNING))
     return [finding for finding in findings if finding is not None]
 
 
-def check_trusted(path: str, now: float) -> list[Finding]:
+def check_trusted(path: str, now: float) -> list[CertificateIssue]:
     """Check a file of trusted certificates. An old authority beside a valid one is usual in a bundle."""
     validities = read_validities(path)
     has_valid = any(item.is_valid(now) for item in validities)
-    has_lasting = any(item.is_valid(now) and not item.is_due(now) for item in validities)
+    has_lasting = any(item.is_valid(now) and not item.needs_renewal(now) for item in validities)
     findings = [
-        _finding(
+        _check_dates(
             f"certificate {number} in {path}",
             validity,
             now,
@@ -88,16 +88,18 @@ def check_trusted(path: str, now: float) -> list[Finding]:
     return [item for item in findings if item is not None]
 
 
-def _finding(name: str, validity: Validity, now: float, renewal: str, severity: str) -> Optional[Finding]:
+def _check_dates(name: str, validity: Validity, now: float, renewal: str, severity: str) -> Optional[CertificateIssue]:
     """Check one certificate's dates. `severity` applies if it is invalid; one that expires soon is always a warning."""
     if now < validity.not_before:
-        return Finding(f"{name} is not valid before {_utc(validity.not_before)}", _CHECK_CLOCK + renewal, severity)
+        return CertificateIssue(
+            f"{name} is not valid before {_format_utc(validity.not_before)}", _CHECK_CLOCK + renewal, severity
+        )
     if now > validity.not_after:
-        return Finding(f"{name} expired on {_utc(validity.not_after)}", renewal, severity)
-    if validity.is_due(now):
-        return Finding(f"{name} expires on {_utc(validity.not_after)}", renewal, WARNING)
+        return CertificateIssue(f"{name} expired on {_format_utc(validity.not_after)}", renewal, severity)
+    if validity.needs_renewal(now):
+        return CertificateIssue(f"{name} expires on {_format_utc(validity.not_after)}", renewal, WARNING)
     return None
 
 
-def _utc(seconds: float) -> str:
+def _format_utc(seconds: float) -> str:
     return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(seconds))

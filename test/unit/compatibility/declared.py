@@ -123,9 +123,9 @@ def first_release_operations(tree: Path) -> Iterator[str]:
 
 def routes() -> Iterator[str]:
     """Yield the console's routes, without the static files that only its own page loads."""
-    from sundog.console.app import application
+    from sundog.console.app import create_application
 
-    for route in application(None).routes:
+    for route in create_application(None).routes:
         if not route.path.startswith("/static/"):
             yield from (f"{method} {route.path}" for method in route.methods)
 

@@ -1,6 +1,6 @@
 """A coordinator's replies with one group, one alert, a group monitor and a host monitor, and their metric samples."""
 
-from sundog.console.metrics import Scrape
+from sundog.console.metrics import ScrapeCollector
 from sundog.health.problem import Problem, verdict
 from unit.coordinator import group, status
 
@@ -40,7 +40,7 @@ def answers(*problems, age_s=0.0, page="good", waiting=0, held=0, **changes):
 
 
 def samples(**clusters):
-    return [sample for family in Scrape(clusters).collect() for sample in family.samples]
+    return [sample for family in ScrapeCollector(clusters).collect() for sample in family.samples]
 
 
 def values(parts, name):

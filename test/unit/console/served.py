@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from sundog.console import tls
-from sundog.console.app import Server
-from sundog.console.endpoints import Endpoint, Local
+from sundog.console.app import ConsoleServer
+from sundog.console.endpoints import Endpoint, LocalEndpoint
 from sundog.console.main import listen
-from sundog.console.settings import Settings
-from sundog.console.state import Console
+from sundog.console.settings import ConsoleSettings
+from sundog.console.state import ConsoleState
 from sundog.journal.writer import Journal
 
 #: Every user has this password. A coordinator gives root all rights.
@@ -46,7 +46,7 @@ class Browser:
 
     def __init__(self, port, certificate, token=""):
         self.port = port
-        self.trust = tls.trusting(str(certificate))
+        self.trust = tls.client_context(str(certificate))
         self.cookies = {}
         self.headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
 
@@ -132,11 +132,11 @@ def serve(clusters, folder, listener=None, **settings):
     with listener or listen("127.0.0.1", 0) as listener:
         port = listener.getsockname()[1]
         served = Served(Path(folder) / f"console-{port}", port)
-        certificate = tls.self_signed(str(served.folder))
+        certificate = tls.self_signed_context(str(served.folder))
         journal = Journal(str(served.folder / "journal"), lambda text: None)
-        given = Settings(
+        given = ConsoleSettings(
             {
-                name: [one if isinstance(one, Endpoint) else Local(str(one)) for one in ways]
+                name: [one if isinstance(one, Endpoint) else LocalEndpoint(str(one)) for one in ways]
                 for name, ways in clusters.items()
             },
             **settings,
@@ -144,9 +144,9 @@ def serve(clusters, folder, listener=None, **settings):
 
         async def live():
             served.loop = asyncio.get_running_loop()
-            served.console = Console(given, passwords, journal)
-            served.server = Server(served.console, certificate)
-            await served.server.live(listener)
+            served.console = ConsoleState(given, passwords, journal)
+            served.server = ConsoleServer(served.console, certificate)
+            await served.server.run_until_stopped(listener)
 
         thread = threading.Thread(target=lambda: asyncio.run(live()), daemon=True)
         thread.start()

@@ -11,10 +11,10 @@ import pytest
 
 from sundog.console import api_routes as api
 from sundog.console import app, feed, tls
-from sundog.console.endpoints import Remote
+from sundog.console.endpoints import RemoteEndpoint
 from sundog.console.login import attempts, pam
 from sundog.console.login.sessions import Sessions
-from sundog.console.settings import Token
+from sundog.console.settings import ApiToken
 from sundog.control.operations import COMMAND, OPERATIONS, READ, Operation, Word
 from sunlab.demo.shop import PARTS
 from unit.console.served import PASSWORD, serve, until
@@ -22,17 +22,17 @@ from unit.control.desk import coordinator, users
 from unit.coordinator import group
 
 TOKENS = (
-    Token("office", "o" * 32, "console"),
-    Token("prometheus", "p" * 32, "metrics"),
-    Token("deploy", "d" * 32, "user", "ann"),
+    ApiToken("office", "o" * 32, "console"),
+    ApiToken("prometheus", "p" * 32, "metrics"),
+    ApiToken("deploy", "d" * 32, "user", "ann"),
 )
 MOVE = {"request": "move", "group": "web"}
 
 
 @pytest.fixture
 def shop(tmp_path, monkeypatch):
-    monkeypatch.setattr(feed, "RIGHTS_KEPT_S", 0)
-    monkeypatch.setattr(feed, "_AGAIN_S", 0.05)
+    monkeypatch.setattr(feed, "RIGHTS_CACHE_S", 0)
+    monkeypatch.setattr(feed, "_RETRY_INTERVAL_S", 0.05)
     with coordinator(tmp_path) as made:
         made.held = users(monkeypatch)
         yield made
@@ -140,7 +140,7 @@ def test_logins_through_two_ports_of_localhost_keep_a_cookie_each(console):
 
 
 def test_another_host_is_followed_when_one_is_cut_off_or_hangs(shop, tmp_path, monkeypatch):
-    monkeypatch.setattr(feed, "ALIVE_WITHIN_S", 0.5)
+    monkeypatch.setattr(feed, "LIVENESS_TIMEOUT_S", 0.5)
 
     def shown():
         return console.console.feeds["shop"].status["node"]
@@ -163,13 +163,13 @@ def test_another_host_is_followed_when_one_is_cut_off_or_hangs(shop, tmp_path, m
 
 
 def test_a_console_outside_shows_a_cluster_by_its_token_and_certificate(console, shop, tmp_path):
-    trust = tls.trusting(str(console.certificate))
+    trust = tls.client_context(str(console.certificate))
     token = TOKENS[0].secret
     with serve(
         {
-            "shop": [Remote(console.url, "shop", token, trust)],
-            "token": [Remote(console.url, "shop", "x", trust)],
-            "trust": [Remote(console.url, "shop", token, tls.trusting(""))],
+            "shop": [RemoteEndpoint(console.url, "shop", token, trust)],
+            "token": [RemoteEndpoint(console.url, "shop", "x", trust)],
+            "trust": [RemoteEndpoint(console.url, "shop", token, tls.client_context(""))],
         },
         tmp_path,
     ) as outside:
@@ -234,7 +234,7 @@ def test_failed_logins_are_limited_and_journalled_without_the_password(console):
 
 
 def test_a_connection_that_asks_nothing_is_closed(console, monkeypatch):
-    monkeypatch.setattr(app, "REQUEST_WITHIN_S", 0.05)
+    monkeypatch.setattr(app, "REQUEST_TIMEOUT_S", 0.05)
     plain = socket.create_connection(("127.0.0.1", console.port), 60)
     with suppress(ConnectionError, ssl.SSLEOFError), console.stranger().trust.wrap_socket(plain) as idle:
         assert idle.recv(1) == b""
@@ -242,8 +242,8 @@ def test_a_connection_that_asks_nothing_is_closed(console, monkeypatch):
 
 def test_attempts_count_by_network_and_are_forgotten():
     now = [0.0]
-    limit = attempts.Attempts(lambda: now[0])
-    assert not any(limit.begin(f"user{number}", f"fd00::{number}") for number in range(attempts.OF_ADDRESS))
+    limit = attempts.LoginRateLimiter(lambda: now[0])
+    assert not any(limit.begin(f"user{number}", f"fd00::{number}") for number in range(attempts.MAX_PER_ADDRESS))
     assert (limit.begin("ann", "fd00::ff"), limit.begin("ann", "10.0.0.1")) == (attempts.WINDOW_S, 0)
     now[0] += attempts.WINDOW_S
     assert limit.begin("ann", "fd00::ff") == 0
@@ -256,14 +256,17 @@ def test_a_session_ends_when_idle_and_at_last_however_busy():
     busy = sessions.begin("ann")
     seen = []
     for now[0] in (9, 18, 26):
-        seen.append((sessions.lasts(idle), sessions.lasts(busy)))
+        seen.append((sessions.is_valid(idle), sessions.is_valid(busy)))
         sessions.touch(busy)
     assert seen == [(True, True), (False, True), (False, False)]
 
 
 def test_pam_s_messages_are_read_as_solaris_lays_them_out():
-    array = (pam.Message * 2)((4, b"hello"), (1, b"Password:"))
-    assert pam.styles(2, ctypes.pointer(ctypes.cast(array, ctypes.POINTER(pam.Message))), sun=True) == [4, 1]
+    array = (pam.PamMessage * 2)((4, b"hello"), (1, b"Password:"))
+    assert pam.read_message_styles(2, ctypes.pointer(ctypes.cast(array, ctypes.POINTER(pam.PamMessage))), sun=True) == [
+        4,
+        1,
+    ]
 
 
 def test_a_configuration_that_the_command_refuses_is_not_applied(console):

@@ -54,7 +54,7 @@ def check(tmp_path, capsys, monkeypatch):
         assert answer["ok"] == (status == 0)
         return status, "\n".join(f"{one['severity']}: {one['text']}" for one in answer["problems"])
 
-    monkeypatch.setattr(tls, "FOLDER", str(tmp_path))
+    monkeypatch.setattr(tls, "DIRECTORY", str(tmp_path))
     return run
 
 
@@ -108,7 +108,7 @@ def test_a_damaged_self_signed_certificate_is_an_error_without_a_traceback(tmp_p
 def test_the_self_signed_certificate_is_renewed_by_its_dates_and_not_by_its_file(tmp_path, end, is_renewed):
     make(tmp_path, -400, end)
     before = (tmp_path / "certificate.pem").read_text()
-    assert isinstance(tls.self_signed(str(tmp_path)), ssl.SSLContext)
+    assert isinstance(tls.self_signed_context(str(tmp_path)), ssl.SSLContext)
     assert ((tmp_path / "certificate.pem").read_text() != before) == is_renewed
 
 
@@ -125,7 +125,7 @@ def test_a_console_on_all_addresses_has_them_in_its_certificate(tmp_path):
         return Done(tuple(argv), 0, "\n".join(rows), "", False, 0)
 
     assert tls.listening_addresses("10.0.0.7", ipadm) == ["10.0.0.7"]
-    tls.self_signed(str(tmp_path), tls.listening_addresses("0.0.0.0", ipadm))
+    tls.self_signed_context(str(tmp_path), tls.listening_addresses("0.0.0.0", ipadm))
     made = x509.load_pem_x509_certificate((tmp_path / "certificate.pem").read_bytes())
     names = made.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     assert set(map(str, names.get_values_for_type(x509.IPAddress))) == {"127.0.0.1", "::1", "10.0.0.1", "fd00::1"}

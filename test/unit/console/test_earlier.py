@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.console.earlier import complete
+from sundog.console.earlier import add_missing_fields
 from sundog.core.ledger import upkeep
 from unit.coordinator import group, status
 
@@ -19,7 +19,7 @@ from unit.coordinator import group, status
     ],
 )
 def test_maintenance_gets_its_scope(what, key):
-    (row,) = complete({"status": {"maintenance": [{"what": what}]}})["status"]["maintenance"]
+    (row,) = add_missing_fields({"status": {"maintenance": [{"what": what}]}})["status"]["maintenance"]
     assert row["scope"] == upkeep.scope(key)
 
 
@@ -31,10 +31,10 @@ def test_a_field_that_is_there_is_not_derived_from_text():
         "d": {"state": "stands by until n2 has answered"},
         "e": {"state": "answers", "answers": False},
     }
-    voters = complete({"quorum": {"holders": states}})["quorum"]["holders"]
+    voters = add_missing_fields({"quorum": {"holders": states}})["quorum"]["holders"]
     assert [name for name, one in voters.items() if one["answers"]] == ["a", "c"]
     told = status(old=group(why="first start"), new=group(why="first start", cause={"code": "moved"}))
-    assert [one["cause"]["code"] for one in complete({"status": told})["status"]["groups"].values()] == [
+    assert [one["cause"]["code"] for one in add_missing_fields({"status": told})["status"]["groups"].values()] == [
         "first-start",
         "moved",
     ]

@@ -7,8 +7,8 @@ from unit.control.desk import coordinator
 
 
 def test_the_health_follows_even_without_a_watch_event_and_is_unknown_without_a_coordinator(tmp_path, monkeypatch):
-    monkeypatch.setattr(feed, "PROBE_EACH_S", 0.02)
-    monkeypatch.setattr(feed, "REFRESH_EACH_S", 0.05)
+    monkeypatch.setattr(feed, "PROBE_INTERVAL_S", 0.02)
+    monkeypatch.setattr(feed, "REFRESH_INTERVAL_S", 0.05)
     with coordinator(tmp_path) as shop, serve({"shop": [shop.path]}, tmp_path) as console:
         browser = console.browser()
 

@@ -9,9 +9,9 @@ from pathlib import Path
 from types import SimpleNamespace
 
 from sundog.console import main
-from sundog.console.dashboard import dashboard
-from sundog.console.metrics import METRICS, Scrape
-from sundog.console.settings import Token
+from sundog.console.dashboard import build_dashboard
+from sundog.console.metrics import METRICS, ScrapeCollector
+from sundog.console.settings import ApiToken
 from sundog.daemon.operations import history
 from sundog.incident.outages import outages, summed
 from sundog.incident.story import SERVES, Fared, instant
@@ -31,7 +31,7 @@ def test_a_silent_cluster_and_a_missing_part_are_said_and_names_stay_text(tmp_pa
         with serve(
             {"shop": [shop.path], "mute": [tmp_path / "none"]},
             tmp_path,
-            tokens=(Token("prometheus", "p" * 32, "metrics"),),
+            tokens=(ApiToken("prometheus", "p" * 32, "metrics"),),
         ) as console:
             lines = console.stranger("p" * 32).get("/metrics").text.splitlines()
     assert [line for line in lines if "mute" in line] == ['sundog_cluster_reachable{cluster="mute"} 0.0']
@@ -54,7 +54,7 @@ def test_an_earlier_coordinators_group_is_ill_by_the_ledger_or_by_what_its_owner
         moved=group(why="ill on n2: db: refused"),
         off=group(state="offline", why=stays),
     )
-    scrape = Scrape({"shop": {"status": told, **dict.fromkeys(("links", "quorum", "monitors", "outages"))}})
+    scrape = ScrapeCollector({"shop": {"status": told, **dict.fromkeys(("links", "quorum", "monitors", "outages"))}})
     (family,) = (one for one in scrape.collect() if one.name == "sundog_group_ill")
     assert {one.labels["group"]: one.value for one in family.samples} == {
         "stays": 1,
@@ -178,5 +178,7 @@ def test_a_host_that_was_down_takes_the_time_away_from_another(tmp_path):
 
 def test_dashboard_and_manual_name_the_metrics_that_there_are():
     manual = (Path(__file__).parents[3] / "docs/reference/console.md").read_text(encoding="utf-8")
-    assert set(re.findall(r"sundog_(\w+)", json.dumps(dashboard()) + main.ALERT_RULES.read_text())) <= set(METRICS)
+    assert set(re.findall(r"sundog_(\w+)", json.dumps(build_dashboard()) + main.ALERT_RULES.read_text())) <= set(
+        METRICS
+    )
     assert set(re.findall(r"sundog_(\w+)", manual)) == set(METRICS)

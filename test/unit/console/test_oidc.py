@@ -11,10 +11,10 @@ from urllib.parse import parse_qsl, urlsplit
 import pytest
 
 from sundog.console import tls
-from sundog.console.login.attempts import Attempts
-from sundog.console.login.oidc import Client
+from sundog.console.login.attempts import LoginRateLimiter
+from sundog.console.login.oidc import OidcClient
 from sundog.console.main import listen
-from sundog.console.settings import Provider
+from sundog.console.settings import OidcProvider
 from unit.console.served import serve
 from unit.control.desk import coordinator, users
 
@@ -64,16 +64,16 @@ def console(tmp_path_factory):
     listener = listen("127.0.0.1", 0)
     with pytest.MonkeyPatch.context() as patch, HTTPServer(("127.0.0.1", 0), Issuer) as issuer:
         users(patch)
-        issuer.socket = tls.self_signed(str(folder)).wrap_socket(issuer.socket, server_side=True)
+        issuer.socket = tls.self_signed_context(str(folder)).wrap_socket(issuer.socket, server_side=True)
         issuer.url = f"https://127.0.0.1:{issuer.server_port}"
         issuer.codes = {}
         issuer.userinfo = {}
-        provider = Provider(
+        provider = OidcProvider(
             issuer.url,
             f"https://127.0.0.1:{listener.getsockname()[1]}",
             "sundog",
             "s:cret",
-            tls.trusting(str(folder / tls.CERTIFICATE)),
+            tls.client_context(str(folder / tls.CERTIFICATE)),
             "email",
             {"Ann@example.com": "ann"},
         )
@@ -92,7 +92,7 @@ def console(tmp_path_factory):
 def at_the_provider(console, **changes):
     """Return a browser that has logged in at the provider, and the URL to which it is redirected back."""
     browser = console.stranger()
-    console.console.attempts = Attempts()
+    console.console.attempts = LoginRateLimiter()
     location = browser.get(browser.get("/api/v1/session").json["oidc"]).headers["Location"]
     asked = dict(parse_qsl(urlsplit(location).query))
     claims = {
@@ -160,7 +160,7 @@ def map_groups(console, monkeypatch):
     def configure(**changes):
         groups = {"admins": "operator", "helpdesk": "reader"}
         provider = console.console.settings.provider._replace(groups=groups, **changes)
-        monkeypatch.setattr(console.console, "oidc", Client(provider))
+        monkeypatch.setattr(console.console, "oidc", OidcClient(provider))
 
     return configure
 

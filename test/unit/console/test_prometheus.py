@@ -9,8 +9,8 @@ import yaml
 from prometheus_client.exposition import generate_latest
 
 from sundog.console import main
-from sundog.console.dashboard import dashboard
-from sundog.console.metrics import Scrape
+from sundog.console.dashboard import build_dashboard
+from sundog.console.metrics import ScrapeCollector
 from unit.console.scrapes import answers, problem, samples
 
 RULES = {
@@ -101,7 +101,7 @@ def test_the_command_prints_rules_that_promtool_accepts(tmp_path, capsys):
 
 
 def test_promtool_has_no_remark_on_the_metrics():
-    promtool("check", "metrics", text=generate_latest(Scrape({"shop": answers(VOTE_LOST)})).decode())
+    promtool("check", "metrics", text=generate_latest(ScrapeCollector({"shop": answers(VOTE_LOST)})).decode())
 
 
 def test_each_situation_fires_its_alert_once_and_no_other(tmp_path):
@@ -169,7 +169,7 @@ def test_every_panel_has_data_and_counts_a_cluster_once(tmp_path, parts, counts)
     # n3 is down in every status here, so the state of its host monitor is unknown, as is that of n2.
     counts = {**counts, "Nodes down": 1, "Monitors unknown": counts.get("Monitors unknown", 0) + 2}
     checks = []
-    for panel in dashboard()["panels"]:
+    for panel in build_dashboard()["panels"]:
         query = panel["targets"][0]["expr"].replace("$cluster", "shop")
         if panel["type"] == "stat":
             checks.append((query, counts.get(panel["title"], 0)))

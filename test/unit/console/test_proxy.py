@@ -7,7 +7,7 @@ import pytest
 from starlette.requests import Request
 
 from sundog.console import pages, settings
-from sundog.console.state import address_of
+from sundog.console.state import client_address
 
 
 @pytest.mark.parametrize(
@@ -24,7 +24,7 @@ def test_only_a_named_proxy_tells_the_users_address(tmp_path, peer, forwarded, a
     (tmp_path / "cluster.yaml").write_text("cluster: shop")
     console = SimpleNamespace(settings=settings.load(str(tmp_path / "console.yaml"), str(tmp_path / "cluster.yaml")))
     assert (
-        address_of(
+        client_address(
             Request(
                 {
                     "type": "http",

@@ -9,7 +9,7 @@ import pytest
 
 from sundog.config.problems import ConfigError
 from sundog.console import settings, tls
-from sundog.console.endpoints import Local, Remote
+from sundog.console.endpoints import LocalEndpoint, RemoteEndpoint
 
 MANUAL = (Path(__file__).parents[3] / "docs/reference/console.md").read_text(encoding="utf-8")
 
@@ -17,7 +17,7 @@ MANUAL = (Path(__file__).parents[3] / "docs/reference/console.md").read_text(enc
 @pytest.fixture(scope="module")
 def load(tmp_path_factory):
     folder = tmp_path_factory.mktemp("etc")
-    tls.self_signed(str(folder))
+    tls.self_signed_context(str(folder))
     shutil.copy(folder / tls.CERTIFICATE, folder / "shop.pem")
     (folder / "cluster.yaml").write_text("cluster: shop\n")
     for name in ("oidc.secret", "prometheus.token", "deploy.token", "office.token", "short", "open"):
@@ -33,7 +33,7 @@ def load(tmp_path_factory):
 
 def test_the_manual_s_examples_are_taken_as_windows_saves_them(load):
     given = load("\ufeff" + "".join(re.findall(r"```yaml\n(.*?)```", MANUAL, re.DOTALL)).replace("\n", "\r\n"))
-    assert [type(endpoint) for endpoint in given.clusters["shop"]] == [Local, Remote, Remote]
+    assert [type(endpoint) for endpoint in given.clusters["shop"]] == [LocalEndpoint, RemoteEndpoint, RemoteEndpoint]
     assert (given.address, given.logins) == ("0.0.0.0", ("password", "oidc"))
     assert given.tokens[1] == ("deploy", "deploy.token" * 4, "user", "ann")
 

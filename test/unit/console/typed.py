@@ -4,12 +4,12 @@ from functools import lru_cache
 
 import jsonschema
 
-from sundog.console.openapi import description
+from sundog.console.openapi import build_description
 
 
 @lru_cache
 def _validator(operation):
-    described = description()
+    described = build_description()
     answer = described["paths"][f"/api/v1/clusters/{{cluster}}/{operation}"]["post"]["responses"]["200"]
     schema = answer["content"]["application/json"]["schema"]
     return jsonschema.Draft202012Validator({**schema, "components": described["components"]})

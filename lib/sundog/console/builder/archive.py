@@ -13,7 +13,7 @@ from sundog.config.limits import MAX_FILE_BYTES, larger_than_limit
 from sundog.errors import ConfigProblem
 
 
-def packed(draft: Mapping[str, str]) -> bytes:
+def pack_draft(draft: Mapping[str, str]) -> bytes:
     """Return the draft as a tar archive. Raise `ConfigProblem` for a name that would unpack outside the directory."""
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
@@ -28,13 +28,13 @@ def packed(draft: Mapping[str, str]) -> bytes:
     return buffer.getvalue()
 
 
-def unpacked(name: str, raw: bytes) -> dict[str, str]:
+def unpack_upload(name: str, raw: bytes) -> dict[str, str]:
     """Return the text files in an upload, by name. A YAML file of any name becomes cluster.yaml.
 
     Raise `ConfigProblem` if the upload cannot be used.
     """
     if not name.lower().endswith(".tar"):
-        return {FILE if name.lower().endswith((".yaml", ".yml")) else name: _text(name, raw)}
+        return {FILE if name.lower().endswith((".yaml", ".yml")) else name: _decode_file(name, raw)}
     try:
         with tarfile.open(fileobj=io.BytesIO(raw), mode="r:") as archive:
             members = {
@@ -49,13 +49,13 @@ def unpacked(name: str, raw: bytes) -> dict[str, str]:
         raise ConfigProblem(f"{quoted(name)} has no {FILE}", "check that you chose the right file")
     # macOS adds a ._NAME with the attributes of each file.
     return {
-        str(path.relative_to(roots[0])): _text(str(path), content)
+        str(path.relative_to(roots[0])): _decode_file(str(path), content)
         for path, content in members.items()
         if roots[0] in path.parents and not path.name.startswith("._")
     }
 
 
-def _text(name: str, raw: bytes) -> str:
+def _decode_file(name: str, raw: bytes) -> str:
     if len(raw) > MAX_FILE_BYTES:
         raise ConfigProblem(larger_than_limit(quoted(name)), "check that you chose the right file")
     try:

@@ -14,7 +14,7 @@ from sundog.resource import parameters
 Draft = Mapping[str, str]
 
 
-class Change(NamedTuple):
+class Hunk(NamedTuple):
     """A replacement for the lines from `begin` up to, but not including, `end`."""
 
     begin: int
@@ -23,7 +23,7 @@ class Change(NamedTuple):
     mine: bool
 
 
-def checked(draft: Draft, in_force: bool = False) -> dict[str, Any]:
+def check_draft(draft: Draft, in_force: bool = False) -> dict[str, Any]:
     """Check a draft as `sundog check` does, and return the report, with the YAML path of each problem.
 
     The report's `values` is None if the text is not valid YAML.
@@ -55,26 +55,26 @@ def checked(draft: Draft, in_force: bool = False) -> dict[str, Any]:
     }
 
 
-def tolerated_error(draft: Draft) -> Optional[dict[str, Any]]:
+def find_tolerated_error(draft: Draft) -> Optional[dict[str, Any]]:
     """Return an error of `sundog check` that a coordinator would accept because earlier versions did, or None."""
-    errors = [problem for problem in checked(draft)["problems"] if problem["severity"] == "error"]
-    return errors[0] if errors and checked(draft, in_force=True)["usable"] else None
+    errors = [problem for problem in check_draft(draft)["problems"] if problem["severity"] == "error"]
+    return errors[0] if errors and check_draft(draft, in_force=True)["usable"] else None
 
 
-def difference(old: Draft, new: Draft) -> list[str]:
+def diff_drafts(old: Draft, new: Draft) -> list[str]:
     """Return the differences as the lines of `diff -u`."""
     return [
         line for name in {**old, **new} for line in unified_diff(old.get(name, ""), new.get(name, ""), name, name, 2)
     ]
 
 
-def merged(base: Draft, mine: Draft, theirs: Draft) -> tuple[Draft, int]:
+def merge_drafts(base: Draft, mine: Draft, theirs: Draft) -> tuple[Draft, int]:
     """Merge two sets of changes to `base`.
 
     Return the result and the number of conflicts, which are marked as in git.
     """
     texts = {
-        name: _merged(*(draft.get(name, "").splitlines() for draft in (base, mine, theirs)))
+        name: _merge_lines(*(draft.get(name, "").splitlines() for draft in (base, mine, theirs)))
         for name in {**mine, **theirs}
     }
     return (
@@ -83,8 +83,8 @@ def merged(base: Draft, mine: Draft, theirs: Draft) -> tuple[Draft, int]:
     )
 
 
-def _merged(base: list[str], mine: list[str], theirs: list[str]) -> tuple[list[str], int]:
-    changes = sorted([*_changes(base, mine, True), *_changes(base, theirs, False)])
+def _merge_lines(base: list[str], mine: list[str], theirs: list[str]) -> tuple[list[str], int]:
+    changes = sorted([*_find_hunks(base, mine, True), *_find_hunks(base, theirs, False)])
     lines: list[str] = []
     position = conflicts = 0
     while changes:
@@ -94,7 +94,7 @@ def _merged(base: list[str], mine: list[str], theirs: list[str]) -> tuple[list[s
             overlap.append(changes.pop(0))
             end = max(end, overlap[-1].end)
         my, their = (
-            _applied(base, begin, end, [hunk for hunk in overlap if hunk.mine == side]) for side in (True, False)
+            _apply_hunks(base, begin, end, [hunk for hunk in overlap if hunk.mine == side]) for side in (True, False)
         )
         lines += base[position:begin]
         if my is None or their is None or my == their:
@@ -106,15 +106,15 @@ def _merged(base: list[str], mine: list[str], theirs: list[str]) -> tuple[list[s
     return lines + base[position:], conflicts
 
 
-def _changes(base: list[str], edited: list[str], mine: bool) -> list[Change]:
+def _find_hunks(base: list[str], edited: list[str], mine: bool) -> list[Hunk]:
     return [
-        Change(begin, end, edited[first:last], mine)
+        Hunk(begin, end, edited[first:last], mine)
         for kind, begin, end, first, last in LineMatcher(base, edited).get_opcodes()
         if kind != "equal"
     ]
 
 
-def _applied(base: list[str], begin: int, end: int, changes: Sequence[Change]) -> Optional[list[str]]:
+def _apply_hunks(base: list[str], begin: int, end: int, changes: Sequence[Hunk]) -> Optional[list[str]]:
     """Return the lines of `base` from `begin` to `end` with the changes applied, or None if there are no changes."""
     lines = base[begin:end]
     for change in reversed(changes):

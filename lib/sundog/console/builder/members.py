@@ -7,30 +7,33 @@ from sundog.config.edit import CannotEdit, without_node, without_quorum_device
 from sundog.config.install import FILE
 from sundog.console.builder import drafts
 
-PLACES = {"node": ("nodes",), "quorum": ("quorum", "holders")}
+SECTION_PATHS = {"node": ("nodes",), "quorum": ("quorum", "holders")}
 
 
-def changed(draft: drafts.Draft, kind: str, name: str, value: Any) -> dict[str, Any]:
+def change_member(draft: drafts.Draft, kind: str, name: str, value: Any) -> dict[str, Any]:
     """Add the member `name`, or remove it if `value` is None. Return the new text and the new warnings.
 
     Raise `CannotEdit` if the draft is invalid before or after the change.
     """
-    before = _usable(draft)
+    before = _require_valid(draft)
     present = before["values"]
-    for key in PLACES[kind]:
+    for key in SECTION_PATHS[kind]:
         present = present.get(key) or {}
     if value is None:
         source = (without_node if kind == "node" else without_quorum_device)(draft[FILE], name)
     elif name in present:
         raise CannotEdit(f"{name} is already in the cluster", "choose another name")
     else:
-        source = yaml_editor.with_value(draft[FILE], [*PLACES[kind], name], value)
-    after = _usable({**draft, FILE: source})
-    return {"source": source, "warnings": [text for text in _problems(after) if text not in _problems(before)]}
+        source = yaml_editor.with_value(draft[FILE], [*SECTION_PATHS[kind], name], value)
+    after = _require_valid({**draft, FILE: source})
+    return {
+        "source": source,
+        "warnings": [text for text in _format_problems(after) if text not in _format_problems(before)],
+    }
 
 
-def _usable(draft: drafts.Draft) -> dict[str, Any]:
-    report = drafts.checked(draft)
+def _require_valid(draft: drafts.Draft) -> dict[str, Any]:
+    report = drafts.check_draft(draft)
     errors = [problem for problem in report["problems"] if problem["severity"] == "error"]
     if errors:
         # Report the last error: the new entry is the last of its section, and earlier errors often follow from it.
@@ -38,5 +41,5 @@ def _usable(draft: drafts.Draft) -> dict[str, Any]:
     return report
 
 
-def _problems(report: dict[str, Any]) -> list[str]:
+def _format_problems(report: dict[str, Any]) -> list[str]:
     return [f"{problem['text']}; {problem['remedy']}" for problem in report["problems"]]

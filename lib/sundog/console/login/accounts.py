@@ -2,15 +2,15 @@
 
 from typing import Any, Mapping, NamedTuple, Optional
 
-from sundog.console.settings import Provider
+from sundog.console.settings import OidcProvider
 from sundog.errors import SundogError
 from sundog.text import clean
 
 Claims = Mapping[str, Any]
-_LONGEST_PERSON = 100
+_MAX_PERSON_LENGTH = 100
 
 
-class Login(NamedTuple):
+class MappedLogin(NamedTuple):
     """An account and the provider's name for the `person`.
 
     The journal needs both, because people may share an account.
@@ -20,7 +20,7 @@ class Login(NamedTuple):
     person: str
 
 
-def choose_account(provider: Provider, claims: Claims) -> Login:
+def choose_account(provider: OidcProvider, claims: Claims) -> MappedLogin:
     """Return the account for these claims, or raise `SundogError` if there is none.
 
     An entry of `users` takes precedence over the first entry of `groups` of which the user is a member.
@@ -31,17 +31,17 @@ def choose_account(provider: Provider, claims: Claims) -> Login:
         memberships = _memberships(provider, claims) or []
         account = next((provider.groups[group] for group in provider.groups if group in memberships), None)
     if account is None:
-        raise _refusal(provider, claims)
-    return Login(account, clean(name or f"subject {claims['sub']}", _LONGEST_PERSON))
+        raise _explain_refusal(provider, claims)
+    return MappedLogin(account, clean(name or f"subject {claims['sub']}", _MAX_PERSON_LENGTH))
 
 
-def needs_groups(provider: Provider, claims: Claims) -> bool:
+def needs_groups(provider: OidcProvider, claims: Claims) -> bool:
     """Return whether the account depends on the user's groups, and these claims do not list them."""
     has_own_account = _own_account(provider, _trusted_name(provider, claims)) is not None
     return bool(provider.groups) and not has_own_account and _memberships(provider, claims) is None
 
 
-def _trusted_name(provider: Provider, claims: Claims) -> str:
+def _trusted_name(provider: OidcProvider, claims: Claims) -> str:
     """Return the value of the claim that names users, or "" if it is missing or is an unverified address."""
     name = claims.get(provider.claim)
     if not isinstance(name, str):
@@ -53,13 +53,13 @@ def _trusted_name(provider: Provider, claims: Claims) -> str:
     return name.lower() if name.isascii() else name
 
 
-def _own_account(provider: Provider, name: str) -> Optional[str]:
+def _own_account(provider: OidcProvider, name: str) -> Optional[str]:
     if provider.claim == "email":
         return {address.lower(): account for address, account in provider.users.items()}.get(name)
     return provider.users.get(name)
 
 
-def _memberships(provider: Provider, claims: Claims) -> Optional[list[Any]]:
+def _memberships(provider: OidcProvider, claims: Claims) -> Optional[list[Any]]:
     """Return the user's groups, or None if the claim is missing.
 
     Dots select a nested claim, such as Keycloak's roles.
@@ -72,7 +72,7 @@ def _memberships(provider: Provider, claims: Claims) -> Optional[list[Any]]:
     return value if isinstance(value, list) else None
 
 
-def _refusal(provider: Provider, claims: Claims) -> SundogError:
+def _explain_refusal(provider: OidcProvider, claims: Claims) -> SundogError:
     name = claims.get(provider.claim)
     if provider.groups and _memberships(provider, claims) is None:
         return SundogError(

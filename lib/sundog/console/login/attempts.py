@@ -6,36 +6,36 @@ from typing import Callable, NamedTuple
 
 WINDOW_S = 300.0
 #: With these limits, a single address cannot lock a user out at other addresses.
-OF_USER_AT_ADDRESS = 5
-OF_ADDRESS = 20
-OF_USER = 50
-IN_ALL = 5000
+MAX_PER_USER_AND_ADDRESS = 5
+MAX_PER_ADDRESS = 20
+MAX_PER_USER = 50
+MAX_TOTAL = 5000
 
 
-class Attempt(NamedTuple):
+class LoginAttempt(NamedTuple):
     at: float
     user: str
     network: str
 
 
-class Attempts:
+class LoginRateLimiter:
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
-        self._failed: list[Attempt] = []
+        self._failed: list[LoginAttempt] = []
 
     def begin(self, user: str, address: str) -> float:
         """Register an attempt. Return 0 if it may proceed, or else the seconds to wait.
 
         The attempt counts as failed until `succeeded` is called.
         """
-        new = Attempt(self._clock(), user.lower(), _network(address))
+        new = LoginAttempt(self._clock(), user.lower(), _network(address))
         self._failed = [attempt for attempt in self._failed if attempt.at > new.at - WINDOW_S]
         from_network = [attempt for attempt in self._failed if attempt.network == new.network]
         counts = (
-            ([attempt for attempt in from_network if attempt.user == new.user], OF_USER_AT_ADDRESS),
-            (from_network, OF_ADDRESS),
-            ([attempt for attempt in self._failed if attempt.user == new.user], OF_USER),
-            (self._failed, IN_ALL),
+            ([attempt for attempt in from_network if attempt.user == new.user], MAX_PER_USER_AND_ADDRESS),
+            (from_network, MAX_PER_ADDRESS),
+            ([attempt for attempt in self._failed if attempt.user == new.user], MAX_PER_USER),
+            (self._failed, MAX_TOTAL),
         )
         wait_s = max(
             (failures[-limit].at + WINDOW_S - new.at for failures, limit in counts if len(failures) >= limit),

@@ -18,12 +18,12 @@ from sundog.folders import make_directory
 from sundog.solaris.log import log
 from sundog.solaris.rbac import peer_uid
 
-WITHIN_S = 30
-MOST_AT_ONCE = 8
-_LONGEST = 16384
+CHECK_TIMEOUT_S = 30
+MAX_CONCURRENT_CHECKS = 8
+_MAX_REQUEST_BYTES = 16384
 
 
-class Checker:
+class PasswordChecker:
     """Starts the privileged process, and sends it passwords to check.
 
     Create it before any thread, and before dropping root. The directory of `path` must hold only this socket.
@@ -45,7 +45,7 @@ class Checker:
             os.chmod(path, 0o600)
             os.chown(path, uid, -1)
             os.chown(directory, uid, -1)
-            listener.listen(2 * MOST_AT_ONCE)
+            listener.listen(2 * MAX_CONCURRENT_CHECKS)
             if os.fork() == 0:
                 try:
                     os.close(alive)
@@ -60,14 +60,14 @@ class Checker:
 
         Raise `SundogError` if PAM cannot be reached.
         """
-        if self._busy >= MOST_AT_ONCE:
-            raise SundogError(f"{MOST_AT_ONCE} passwords are already being checked", "try again in a moment")
+        if self._busy >= MAX_CONCURRENT_CHECKS:
+            raise SundogError(f"{MAX_CONCURRENT_CHECKS} passwords are already being checked", "try again in a moment")
         self._busy += 1
         try:
             reader, writer = await asyncio.open_unix_connection(self._path)
             with closing(writer):
                 writer.write(json.dumps([user, password, address]).encode() + b"\n")
-                return str(json.loads(await asyncio.wait_for(reader.readline(), WITHIN_S)))
+                return str(json.loads(await asyncio.wait_for(reader.readline(), CHECK_TIMEOUT_S)))
         except (OSError, ValueError, asyncio.TimeoutError):
             raise SundogError(
                 "PAM did not respond",
@@ -86,9 +86,9 @@ def _serve(listener: socket.socket, ended: int, uid: int) -> None:
                 try:
                     # PAM modules wait for their own child processes.
                     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-                    signal.alarm(WITHIN_S)
-                    user, password, address = json.loads(client.makefile("rb").readline(_LONGEST))
-                    client.sendall(json.dumps(pam.objection(user, password, address)).encode() + b"\n")
+                    signal.alarm(CHECK_TIMEOUT_S)
+                    user, password, address = json.loads(client.makefile("rb").readline(_MAX_REQUEST_BYTES))
+                    client.sendall(json.dumps(pam.check_password(user, password, address)).encode() + b"\n")
                 except (OSError, AttributeError, MemoryError) as error:
                     log(f"sundog-console: cannot call PAM: {type(error).__name__}: {error}")
                 finally:

@@ -13,23 +13,23 @@ from typing import Any, Mapping, Optional
 from urllib.parse import quote_plus, urlencode, urlsplit
 
 from sundog.console.login import accounts
-from sundog.console.login.accounts import Login
-from sundog.console.settings import Provider
+from sundog.console.login.accounts import MappedLogin
+from sundog.console.settings import OidcProvider
 from sundog.errors import SundogError
 from sundog.text import clean
 
-CALLBACK = "/login/oidc/callback"
-_WITHIN_S = 10.0
-_SKEW_S = 60.0
-_DISCOVERY_KEPT_S = 3600.0
-_LONGEST = 1 << 20
+CALLBACK_PATH = "/login/oidc/callback"
+_TIMEOUT_S = 10.0
+_CLOCK_SKEW_S = 60.0
+_DISCOVERY_CACHE_S = 3600.0
+_MAX_RESPONSE_BYTES = 1 << 20
 
 
 def _digest(text: str) -> str:
     return base64.urlsafe_b64encode(hashlib.sha256(text.encode()).digest()).rstrip(b"=").decode()
 
 
-def state_of(seed: str) -> str:
+def derive_state(seed: str) -> str:
     """Return the `state` parameter.
 
     State, nonce and verifier derive from a random seed, kept only in the browser's cookie.
@@ -42,10 +42,10 @@ def error_text(answer: Mapping[str, Any]) -> str:
     return ": ".join(clean(str(answer[key]), 300) for key in ("error", "error_description") if key in answer)
 
 
-class Client:
+class OidcClient:
     """The client of one provider. Every method may raise `SundogError`."""
 
-    def __init__(self, provider: Provider) -> None:
+    def __init__(self, provider: OidcProvider) -> None:
         self._provider = provider
         self._discovered: dict[str, Any] = {}
         self._discovered_at = float("-inf")
@@ -61,8 +61,8 @@ class Client:
                     "response_type": "code",
                     "client_id": self._provider.client_id,
                     "scope": " ".join(scopes),
-                    "redirect_uri": self._provider.console_url + CALLBACK,
-                    "state": state_of(seed),
+                    "redirect_uri": self._provider.console_url + CALLBACK_PATH,
+                    "state": derive_state(seed),
                     "nonce": _digest(f"nonce {seed}"),
                     "code_challenge": _digest(_digest(f"verifier {seed}")),
                     "code_challenge_method": "S256",
@@ -70,11 +70,11 @@ class Client:
             )
         )
 
-    def user(self, seed: str, code: str) -> Login:
+    def user(self, seed: str, code: str) -> MappedLogin:
         """Redeem the code, and map the person who has logged in at the provider to an account."""
         provider = self._provider
         tokens = self._redeem(seed, code)
-        claims = self._claims(str(tokens.get("id_token")), seed)
+        claims = self._validate_id_token(str(tokens.get("id_token")), seed)
         # Okta's ID token has the address, but only its userinfo reports that the address is verified.
         if provider.claim not in claims or provider.claim == "email" and "email_verified" not in claims:
             # The address and its verification flag must come from the same source.
@@ -97,7 +97,7 @@ class Client:
         form = {
             "grant_type": "authorization_code",
             "code": code,
-            "redirect_uri": provider.console_url + CALLBACK,
+            "redirect_uri": provider.console_url + CALLBACK_PATH,
             "code_verifier": _digest(f"verifier {seed}"),
         }
         headers = {"Content-Type": "application/x-www-form-urlencoded"}
@@ -109,7 +109,7 @@ class Client:
             form.update(client_id=provider.client_id, client_secret=provider.secret)
         return self._fetch(url, headers, urlencode(form))
 
-    def _claims(self, token: str, seed: str) -> dict[str, Any]:
+    def _validate_id_token(self, token: str, seed: str) -> dict[str, Any]:
         client = self._provider.client_id
         try:
             *parts, signature = token.split(".")
@@ -120,8 +120,8 @@ class Client:
                 "is not signed": header["alg"] == "none" or not signature,
                 "is from another issuer": claims["iss"] != self._discovered["issuer"],
                 "is for another client": client not in audience or party != client,
-                "has expired, by the clock of this host": not time.time() < claims["exp"] + _SKEW_S,
-                "is not valid yet, by the clock of this host": time.time() + _SKEW_S < claims.get("nbf", 0),
+                "has expired, by the clock of this host": not time.time() < claims["exp"] + _CLOCK_SKEW_S,
+                "is not valid yet, by the clock of this host": time.time() + _CLOCK_SKEW_S < claims.get("nbf", 0),
                 "belongs to another login": claims.get("nonce") != _digest(f"nonce {seed}"),
                 "has no subject": not claims["sub"],
             }
@@ -134,7 +134,7 @@ class Client:
 
     def _endpoint(self, name: str) -> str:
         issuer = self._provider.issuer.rstrip("/")
-        if time.monotonic() > self._discovered_at + _DISCOVERY_KEPT_S:
+        if time.monotonic() > self._discovered_at + _DISCOVERY_CACHE_S:
             metadata = self._fetch(issuer + "/.well-known/openid-configuration", {})
             if str(metadata.get("issuer")).rstrip("/") != issuer:
                 raise SundogError(
@@ -154,7 +154,7 @@ class Client:
         """
         try:
             parts = urlsplit(url)
-            connection = http.client.HTTPSConnection(parts.netloc, timeout=_WITHIN_S, context=self._provider.trust)
+            connection = http.client.HTTPSConnection(parts.netloc, timeout=_TIMEOUT_S, context=self._provider.trust)
             try:
                 connection.request(
                     "POST" if form else "GET",
@@ -163,7 +163,7 @@ class Client:
                     {"Accept": "application/json", **headers},
                 )
                 response = connection.getresponse()
-                text = response.read(_LONGEST)
+                text = response.read(_MAX_RESPONSE_BYTES)
             finally:
                 connection.close()
         except (OSError, ValueError, http.client.HTTPException) as error:

@@ -10,7 +10,7 @@ from sundog.console.endpoints import PORT
 
 #: A browser accepts a cookie with this prefix only over HTTPS, and only for this host.
 COOKIE = "__Host-sundog"
-MOST_OF_A_USER = 20
+MAX_SESSIONS_PER_USER = 20
 
 
 def cookie_name(host: str) -> str:
@@ -44,9 +44,9 @@ class Sessions:
         self.open: dict[str, Session] = {}
 
     def begin(self, user: str, person: str = "") -> Session:
-        self.open = {key: other for key, other in self.open.items() if self.lasts(other)}
+        self.open = {key: other for key, other in self.open.items() if self.is_valid(other)}
         own = [other for other in self.open.values() if (other.user, other.person) == (user, person)]
-        if len(own) >= MOST_OF_A_USER:
+        if len(own) >= MAX_SESSIONS_PER_USER:
             self.end(min(own, key=lambda other: other.used_at))
         session = Session(
             user, secrets.token_urlsafe(32), secrets.token_urlsafe(32), self._clock(), self._clock(), person
@@ -56,12 +56,12 @@ class Sessions:
 
     def find(self, key: str) -> Optional[Session]:
         session = self.open.get(key)
-        return session if session is not None and self.lasts(session) else None
+        return session if session is not None and self.is_valid(session) else None
 
     def touch(self, session: Session) -> None:
         session.used_at = self._clock()
 
-    def lasts(self, session: Session) -> bool:
+    def is_valid(self, session: Session) -> bool:
         return (
             not session.key
             or session.key in self.open
