@@ -15,7 +15,7 @@ from sundog.cli.main import sundog  # noqa: E402
 from sundog.codes import SECTIONS  # noqa: E402
 from sundog.config.schema import PluginSections  # noqa: E402
 from sundog.config.shape import Integer, ListOf, Named, Scalar  # noqa: E402
-from sundog.control.operations import NEEDED, OPERATIONS, Word  # noqa: E402
+from sundog.control.operations import OPERATIONS, REQUIRED, RequestField  # noqa: E402
 from sundog.control.replies.table import REPLY_TYPES  # noqa: E402
 from sundog.kinds import ALERTS, FENCES, MONITORS, Family  # noqa: E402
 from sundog.resource import RESOURCES  # noqa: E402
@@ -105,8 +105,10 @@ def render_operations() -> Iterator[str]:
     yield "| op | from | right | required fields | optional fields | purpose | reply |"
     yield "| --- | --- | --- | --- | --- | --- | --- |"
     for name, operation in OPERATIONS.items():
-        required = render_fields({key: field for key, field in operation.words.items() if field.default is NEEDED})
-        optional = render_fields({key: field for key, field in operation.words.items() if field.default is not NEEDED})
+        required = render_fields({key: field for key, field in operation.words.items() if field.default is REQUIRED})
+        optional = render_fields(
+            {key: field for key, field in operation.words.items() if field.default is not REQUIRED}
+        )
         reply = render_type(REPLY_TYPES[name], "replies.md")
         yield (
             f"| `{name}` | {operation.who} | {operation.right} | {required} | {optional} | {operation.description} | "
@@ -114,11 +116,11 @@ def render_operations() -> Iterator[str]:
         )
 
 
-def render_fields(fields: dict[str, Word]) -> str:
+def render_fields(fields: dict[str, RequestField]) -> str:
     return ", ".join(f"`{key}`{render_field_type(field)}" for key, field in fields.items()) or "–"
 
 
-def render_field_type(field: Word) -> str:
+def render_field_type(field: RequestField) -> str:
     """Return the type and the allowed values of a request field in parentheses, or nothing for free text."""
     notes_by_kind = {
         "text": [],

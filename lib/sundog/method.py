@@ -19,7 +19,7 @@ import os
 import sys
 import time
 
-from sundog.control.connection import CONTROL, STRETCH, Connection
+from sundog.control.connection import CONTROL, TIMEOUT_MULTIPLIER_FILE, Connection
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.solaris.log import harmless, log
 from sundog.words import build_params, parse_args
@@ -116,7 +116,9 @@ class MethodCall:
         The multiplier is read from a file, because a stop must work without a coordinator.
         """
         try:
-            with open(os.path.join(os.path.dirname(self.coordinator.path), STRETCH), encoding="utf-8") as file:
+            with open(
+                os.path.join(os.path.dirname(self.coordinator.path), TIMEOUT_MULTIPLIER_FILE), encoding="utf-8"
+            ) as file:
                 factors = dict(line.split() for line in file)
             return make_default_host().stretched(float(factors[self.request_fields["group"]]))
         except (OSError, ValueError, KeyError):

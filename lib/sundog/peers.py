@@ -13,7 +13,7 @@ from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, TypeVa
 from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.config.model import Cluster
 from sundog.config.sections import paths
-from sundog.control.client import CLUSTER, Refused
+from sundog.control.client import CLUSTER_FILE, Refused
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.link.key import load_key
@@ -125,7 +125,7 @@ class PeerClient:
         return await exchange(node, addresses, self._key, request, within_s)
 
 
-def load_peer_client(path: str = CLUSTER) -> PeerClient:
+def load_peer_client(path: str = CLUSTER_FILE) -> PeerClient:
     """Build a client from the local configuration, for root's commands when no coordinator answers.
 
     Raises ConfigProblem.

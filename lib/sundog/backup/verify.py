@@ -11,7 +11,7 @@ from sundog.backup.envelope import BadBackup
 from sundog.config.install import DIRECTORY, FILE, path_inside
 from sundog.config.load import parse
 from sundog.config.model import Cluster
-from sundog.control.client import END
+from sundog.control.client import STOP_COMMAND
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.key import Key, accepted, parse_key
 from sundog.resource import parameters
@@ -146,7 +146,7 @@ def require_inactive(coordinator_runs: bool, run: Run) -> None:
     if coordinator_runs:
         raise HostActive(
             "this host is a running member of the cluster",
-            f"use 'sundog apply' to change a running cluster; to restore, first run: {END}",
+            f"use 'sundog apply' to change a running cluster; to restore, first run: {STOP_COMMAND}",
         )
     active = [
         fmri

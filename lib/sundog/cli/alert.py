@@ -8,7 +8,7 @@ import click
 from sundog.alertd import report
 from sundog.cli.parts import names
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
-from sundog.control.client import TEST_S, Control, NoDaemon
+from sundog.control.client import FENCE_TEST_TIMEOUT_S, Control, NoDaemon
 from sundog.incident.read import DIRECTORY
 from sundog.terminal import show
 
@@ -96,7 +96,7 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
       sundog alert test ops --file cluster.yaml --json
     """
     if file == ACTIVE_CONFIG and os.geteuid() != 0:
-        answer = Control(session.path, TEST_S).ask(op="alert-test", alert=alert or "")
+        answer = Control(session.path, FENCE_TEST_TIMEOUT_S).ask(op="alert-test", alert=alert or "")
     else:
         from sundog.alertd.testing import send_tests
 

@@ -6,7 +6,7 @@ import click
 
 from sundog.cli.parts import names
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
-from sundog.control.asker import asker
+from sundog.control.asker import current_user_label
 
 
 @click.command(epilog=EXITS)
@@ -45,7 +45,7 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
         session.print_result(f"{answer['user']} {format_rights(answer['rights'])}", answer)
         return
     answer = session.control.ask(
-        op="allow", user=user, groups=groups, rights=rights, remove=remove, here=here, by=asker()
+        op="allow", user=user, groups=groups, rights=rights, remove=remove, here=here, by=current_user_label()
     )
     hosts = session.facts["hosts"] = answer["hosts"]
     if groups or rights:

@@ -14,7 +14,7 @@ from sundog.cli.parts.comment import comment_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.config.install import DIRECTORY, files_to_write, install
 from sundog.config.model import Cluster
-from sundog.control.client import START, NoDaemon, Refused
+from sundog.control.client import START_COMMAND, NoDaemon, Refused
 from sundog.errors import ConfigProblem
 from sundog.json_types import Plain
 from sundog.link.key import load_key
@@ -90,7 +90,8 @@ def command(
         missing_secrets = find_missing_secrets(cluster)
         session.print_result(
             f"{key_problem or f'installed {path}'}; no coordinator runs here, so {path if key_problem else 'it'} takes "
-            f"effect when the coordinator starts: {START}" + "".join(f"\nwarning: {text}" for text in missing_secrets),
+            f"effect when the coordinator starts: {START_COMMAND}"
+            + "".join(f"\nwarning: {text}" for text in missing_secrets),
             {
                 "ok": True,
                 "installed": path,

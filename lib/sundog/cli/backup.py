@@ -8,8 +8,8 @@ import click
 from sundog.cli.parts.backups import describe_backup, passphrase_option, require_root
 from sundog.cli.parts.prompts import read_hidden
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
-from sundog.control.asker import asker
-from sundog.control.client import NOWHERE, NoDaemon, Refused
+from sundog.control.asker import current_user_label
+from sundog.control.client import NO_CLUSTER_REMEDY, NoDaemon, Refused
 
 if TYPE_CHECKING:
     from sundog.config.model import Cluster
@@ -42,7 +42,7 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
         raise click.UsageError("a backup is not written to standard output; name a file")
     create.check_target(file)
     warnings: list[str] = []
-    gathered = create.gather_contents(_load_configuration(session, warnings), asker(), Host())
+    gathered = create.gather_contents(_load_configuration(session, warnings), current_user_label(), Host())
     size = None
     if not dry_run:
         passphrase = read_hidden(passphrase_file, "passphrase", twice=True)
@@ -73,7 +73,7 @@ def _load_configuration(session: Session, warnings: list[str]) -> "Cluster":
         export = session.control.ask(op="export")
     except (NoDaemon, Refused) as error:
         if not os.path.exists(configuration.path()):
-            raise Failed("there is nothing to back up", NOWHERE) from None
+            raise Failed("there is nothing to back up", NO_CLUSTER_REMEDY) from None
         warnings.append(
             f"the backup has {configuration.path()}, which may not be the active configuration: {error.what}"
         )
@@ -85,6 +85,6 @@ def _record_in_audit_log(session: Session, path: str) -> None:
     from sundog.backup.audit import record
 
     try:
-        session.control.ask(op="backup-written", file=path, by=asker())
+        session.control.ask(op="backup-written", file=path, by=current_user_label())
     except (NoDaemon, Refused):
-        record("BACKUP-WRITTEN", f"{asker()} has written a backup to {path}")
+        record("BACKUP-WRITTEN", f"{current_user_label()} has written a backup to {path}")

@@ -10,7 +10,7 @@ from sundog.cli.group import continues_after_interrupt, force_option, wait_for, 
 from sundog.cli.parts.causes import has_older_leader
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut
 from sundog.cli.parts.wait import Entry, GroupGoal, is_restarting
-from sundog.control.client import START, Refused
+from sundog.control.client import START_COMMAND, Refused
 from sundog.terminal import show
 
 STOP_NOTICE = "nothing starts until 'sundog cluster start', also after a reboot"
@@ -90,7 +90,7 @@ def start(session: Session, wait: bool, timeout: float) -> None:
     )
     away = [name for name, node in status["nodes"].items() if node["state"] != "up"]
     if away:
-        print_progress(session, f"not in the cluster: {', '.join(away)}; if the host is up: {START}")
+        print_progress(session, f"not in the cluster: {', '.join(away)}; if the host is up: {START_COMMAND}")
     run_request(session, "start-cluster", stopped, timeout if wait else None, bool(stopped))
 
 

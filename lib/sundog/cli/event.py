@@ -6,7 +6,7 @@ import click
 
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.control.asker import asker
+from sundog.control.asker import current_user_label
 from sundog.terminal import show
 from sundog.terminal.overview import when
 
@@ -87,7 +87,7 @@ def send(session: Session, cluster: str, event: str, name: str, timeout: float, 
       sundog event send shop db-moved
       sundog event send shop prices-loaded --id 2026-12-21 --no-wait --json
     """
-    answer = session.control.ask(op="event-send", link=cluster, event=event, id=name, by=asker())
+    answer = session.control.ask(op="event-send", link=cluster, event=event, id=name, by=current_user_label())
     name = session.facts["id"] = answer["id"]
     session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
     try:

@@ -24,8 +24,8 @@ from sundog.cli.parts.wait import (
     placement_failure,
     with_owner,
 )
-from sundog.control.asker import asker
-from sundog.control.client import Lines, Refused
+from sundog.control.asker import current_user_label
+from sundog.control.client import Refused, ReplyStream
 from sundog.terminal import show
 from sundog.terminal.show import under_way
 
@@ -302,7 +302,7 @@ def accept(session: Session, group: str) -> None:
     Example:
       sundog group accept web
     """
-    answer = session.control.ask(op="request", request="accept", group=group, node="", by=asker())
+    answer = session.control.ask(op="request", request="accept", group=group, node="", by=current_user_label())
     text = answer.get("text", "")
     session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
     session.print_result(text or f"{group}: resource identities cleared", {"ok": True, "group": group, "text": text})
@@ -552,13 +552,15 @@ def continues_after_interrupt(operation: str) -> Iterator[None]:
         raise Failed(f"{operation} continues in the background", "follow it with 'sundog status --watch'") from None
 
 
-def wait_for(session: Session, goal: GroupGoal, lines: Lines, deadline: float) -> GoalOutcome:
+def wait_for(session: Session, goal: GroupGoal, lines: ReplyStream, deadline: float) -> GoalOutcome:
     """Follow the status until the request has an outcome. Raises TimedOut at `deadline` (time.monotonic)."""
     with Progress() as progress:
         return follow_status(session, goal, lines, deadline + timeout_extension_s([goal.before]), progress)
 
 
-def follow_status(session: Session, goal: GroupGoal, lines: Lines, deadline: float, progress: Progress) -> GoalOutcome:
+def follow_status(
+    session: Session, goal: GroupGoal, lines: ReplyStream, deadline: float, progress: Progress
+) -> GoalOutcome:
     now = find_group(session.control.status(), goal)
     recheck_at = time.monotonic() + QUIET_S
     visible_at = time.monotonic() + PROPAGATION_S

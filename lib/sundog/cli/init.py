@@ -8,7 +8,7 @@ import click
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.config.fields import BadValue, Name, RawPartition
 from sundog.config.problems import RISK
-from sundog.control.client import START
+from sundog.control.client import START_COMMAND
 from sundog.errors import SundogError
 from sundog.joining import here
 from sundog.joining.beginning import begin
@@ -27,7 +27,7 @@ def is_terminal() -> bool:
 
 def start_command() -> str:
     """Return the command that starts Sundog on this host."""
-    return CLEAR_COMMAND if here.gave_up(run) else START
+    return CLEAR_COMMAND if here.gave_up(run) else START_COMMAND
 
 
 def parse_name_option(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:

@@ -8,8 +8,8 @@ from sundog.cli.group import continues_after_interrupt, wait_options
 from sundog.cli.parts import maintenance, names, previews
 from sundog.cli.parts.comment import comment_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
-from sundog.control.asker import asker
-from sundog.control.client import END, START
+from sundog.control.asker import current_user_label
+from sundog.control.client import START_COMMAND, STOP_COMMAND
 from sundog.terminal import show
 
 _REPLACE_TIMEOUT_S = 60.0
@@ -85,7 +85,8 @@ def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -
     warnings = new_warnings(old, new)
     report = "\n".join((text, *warnings))
     session.print_result(
-        f"{report}\nnext: copy {DIRECTORY} and the key {new.key_file} from this node to {name}, and run '{START}' "
+        f"{report}\nnext: copy {DIRECTORY} and the key {new.key_file} from this node to {name}, and run "
+        f"'{START_COMMAND}' "
         f"there; add {name} to the nodes of each group that it may run",
         {"ok": True, "text": text, "version": version, "warnings": warnings},
     )
@@ -120,7 +121,7 @@ def remove(session: Session, name: str, comment: str) -> None:
     warnings = removal_warnings(old, new)
     report = "\n".join((text, *warnings))
     session.print_result(
-        f"{report}\nnext: on {name}, run '{END}'; if it is powered off, do so after it boots",
+        f"{report}\nnext: on {name}, run '{STOP_COMMAND}'; if it is powered off, do so after it boots",
         {"ok": True, "text": text, "version": version, "warnings": warnings},
     )
 
@@ -157,7 +158,9 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
     """
 
     def ask(check: bool) -> dict[str, Any]:
-        return session.ask(_REPLACE_TIMEOUT_S, op="node-replace", node=name, dry_run=check, by=asker(), comment=comment)
+        return session.ask(
+            _REPLACE_TIMEOUT_S, op="node-replace", node=name, dry_run=check, by=current_user_label(), comment=comment
+        )
 
     session.record_change(False)
     answer = ask(check=dry_run or invites)
@@ -166,10 +169,10 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
         return
     if invites:
         version = invite_replacement(session, name, port, lambda: int(ask(check=False)["version"]))
-        next_step = f"on {name}, run '{START}'"
+        next_step = f"on {name}, run '{START_COMMAND}'"
     else:
         version = answer["version"]
-        next_step = f"copy /etc/sundog and the cluster key from this node to {name}, and run '{START}' there"
+        next_step = f"copy /etc/sundog and the cluster key from this node to {name}, and run '{START_COMMAND}' there"
     session.record_change()
     text = f"node {name} is replaced, by configuration {version}"
     session.print_result(f"{text}\nnext: {next_step}", {"ok": True, "node": name, "text": text, "version": version})

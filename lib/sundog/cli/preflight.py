@@ -8,7 +8,7 @@ from sundog.cli.parts import names
 from sundog.cli.parts.patterns import match_groups
 from sundog.cli.parts.previews import warn_of_unverified_monitors
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
-from sundog.control.client import TEST_S
+from sundog.control.client import FENCE_TEST_TIMEOUT_S
 from sundog.terminal import show
 from sundog.terminal.overview import set_aside
 
@@ -34,7 +34,7 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
     """
     status = session.control.status()
     selected = match_groups(groups, status["groups"], status["nodes"])
-    rows = session.ask(TEST_S, op="preflight", groups=selected, node=node)["preflight"]
+    rows = session.ask(FENCE_TEST_TIMEOUT_S, op="preflight", groups=selected, node=node)["preflight"]
     warn_of_unverified_monitors(session, selected or status["groups"])
     standbys = [row for row in rows if row["state"] != "active"]
     ready = sum(row["state"] == "ready" for row in standbys)

@@ -11,8 +11,8 @@ from sundog.cli.parts import freezing, names, resources
 from sundog.cli.parts.durations import timeout_extension_s
 from sundog.cli.parts.patterns import match_groups
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.control.asker import asker
-from sundog.control.operations import LONGEST_RESTART_WAIT_S
+from sundog.control.asker import current_user_label
+from sundog.control.operations import MAX_RESTART_WAIT_S
 
 
 @click.group(epilog=EXITS)
@@ -66,17 +66,14 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
       sundog resource restart shop.db
       sundog resource restart db --timeout 10m --json
     """
-    if timeout > LONGEST_RESTART_WAIT_S:
+    if timeout > MAX_RESTART_WAIT_S:
         raise click.BadParameter(
-            f"at most {LONGEST_RESTART_WAIT_S // 3600}h; for a longer restart use --no-wait and "
-            "'sundog status --watch'",
+            f"at most {MAX_RESTART_WAIT_S // 3600}h; for a longer restart use --no-wait and 'sundog status --watch'",
             param_hint="'--timeout'",
         )
     group, name = freezing.resolve_active_name(session, "resource", resource)
     if wait:
-        timeout = min(
-            timeout + timeout_extension_s([session.control.status()["groups"][group]]), LONGEST_RESTART_WAIT_S
-        )
+        timeout = min(timeout + timeout_extension_s([session.control.status()["groups"][group]]), MAX_RESTART_WAIT_S)
     label = freezing.label(group, name)
     begin = time.monotonic()
     with continues_after_interrupt(f"the restart of {label}"):
@@ -87,7 +84,7 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
             op="resource-restart",
             group=group,
             resource=name,
-            by=asker(),
+            by=current_user_label(),
         )
     took = time.monotonic() - begin
     node = answer["node"]

@@ -8,7 +8,7 @@ import click
 from sundog.cli.parts.backups import describe_backup, passphrase_option, require_root
 from sundog.cli.parts.prompts import is_interactive, read_hidden
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
-from sundog.control.asker import asker
+from sundog.control.asker import current_user_label
 from sundog.solaris.log import harmless
 
 if TYPE_CHECKING:
@@ -97,7 +97,8 @@ def command(
             verify.require_inactive(session.control.running() is not None, run)
             restore.execute_plan(plan, run, session.record_change)
             audit.record(
-                "RESTORED", "; ".join([f"{asker()} has restored this host from {origin}", *_describe_actions(plan)])
+                "RESTORED",
+                "; ".join([f"{current_user_label()} has restored this host from {origin}", *_describe_actions(plan)]),
             )
             plan.warnings += _missing_prerequisites(plan)
     next_steps = _next_steps(plan)

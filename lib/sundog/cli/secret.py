@@ -7,7 +7,7 @@ import click
 
 from sundog.cli.parts.prompts import read_hidden
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
-from sundog.control.asker import asker
+from sundog.control.asker import current_user_label
 from sundog.control.client import CONTROL, NoDaemon
 from sundog.secret.values import parse_name
 from sundog.terminal import show
@@ -87,7 +87,7 @@ def _change(session: Session, name: str, value: Optional[str], force: bool, dry_
     request = {"op": "secret-remove", "force": force} if value is None else {"op": "secret-set", "value": value}
     session.record_change(False)
     try:
-        answer = session.ask(_TIMEOUT_S, name=name, dry_run=dry_run, by=asker(), **request)
+        answer = session.ask(_TIMEOUT_S, name=name, dry_run=dry_run, by=current_user_label(), **request)
     except NoDaemon as error:
         if not error.absent or session.path != CONTROL or os.geteuid() != 0:
             raise
@@ -116,9 +116,9 @@ def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool)
     store = SecretStore()
     here = os.uname().nodename.split(".")[0]
     store.check_change(name, value)
-    changed = not dry_run and store.change(name, value, asker())
+    changed = not dry_run and store.change(name, value, current_user_label())
     if changed:
-        record("ASKED", f"{asker()} asks: {'remove' if value is None else 'set'} secret {name}")
+        record("ASKED", f"{current_user_label()} asks: {'remove' if value is None else 'set'} secret {name}")
     others = cluster.nodes if cluster is not None and not cluster.single else ()
     hosts = {node: {"error": f"no coordinator runs on {here}", "up": False} for node in others}
     hosts[here] = {"error": "", "up": True}

@@ -21,7 +21,7 @@ from sundog.console.endpoints import EndpointUnreachable, LocalEndpoint, Request
 from sundog.console.login.sessions import Session
 from sundog.console.openapi import api_operations, build_description
 from sundog.console.state import ConsoleState, HttpRefusal, client_address, get_console, json_response, read_json_body
-from sundog.control.operations import OPERATIONS, READ, BadRequest, understood
+from sundog.control.operations import OPERATIONS, READ, BadRequest, parse_request
 from sundog.json_types import Answer
 from sundog.text import clean
 from sundog.version import VERSION
@@ -138,7 +138,7 @@ def _validate_request(payload: Mapping[str, Any]) -> str:
         if key not in ("op", "by", *operations[name].words) and (key, payload[key]) != ("follow", False):
             raise HttpRefusal(400, f"unknown field {key[:80]!r}", usage)
     try:
-        understood(dict(payload))
+        parse_request(dict(payload))
     except BadRequest as error:
         raise HttpRefusal(400, error.what, usage) from None
     return name
@@ -170,7 +170,7 @@ async def _generate_events(console: ConsoleState, session: Session) -> AsyncIter
                 return
             for name, feed in console.feeds.items():
                 rights = feed.cached_rights(session.user)
-                has_no_rights = rights is not None and not rights.some
+                has_no_rights = rights is not None and not rights.has_any
                 state = 0 if has_no_rights else feed.serial, rights
                 if sent.get(name, state if has_no_rights else None) != state:
                     sent[name] = state

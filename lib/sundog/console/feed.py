@@ -10,7 +10,7 @@ from typing import Any, Callable, Mapping, Optional
 
 from sundog.console.earlier import add_missing_fields
 from sundog.console.endpoints import Endpoint, EndpointUnreachable, RequestNotSent, cancel_tasks
-from sundog.control.rights import Rights, visible_status
+from sundog.control.rights import Rights, filter_status
 from sundog.json_types import Answer
 
 PROBE_INTERVAL_S = 0.4
@@ -47,10 +47,10 @@ class ClusterFeed:
         """Return the cluster's state as JSON, filtered for these rights. `rights` is None if they are unknown."""
         if rights is None:
             return self._json(None, self.error or "the cluster has not reported your rights yet")
-        if not rights.some:
+        if not rights.has_any:
             return self._json(None, "you have no rights in this cluster")
         if not rights.read:
-            return self._json(visible_status(rights, self.status) if self.status else None, self.error)
+            return self._json(filter_status(rights, self.status) if self.status else None, self.error)
         self._full_json = self._full_json or self._json(self.status, self.error)
         return self._full_json
 

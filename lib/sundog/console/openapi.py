@@ -5,7 +5,7 @@ from typing import Any, Mapping, Optional
 from sundog.console.endpoints import PORT
 from sundog.console.login.sessions import COOKIE
 from sundog.console.summaries import SUMMARIES
-from sundog.control.operations import COMMAND, NEEDED, OPERATIONS, ROOT, Operation, Word
+from sundog.control.operations import COMMAND, OPERATIONS, REQUIRED, ROOT, Operation, RequestField
 from sundog.control.replies.access import UserRights
 from sundog.control.replies.common import ErrorReply, Reply
 from sundog.control.replies.schema import build_components, build_schema
@@ -205,16 +205,16 @@ def _describe_operation(name: str, operation: Operation) -> Plain:
     )
 
 
-def _request_schema(fields: Mapping[str, Word]) -> Plain:
+def _request_schema(fields: Mapping[str, RequestField]) -> Plain:
     return {
         "type": "object",
         "additionalProperties": False,
-        "required": [key for key, field in fields.items() if field.default is NEEDED],
+        "required": [key for key, field in fields.items() if field.default is REQUIRED],
         "properties": {
             key: {
                 **_FIELD_SCHEMAS[field.kind],
                 **({"enum": list(field.allowed)} if field.allowed else {}),
-                **({"default": field.default} if field.default not in (None, NEEDED) else {}),
+                **({"default": field.default} if field.default not in (None, REQUIRED) else {}),
             }
             for key, field in fields.items()
         },

@@ -20,7 +20,7 @@ from sundog.config.shape import TOP, Key, ListOf, Named, ParsedSection, ProblemC
 from sundog.config.tree import compose
 from sundog.console import tls, validity
 from sundog.console.endpoints import PORT, Endpoint, LocalEndpoint, RemoteEndpoint
-from sundog.control.client import CLUSTER, CONTROL
+from sundog.control.client import CLUSTER_FILE, CONTROL
 from sundog.errors import ConfigProblem
 from sundog.link.key import password_of
 from sundog.solaris.rbac import is_user_name
@@ -176,7 +176,7 @@ class ConsoleSettings:
     certificate_problems: tuple[Problem, ...] = ()
 
 
-def load(path: str = FILE, cluster_file: str = CLUSTER, control: str = CONTROL) -> ConsoleSettings:
+def load(path: str = FILE, cluster_file: str = CLUSTER_FILE, control: str = CONTROL) -> ConsoleSettings:
     """Load the console's settings. The default file need not exist. Raise `ConfigError` with all problems."""
     report = ProblemCollector(path, dict)
     text = _read_file(path) if path != FILE or os.path.exists(path) else ""

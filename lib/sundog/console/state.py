@@ -86,7 +86,7 @@ class ConsoleState:
         None means not yet reported.
         """
         all_rights = await asyncio.gather(*(feed.rights(user) for feed in self.feeds.values()))
-        return {name: rights for name, rights in zip(self.feeds, all_rights) if rights is None or rights.some}
+        return {name: rights for name, rights in zip(self.feeds, all_rights) if rights is None or rights.has_any}
 
     def tell(self, code: str, severity: str, text: str, user: str, origin: str, fields: Mapping[str, Any] = {}) -> None:
         """Write an entry to the console's journal."""

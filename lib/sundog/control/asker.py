@@ -4,14 +4,14 @@ import os
 import pwd
 
 
-def asker() -> str:
+def current_user_label() -> str:
     """Return the login name and, if it differs, the effective user: "ann as root" or "root"."""
-    effective_user = _name(os.geteuid())
-    login = os.environ.get("SUDO_USER") or _login() or effective_user
+    effective_user = _user_name(os.geteuid())
+    login = os.environ.get("SUDO_USER") or _login_name() or effective_user
     return effective_user if login == effective_user else f"{login} as {effective_user}"
 
 
-def _login() -> str:
+def _login_name() -> str:
     """Return the user who is logged in on the terminal, or "" without a terminal."""
     try:
         return os.getlogin()
@@ -19,7 +19,7 @@ def _login() -> str:
         return ""
 
 
-def _name(uid: int) -> str:
+def _user_name(uid: int) -> str:
     try:
         return pwd.getpwuid(uid).pw_name
     except KeyError:

@@ -8,23 +8,25 @@ import time
 from _socket import timeout
 from typing import Any, Callable, Iterator, Mapping, Optional
 
-from sundog.control.asker import asker
+from sundog.control.asker import current_user_label
 from sundog.control.connection import CONTROL as CONTROL
-from sundog.control.connection import Connection, HungUp, NoAnswer
+from sundog.control.connection import Connection, ConnectionClosed, MalformedReply
 from sundog.errors import SundogError
 
-TEST_S = 660.0  # the longest timeout of a fence device, plus a margin
-APPLY_S = 600.0  # time for every node to read a large configuration and set up its SMF instances
-WORD_EACH_S = 1.0
-ANSWER_S = 30.0  # a request may wait for an election, and an apply for the nodes to agree
-LONGEST_COMMENT = 1000  # characters in the comment of a configuration version
+FENCE_TEST_TIMEOUT_S = 660.0  # the longest timeout of a fence device, plus a margin
+APPLY_TIMEOUT_S = 600.0  # time for every node to read a large configuration and set up its SMF instances
+PROGRESS_INTERVAL_S = 1.0
+REPLY_TIMEOUT_S = 30.0  # a request may wait for an election, and an apply for the nodes to agree
+MAX_COMMENT_LENGTH = 1000  # characters in the comment of a configuration version
 #: The coordinator depends on failfast, and the package delivers both disabled.
-START = "svcadm enable -r sundog"
+START_COMMAND = "svcadm enable -r sundog"
 #: Names every service, because a service that was enabled on its own is not disabled with the others.
-END = "svcadm disable sundog sundog/monitor sundog/coordinator sundog/failfast"
-REMEDY = f"see 'svcs -x sundog/coordinator'; start it with '{START}'"
-NOWHERE = "this host is not in a cluster yet: run 'sundog init' to create one, or 'sundog join HOST' to join one"
-CLUSTER = "/etc/sundog/cluster.yaml"
+STOP_COMMAND = "svcadm disable sundog sundog/monitor sundog/coordinator sundog/failfast"
+REMEDY = f"see 'svcs -x sundog/coordinator'; start it with '{START_COMMAND}'"
+NO_CLUSTER_REMEDY = (
+    "this host is not in a cluster yet: run 'sundog init' to create one, or 'sundog join HOST' to join one"
+)
+CLUSTER_FILE = "/etc/sundog/cluster.yaml"
 
 
 class NoDaemon(SundogError):
@@ -56,10 +58,10 @@ class Refused(SundogError):
         )
 
 
-class Lines:
+class ReplyStream:
     """The replies to one request, as they arrive. Closing the stream ends the request."""
 
-    def __init__(self, path: str, request: dict[str, Any], answer_s: float = ANSWER_S) -> None:
+    def __init__(self, path: str, request: dict[str, Any], answer_s: float = REPLY_TIMEOUT_S) -> None:
         self.path = path
         self._connection: Optional[Connection] = None
         try:
@@ -68,7 +70,7 @@ class Lines:
         except BrokenPipeError:
             pass  # the coordinator refused and closed before all was sent; `next` reads the reason
         except (FileNotFoundError, ConnectionRefusedError) as error:
-            remedy = REMEDY if path != CONTROL or os.path.exists(CLUSTER) else NOWHERE
+            remedy = REMEDY if path != CONTROL or os.path.exists(CLUSTER_FILE) else NO_CLUSTER_REMEDY
             raise NoDaemon(f"no coordinator runs on this host ({path})", remedy, absent=True) from error
         except PermissionError as error:
             raise NoDaemon(f"{path}: permission denied", "run it as root") from error
@@ -86,9 +88,9 @@ class Lines:
             answer = self._connection.hear(within_s)
         except timeout:
             return None
-        except NoAnswer as error:
+        except MalformedReply as error:
             raise NoDaemon(f"{self.path}: {error}", "check that this is Sundog's control socket") from error
-        except HungUp as error:
+        except ConnectionClosed as error:
             raise NoDaemon("the coordinator on this host closed the connection during the request") from error
         except OSError as error:
             raise NoDaemon(f"{self.path}: {error.strerror}") from error
@@ -100,7 +102,7 @@ class Lines:
         if self._connection is not None:
             self._connection.close()
 
-    def __enter__(self) -> "Lines":
+    def __enter__(self) -> "ReplyStream":
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -110,24 +112,26 @@ class Lines:
 class Control:
     """The client of the coordinator at `path`. Every request may raise `NoDaemon` or `Refused`."""
 
-    def __init__(self, path: str = CONTROL, answer_s: float = ANSWER_S, waits: Callable[[], object] = int) -> None:
+    def __init__(
+        self, path: str = CONTROL, answer_s: float = REPLY_TIMEOUT_S, waits: Callable[[], object] = int
+    ) -> None:
         """`waits` is called once a second while a reply is outstanding."""
         self.path = path
         self.answer_s = answer_s
         self.waits = waits
 
-    def open(self, **request: Any) -> Lines:
+    def open(self, **request: Any) -> ReplyStream:
         """Send a request, and return the stream of its replies."""
-        return Lines(self.path, request, self.answer_s)
+        return ReplyStream(self.path, request, self.answer_s)
 
     def ask(self, **request: Any) -> dict[str, Any]:
         """Send a request, and return its single reply."""
         deadline = time.monotonic() + self.answer_s
         with self.open(**request) as lines:
-            reply = lines.next(min(WORD_EACH_S, self.answer_s))
+            reply = lines.next(min(PROGRESS_INTERVAL_S, self.answer_s))
             while reply is None and time.monotonic() < deadline:
                 self.waits()
-                reply = lines.next(min(WORD_EACH_S, max(deadline - time.monotonic(), 0.001)))
+                reply = lines.next(min(PROGRESS_INTERVAL_S, max(deadline - time.monotonic(), 0.001)))
         if reply is None:
             raise NoDaemon(f"the coordinator on this host did not answer within {self.answer_s:g} s")
         return reply
@@ -158,33 +162,43 @@ class Control:
         return dict(self.ask(op="standbys")["alone"])
 
     def request(self, request: str, group: str, node: str) -> str:
-        return str(self.ask(op="request", request=request, group=group, node=node, by=asker()).get("text", ""))
+        return str(
+            self.ask(op="request", request=request, group=group, node=node, by=current_user_label()).get("text", "")
+        )
 
     def maintain(self, request: str, **fields: Any) -> str:
-        return str(self.ask(op="maintain", request=request, by=asker(), **fields).get("text", ""))
+        return str(self.ask(op="maintain", request=request, by=current_user_label(), **fields).get("text", ""))
 
     def stretch(self, factor: float, for_s: int, group: str, reason: str) -> str:
-        return str(self.ask(op="stretch", factor=factor, for_s=for_s, group=group, reason=reason, by=asker())["text"])
+        return str(
+            self.ask(op="stretch", factor=factor, for_s=for_s, group=group, reason=reason, by=current_user_label())[
+                "text"
+            ]
+        )
 
     def fence(self, request: str, node: str) -> str:
-        return str(self.ask(op="fence", request=request, node=node, by=asker()).get("text", ""))
+        return str(self.ask(op="fence", request=request, node=node, by=current_user_label()).get("text", ""))
 
     def note(self, text: str, severity: str, group: str) -> str:
         """Write a note into this node's journal, and return the text as written."""
-        return str(self.ask(op="note", text=text, severity=severity, group=group, by=asker())["text"])
+        return str(self.ask(op="note", text=text, severity=severity, group=group, by=current_user_label())["text"])
 
     def fence_test(self, node: str) -> dict[str, Any]:
         """Test the fence devices, and return each node's fence levels as in the status.
 
         The call lasts as long as the slowest device takes.
         """
-        return dict(Control(self.path, TEST_S, self.waits).ask(op="fence-test", node=node, by=asker())["fence"])
+        return dict(
+            Control(self.path, FENCE_TEST_TIMEOUT_S, self.waits).ask(
+                op="fence-test", node=node, by=current_user_label()
+            )["fence"]
+        )
 
     def apply(self, source: str, files: dict[str, str], comment: str = "") -> tuple[str, int]:
         """Apply a configuration. Return the coordinator's message and the new configuration version."""
         optional = {"comment": comment} if comment else {}
-        client = Control(self.path, max(self.answer_s, APPLY_S), self.waits)
-        reply = client.ask(op="apply", source=source, files=files, by=asker(), **optional)
+        client = Control(self.path, max(self.answer_s, APPLY_TIMEOUT_S), self.waits)
+        reply = client.ask(op="apply", source=source, files=files, by=current_user_label(), **optional)
         return str(reply.get("text", "")), int(reply.get("version", 0))
 
     def changes(self) -> Iterator[dict[str, Any]]:

@@ -14,18 +14,18 @@ if TYPE_CHECKING:
 
 CONTROL = "/var/run/sundog/control"
 #: The name of a file beside the socket. While a timeout multiplier is active, it has a line "GROUP FACTOR" for each.
-STRETCH = "stretch"
+TIMEOUT_MULTIPLIER_FILE = "stretch"
 
 
-class HungUp(OSError):
+class ConnectionClosed(OSError):
     """The coordinator has closed the connection."""
 
 
-class NoAnswer(HungUp):
+class MalformedReply(ConnectionClosed):
     """The reply is not a JSON object. The socket may belong to another program."""
 
 
-class _Decoding:
+class _DecoderOptions:
     """The attributes of a `json.JSONDecoder` that the C scanner reads."""
 
     strict = True
@@ -34,15 +34,15 @@ class _Decoding:
     parse_int = int
 
 
-def _not_json(value: object) -> None:
+def _reject_value(value: object) -> None:
     raise TypeError(f"a {type(value).__name__} cannot be sent as JSON")
 
 
 try:
     from _json import encode_basestring_ascii, make_encoder, make_scanner
 
-    _scan: Any = make_scanner(_Decoding)  # type: ignore[arg-type]
-    _encode: Any = make_encoder(None, _not_json, encode_basestring_ascii, None, ": ", ", ", False, False, True)
+    _scan: Any = make_scanner(_DecoderOptions)  # type: ignore[arg-type]
+    _encode: Any = make_encoder(None, _reject_value, encode_basestring_ascii, None, ": ", ", ", False, False, True)
 except ImportError:  # PyPy, under which the simulation runs
     import json
 
@@ -50,12 +50,12 @@ except ImportError:  # PyPy, under which the simulation runs
     _encode = json.JSONEncoder().iterencode
 
 
-def line_of(request: dict[str, Any]) -> bytes:
+def encode_line(request: dict[str, Any]) -> bytes:
     return "".join(_encode(request, 0)).encode() + b"\n"
 
 
-def object_in(line: bytes) -> dict[str, Any]:
-    """Parse one line as a JSON object. Raise `NoAnswer` if it is anything else."""
+def decode_line(line: bytes) -> dict[str, Any]:
+    """Parse one line as a JSON object. Raise `MalformedReply` if it is anything else."""
     try:
         text = line.decode().strip()
         reply, end = _scan(text, 0)
@@ -63,7 +63,7 @@ def object_in(line: bytes) -> dict[str, Any]:
     except (ValueError, StopIteration, SystemError):
         reply = None
     if not isinstance(reply, dict) or end != len(text):
-        raise NoAnswer(f"malformed reply: {line[:60]!r}")
+        raise MalformedReply(f"malformed reply: {line[:60]!r}")
     return reply
 
 
@@ -81,12 +81,12 @@ class Connection:
             raise
 
     def say(self, request: dict[str, Any]) -> None:
-        self._socket.sendall(line_of(request))
+        self._socket.sendall(encode_line(request))
 
     def hear(self, within_s: float | None) -> dict[str, Any]:
         """Return the next object. If `within_s` is None, wait without a limit.
 
-        Raise `HungUp`, `NoAnswer` or `socket.timeout`. A timeout loses no data.
+        Raise `ConnectionClosed`, `MalformedReply` or `socket.timeout`. A timeout loses no data.
         """
         self._socket.settimeout(within_s)
         parts = [self._rest]
@@ -97,9 +97,9 @@ class Connection:
                 self._rest = b"".join(parts)
                 raise
             if not parts[-1]:
-                raise HungUp("the connection was closed")
+                raise ConnectionClosed("the connection was closed")
         line, _, self._rest = b"".join(parts).partition(b"\n")
-        return object_in(line)
+        return decode_line(line)
 
     def close(self) -> None:
         self._socket.close()

@@ -18,7 +18,7 @@ ROOT = "root"
 METHOD = "method"
 COMMAND = "command"
 MONITOR = "monitor"
-NEEDED: Any = object()
+REQUIRED: Any = object()
 #: The requests that the administrator of a single group may send to the leader.
 GROUP_REQUESTS = ("online", "offline", "move", "restart", "clear")
 #: These need rights to the whole cluster. A failed forced stop may reset a host that runs other users' groups.
@@ -26,7 +26,7 @@ CLUSTER_REQUESTS = ("offline-anyway", "move-anyway", "accept", "stop-cluster", "
 #: The only read-only request. Clients of the first release use it; the operation `explain` returns more.
 EXPLAIN_REQUEST = "explain"
 #: The limit for a request that one node forwards to another is slightly higher (`peers.MAX_TIMEOUT_S`).
-LONGEST_RESTART_WAIT_S = 24 * 3600
+MAX_RESTART_WAIT_S = 24 * 3600
 #: The code of the error for an operation that this version does not have.
 UNKNOWN_OP = "unknown-op"
 
@@ -37,14 +37,14 @@ class BadRequest(SundogError):
     code = "bad-request"
 
 
-class Word(NamedTuple):
+class RequestField(NamedTuple):
     """One field of a request.
 
     `kind` is text, number (an integer), real, flag, list (of strings) or texts (a mapping of names to strings).
     """
 
     kind: str = "text"
-    default: Any = NEEDED
+    default: Any = REQUIRED
     allowed: tuple[str, ...] = ()
 
 
@@ -58,28 +58,28 @@ class Operation(NamedTuple):
 
     who: str
     right: str
-    words: Mapping[str, Word]
+    words: Mapping[str, RequestField]
     description: str
     follows: bool = False
     by_group: bool = False
 
 
 #: Common field types. The field `by` of an operation names the requesting user, for the journal.
-TEXT = Word()
-ABSENT = Word(default="")
-TEXTS = Word("texts", {})
-_APPLYING = {
-    "base_version": Word("number", None),
-    "stop": Word("flag", False),
-    "check": Word("flag", False),
-    "by": ABSENT,
-    "comment": ABSENT,
+TEXT = RequestField()
+OPTIONAL_TEXT = RequestField(default="")
+TEXT_MAPPING = RequestField("texts", {})
+_APPLY_OPTIONS = {
+    "base_version": RequestField("number", None),
+    "stop": RequestField("flag", False),
+    "check": RequestField("flag", False),
+    "by": OPTIONAL_TEXT,
+    "comment": OPTIONAL_TEXT,
 }
 OPERATIONS: dict[str, Operation] = {
     "permit": Operation(
         METHOD,
         ROOT,
-        {"group": TEXT, "resource": ABSENT},
+        {"group": TEXT, "resource": OPTIONAL_TEXT},
         "Requests a permit to start a resource or a group. After a refusal with `withheld`, the instance must stay "
         "disabled",
     ),
@@ -95,12 +95,12 @@ OPERATIONS: dict[str, Operation] = {
         {
             "fmri": TEXT,
             "group": TEXT,
-            "method": Word(allowed=("start", "stop")),
-            "ok": Word("flag"),
-            "error": ABSENT,
-            "remedy": ABSENT,
-            "refused": Word("flag", False),
-            "known": TEXTS,
+            "method": RequestField(allowed=("start", "stop")),
+            "ok": RequestField("flag"),
+            "error": OPTIONAL_TEXT,
+            "remedy": OPTIONAL_TEXT,
+            "refused": RequestField("flag", False),
+            "known": TEXT_MAPPING,
         },
         "Reports the result of an SMF method. `refused`: the start had no permit and changed nothing; `known`: the "
         'identities of the started resources, such as `"pool tank"` and its GUID',
@@ -116,11 +116,11 @@ OPERATIONS: dict[str, Operation] = {
         CONFIGURE,
         {
             "user": TEXT,
-            "groups": Word("list", ()),
-            "rights": Word("list", ()),
-            "remove": Word("flag", False),
-            "here": Word("flag", False),
-            "by": ABSENT,
+            "groups": RequestField("list", ()),
+            "rights": RequestField("list", ()),
+            "remove": RequestField("flag", False),
+            "here": RequestField("flag", False),
+            "by": OPTIONAL_TEXT,
         },
         "Grants or revokes a user's rights. `rights`: read, manage, configure",
     ),
@@ -133,13 +133,18 @@ OPERATIONS: dict[str, Operation] = {
     "secret-set": Operation(
         COMMAND,
         CONFIGURE,
-        {"name": TEXT, "value": TEXT, "dry_run": Word("flag", False), "by": ABSENT},
+        {"name": TEXT, "value": TEXT, "dry_run": RequestField("flag", False), "by": OPTIONAL_TEXT},
         "Stores a secret on all nodes",
     ),
     "secret-remove": Operation(
         COMMAND,
         CONFIGURE,
-        {"name": TEXT, "force": Word("flag", False), "dry_run": Word("flag", False), "by": ABSENT},
+        {
+            "name": TEXT,
+            "force": RequestField("flag", False),
+            "dry_run": RequestField("flag", False),
+            "by": OPTIONAL_TEXT,
+        },
         "Removes a secret from all nodes",
     ),
     "secret-offer": Operation(
@@ -151,14 +156,14 @@ OPERATIONS: dict[str, Operation] = {
     "secret-store": Operation(
         COMMAND, ROOT, {"updates": TEXT, "node": TEXT}, "Between nodes: delivers the secrets that this node needs"
     ),
-    "backup-written": Operation(COMMAND, ROOT, {"file": TEXT, "by": ABSENT}, "Records a backup in the journal"),
+    "backup-written": Operation(COMMAND, ROOT, {"file": TEXT, "by": OPTIONAL_TEXT}, "Records a backup in the journal"),
     "accept-restored": Operation(
         COMMAND, ROOT, {"group": TEXT}, "Between nodes: forwards `accept` for the pools of a restored group"
     ),
     "outages": Operation(
         COMMAND,
         READ,
-        {"here": Word("flag", False)},
+        {"here": RequestField("flag", False)},
         "Totals failovers and downtime by group",
     ),
     "status": Operation(
@@ -178,21 +183,27 @@ OPERATIONS: dict[str, Operation] = {
     "instances": Operation(
         COMMAND,
         READ,
-        {"group": TEXT, "here": Word("flag", False)},
+        {"group": TEXT, "here": RequestField("flag", False)},
         "Shows a group's SMF instances on each node",
         by_group=True,
     ),
     "resources": Operation(
         COMMAND,
         READ,
-        {"group": ABSENT},
+        {"group": OPTIONAL_TEXT},
         "Lists the resources, as the owner of each group sees them",
         by_group=True,
     ),
     "resource-restart": Operation(
         COMMAND,
         MANAGE,
-        {"group": TEXT, "resource": TEXT, "wait_s": Word("number", 0), "here": Word("flag", False), "by": ABSENT},
+        {
+            "group": TEXT,
+            "resource": TEXT,
+            "wait_s": RequestField("number", 0),
+            "here": RequestField("flag", False),
+            "by": OPTIONAL_TEXT,
+        },
         "Restarts a resource and its dependents on the owner, and waits up to `wait_s` (a day at most)",
         by_group=True,
     ),
@@ -205,7 +216,7 @@ OPERATIONS: dict[str, Operation] = {
     "quorum-force": Operation(
         COMMAND,
         CONFIGURE,
-        {"dry_run": Word("flag", False), "lost": Word("list", None), "by": ABSENT},
+        {"dry_run": RequestField("flag", False), "lost": RequestField("list", None), "by": OPTIONAL_TEXT},
         "Forces quorum. If `lost` is given, the request is refused unless exactly these nodes are lost",
     ),
     "quorum-survivor": Operation(
@@ -226,7 +237,7 @@ OPERATIONS: dict[str, Operation] = {
     "simulate": Operation(
         COMMAND,
         READ,
-        {"fail": ABSENT},
+        {"fail": OPTIONAL_TEXT},
         "Forecasts where groups would go. `fail`: nodes, links, quorum devices or HOST:LINK, separated by commas",
     ),
     "balance": Operation(
@@ -238,28 +249,28 @@ OPERATIONS: dict[str, Operation] = {
     "log": Operation(
         COMMAND,
         READ,
-        {"lines": Word("number", 100), "follow": Word("flag", False)},
+        {"lines": RequestField("number", 100), "follow": RequestField("flag", False)},
         "Sends this node's journal, one [LogLine](replies.md#logline) for each entry, before the reply",
     ),
     "journal": Operation(
         COMMAND,
         READ,
         {
-            "lines": Word("number", 100),
-            "group": ABSENT,
-            "groups": ABSENT,
-            "nodes": ABSENT,
-            "codes": ABSENT,
-            "hosts": ABSENT,
-            "severity": Word(default="notice", allowed=("notice", "warning", "error")),
-            "since": ABSENT,
-            "until": ABSENT,
-            "text": ABSENT,
-            "after": TEXTS,
-            "cursors": TEXTS,
-            "clock": Word("real", 0),
-            "advice": Word("flag", False),
-            "here": Word("flag", False),
+            "lines": RequestField("number", 100),
+            "group": OPTIONAL_TEXT,
+            "groups": OPTIONAL_TEXT,
+            "nodes": OPTIONAL_TEXT,
+            "codes": OPTIONAL_TEXT,
+            "hosts": OPTIONAL_TEXT,
+            "severity": RequestField(default="notice", allowed=("notice", "warning", "error")),
+            "since": OPTIONAL_TEXT,
+            "until": OPTIONAL_TEXT,
+            "text": OPTIONAL_TEXT,
+            "after": TEXT_MAPPING,
+            "cursors": TEXT_MAPPING,
+            "clock": RequestField("real", 0),
+            "advice": RequestField("flag", False),
+            "here": RequestField("flag", False),
         },
         "Searches the journals of all nodes. Names are separated by commas. To follow the journals, send back the "
         "`cursors` of the last reply and receive the new entries; `after` is a `since` for each node without a cursor. "
@@ -269,67 +280,75 @@ OPERATIONS: dict[str, Operation] = {
     "incidents": Operation(
         COMMAND,
         READ,
-        {"lines": Word("number", 20), "id": ABSENT, "group": ABSENT, "planned": Word("flag", False)},
+        {
+            "lines": RequestField("number", 20),
+            "id": OPTIONAL_TEXT,
+            "group": OPTIONAL_TEXT,
+            "planned": RequestField("flag", False),
+        },
         "Lists incidents; with `planned` also planned work",
     ),
     "history-records": Operation(
         COMMAND,
         ROOT,
-        {"buckets": Word("list", ()), "start": Word("number", 0), "digest": ABSENT},
+        {"buckets": RequestField("list", ()), "start": RequestField("number", 0), "digest": OPTIONAL_TEXT},
         "Between nodes: compares the sender's cluster history with this node's",
     ),
     "history-fetch": Operation(
-        COMMAND, ROOT, {"node": ABSENT}, "Replies when this node has fetched the history of `node`, or of the leader"
+        COMMAND,
+        ROOT,
+        {"node": OPTIONAL_TEXT},
+        "Replies when this node has fetched the history of `node`, or of the leader",
     ),
     "timeline": Operation(
         COMMAND,
         READ,
-        {"group": TEXT, "moves": Word("number", 10), "here": Word("flag", False)},
+        {"group": TEXT, "moves": RequestField("number", 10), "here": RequestField("flag", False)},
         "Shows the phases of a group's last failovers and switchovers",
         by_group=True,
     ),
     "alerts": Operation(
         COMMAND,
         READ,
-        {"here": Word("flag", False), "fresh": Word("flag", False)},
+        {"here": RequestField("flag", False), "fresh": RequestField("flag", False)},
         "Lists the alerts, with the queues of all nodes. `fresh` waits up to 15 s for the next report of each alertd",
     ),
     "alert-test": Operation(
         COMMAND,
         MANAGE,
-        {"alert": ABSENT, "by": ABSENT},
+        {"alert": OPTIONAL_TEXT, "by": OPTIONAL_TEXT},
         "Sends test alerts, and replies within two minutes",
     ),
     "alert-receipts": Operation(
         COMMAND,
         ROOT,
-        {"nodes": Word("list", ()), "keys": Word("list", ())},
+        {"nodes": RequestField("list", ()), "keys": RequestField("list", ())},
         "Shows the alerts that the given nodes, or this node, have sent, and the state of their alertd",
     ),
     "alert-report": Operation(MONITOR, ROOT, {"report": TEXT}, "alertd reports its state, as JSON"),
     "events": Operation(
         COMMAND,
         READ,
-        {"lines": Word("number", 20), "id": ABSENT},
+        {"lines": RequestField("number", 20), "id": OPTIONAL_TEXT},
         "Lists the events exchanged with remote clusters",
     ),
     "event-send": Operation(
         COMMAND,
         MANAGE,
-        {"link": TEXT, "event": TEXT, "id": ABSENT, "by": ABSENT},
+        {"link": TEXT, "event": TEXT, "id": OPTIONAL_TEXT, "by": OPTIONAL_TEXT},
         "Queues an event for a remote cluster",
     ),
     "event-step": Operation(
         COMMAND,
         ROOT,
         {
-            "step": Word(allowed=("stand-by", "carry-out", "find", "keep")),
+            "step": RequestField(allowed=("stand-by", "carry-out", "find", "keep")),
             "link": TEXT,
             "event": TEXT,
             "id": TEXT,
-            "group": ABSENT,
-            "state": Word(default="waiting"),
-            "text": ABSENT,
+            "group": OPTIONAL_TEXT,
+            "state": RequestField(default="waiting"),
+            "text": OPTIONAL_TEXT,
         },
         "Between nodes: coordinates the handling of an event from a remote cluster",
     ),
@@ -338,9 +357,9 @@ OPERATIONS: dict[str, Operation] = {
         MANAGE,
         {
             "text": TEXT,
-            "severity": Word(default="notice", allowed=("notice", "warning", "error")),
-            "group": ABSENT,
-            "by": ABSENT,
+            "severity": RequestField(default="notice", allowed=("notice", "warning", "error")),
+            "group": OPTIONAL_TEXT,
+            "by": OPTIONAL_TEXT,
         },
         "Writes a note into this node's journal, and returns its text as written",
         by_group=True,
@@ -349,10 +368,10 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         MANAGE,
         {
-            "request": Word(allowed=(*GROUP_REQUESTS, *CLUSTER_REQUESTS, EXPLAIN_REQUEST)),
+            "request": RequestField(allowed=(*GROUP_REQUESTS, *CLUSTER_REQUESTS, EXPLAIN_REQUEST)),
             "group": TEXT,
-            "node": ABSENT,
-            "by": ABSENT,
+            "node": OPTIONAL_TEXT,
+            "by": OPTIONAL_TEXT,
         },
         "Sends a request for a group or the cluster to the leader. `explain` changes nothing and needs only the right "
         "to read; its text has the leader's line `NODE ASSESSMENT` for each node of the group",
@@ -361,7 +380,7 @@ OPERATIONS: dict[str, Operation] = {
     "accept-loss": Operation(
         COMMAND,
         CONFIGURE,
-        {"group": TEXT, "node": ABSENT, "dry_run": Word("flag", False), "by": ABSENT},
+        {"group": TEXT, "node": OPTIONAL_TEXT, "dry_run": RequestField("flag", False), "by": OPTIONAL_TEXT},
         "Starts a group on stale devices, and accepts the loss of newer data",
     ),
     "stale-devices": Operation(
@@ -371,46 +390,52 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         MANAGE,
         {
-            "request": Word(allowed=("suspend", "resume")),
-            "group": ABSENT,
-            "node": ABSENT,
-            "reason": ABSENT,
-            "by": ABSENT,
-            "for_s": Word("number", 0),
-            "fail_over": Word("flag", False),
+            "request": RequestField(allowed=("suspend", "resume")),
+            "group": OPTIONAL_TEXT,
+            "node": OPTIONAL_TEXT,
+            "reason": OPTIONAL_TEXT,
+            "by": OPTIONAL_TEXT,
+            "for_s": RequestField("number", 0),
+            "fail_over": RequestField("flag", False),
         },
         "Begins or ends maintenance of the node (a drain), the group, or the cluster. `for_s` 0: until it is resumed",
     ),
     "stretch": Operation(
         COMMAND,
         MANAGE,
-        {"factor": Word("real"), "for_s": Word("number", 0), "group": ABSENT, "reason": ABSENT, "by": ABSENT},
+        {
+            "factor": RequestField("real"),
+            "for_s": RequestField("number", 0),
+            "group": OPTIONAL_TEXT,
+            "reason": OPTIONAL_TEXT,
+            "by": OPTIONAL_TEXT,
+        },
         "Sets a timeout multiplier for the group or the whole cluster; factor 1 removes it",
     ),
     "apply": Operation(
         COMMAND,
         CONFIGURE,
-        {"source": TEXT, "files": TEXTS, **_APPLYING, "rollback": Word("flag", False)},
+        {"source": TEXT, "files": TEXT_MAPPING, **_APPLY_OPTIONS, "rollback": RequestField("flag", False)},
         "Applies a configuration; refused unless `base_version` is active. `stop`: restart the groups that need it; "
         "`check`: check on every node first; `rollback`: [undo a failed change](../changes.md#automatic-rollback)",
     ),
     "node-replace": Operation(
         COMMAND,
         CONFIGURE,
-        {"node": TEXT, "dry_run": Word("flag", False), "by": ABSENT, "comment": ABSENT},
+        {"node": TEXT, "dry_run": RequestField("flag", False), "by": OPTIONAL_TEXT, "comment": OPTIONAL_TEXT},
         "Revokes the vote of a node that is down, so that a reinstalled host can take its place",
     ),
     "layout": Operation(
         COMMAND,
         CONFIGURE,
-        {"version": Word("number")},
+        {"version": RequestField("number")},
         "Replies when this node has set up the SMF instances of that configuration version, or has failed to. Sent by "
         "the node that applies it",
     ),
     "layout-report": Operation(
         COMMAND,
         ROOT,
-        {"node": TEXT, "run": TEXT, "causes": TEXTS},
+        {"node": TEXT, "run": TEXT, "causes": TEXT_MAPPING},
         "Between nodes: reports the sender's `layout_failures`",
     ),
     "health-exchange": Operation(
@@ -422,69 +447,73 @@ OPERATIONS: dict[str, Operation] = {
     "rollback": Operation(
         COMMAND,
         CONFIGURE,
-        {"version": Word("number", 0), **_APPLYING},
+        {"version": RequestField("number", 0), **_APPLY_OPTIONS},
         "Restores an earlier configuration, with the options of `apply`. `version` 0: the previous one",
     ),
     "diff": Operation(
         COMMAND,
         CONFIGURE,
         {
-            "source": ABSENT,
-            "files": TEXTS,
-            "version": Word("number", 0),
-            "base_version": Word("number", None),
-            "check": Word("flag", True),
+            "source": OPTIONAL_TEXT,
+            "files": TEXT_MAPPING,
+            "version": RequestField("number", 0),
+            "base_version": RequestField("number", None),
+            "check": RequestField("flag", True),
         },
         "Shows the effects of the given configuration, or of a stored `version`",
     ),
     "check": Operation(
         COMMAND,
         CONFIGURE,
-        {"source": TEXT, "files": TEXTS},
+        {"source": TEXT, "files": TEXT_MAPPING},
         "Checks that this node has the prerequisites for the new parts of a configuration",
     ),
     "check-host": Operation(
         COMMAND,
         CONFIGURE,
-        {"node": ABSENT},
+        {"node": OPTIONAL_TEXT},
         "Runs `sundog check --here` on that node",
     ),
     "collect": Operation(
         COMMAND,
         CONFIGURE,
-        {"node": ABSENT, "anonymous": Word("flag", False), "by": ABSENT},
+        {"node": OPTIONAL_TEXT, "anonymous": RequestField("flag", False), "by": OPTIONAL_TEXT},
         "Runs `sundog collect` on that node",
     ),
     "export": Operation(
         COMMAND,
         CONFIGURE,
-        {"version": Word("number", 0), "here": Word("flag", False)},
+        {"version": RequestField("number", 0), "here": RequestField("flag", False)},
         "Exports a configuration. `version` 0: the active one",
     ),
     "versions": Operation(
         COMMAND,
         READ,
-        {"here": Word("flag", False), "previous": Word("flag", False)},
+        {"here": RequestField("flag", False), "previous": RequestField("flag", False)},
         "Lists the versions of the configuration",
     ),
     "version-summary": Operation(
         COMMAND,
         ROOT,
         {
-            "version": Word("number"),
-            "time": Word("number"),
+            "version": RequestField("number"),
+            "time": RequestField("number"),
             "change": TEXT,
             "author": TEXT,
             "comment": TEXT,
             "digest": TEXT,
-            "undoes": Word("number", 0),
+            "undoes": RequestField("number", 0),
         },
         "Between nodes: delivers the entry for `versions` from the node that applied the version",
     ),
     "preview": Operation(
         COMMAND,
         READ,
-        {"group": TEXT, "request": Word(default="move", allowed=("move", "online", "offline")), "node": ABSENT},
+        {
+            "group": TEXT,
+            "request": RequestField(default="move", allowed=("move", "online", "offline")),
+            "node": OPTIONAL_TEXT,
+        },
         "Shows the resources that would stop and start, the expected durations, and possible blocking processes",
         by_group=True,
     ),
@@ -492,45 +521,49 @@ OPERATIONS: dict[str, Operation] = {
     "check-strays": Operation(
         COMMAND,
         ROOT,
-        {"group": ABSENT},
+        {"group": OPTIONAL_TEXT},
         "Searches now for resources that are active on this node without a permit. Sent by the node that ends "
         "maintenance",
     ),
     "probe-facts": Operation(
         COMMAND,
         ROOT,
-        {"group": TEXT, "probe": TEXT, "facts": Word("list", ()), "run": Word("flag", False)},
+        {"group": TEXT, "probe": TEXT, "facts": RequestField("list", ()), "run": RequestField("flag", False)},
         "Between nodes: a standby compares a probe command with the owner's",
     ),
     "obstacles": Operation(
         COMMAND,
         READ,
-        {"group": TEXT, "resources": Word("list", ())},
+        {"group": TEXT, "resources": RequestField("list", ())},
         "Lists the processes that would block the stop of the group on this node, or of these resources",
     ),
     "preflight": Operation(
         COMMAND,
         MANAGE,
-        {"groups": Word("list", ()), "node": ABSENT, "here": Word("flag", False)},
+        {"groups": RequestField("list", ()), "node": OPTIONAL_TEXT, "here": RequestField("flag", False)},
         "Checks that the standbys could start their groups",
     ),
     "rehearse": Operation(
         COMMAND,
         MANAGE,
-        {"faults": Word("number", 200)},
+        {"faults": RequestField("number", 200)},
         "Simulates faults with the active configuration; stops after 50 s",
     ),
     "fence": Operation(
         COMMAND,
         CONFIGURE,
-        {"request": Word(allowed=("fence", "fence-forced", "fence-confirm")), "node": TEXT, "by": ABSENT},
+        {
+            "request": RequestField(allowed=("fence", "fence-forced", "fence-confirm")),
+            "node": TEXT,
+            "by": OPTIONAL_TEXT,
+        },
         "Fences a node, or confirms that it is powered off. The request applies to the boot of that node that this "
         "node's ledger records",
     ),
     "fence-test": Operation(
         COMMAND,
         CONFIGURE,
-        {"node": ABSENT, "by": ABSENT},
+        {"node": OPTIONAL_TEXT, "by": OPTIONAL_TEXT},
         "Tests the fence devices, and replies when all have responded or timed out",
     ),
     "watched": Operation(
@@ -545,16 +578,16 @@ OPERATIONS: dict[str, Operation] = {
         ROOT,
         {
             "group": TEXT,
-            "epoch": Word("number"),
+            "epoch": RequestField("number"),
             "resource": TEXT,
-            "state": Word(allowed=("good", "bad", "unknown")),
-            "said": ABSENT,
-            "cure": Word(default="restart", allowed=("restart", "move", "reset")),
-            "warning": ABSENT,
-            "known": TEXTS,
-            "question": ABSENT,
-            "unverified": Word("flag", False),
-            "failing_s": Word("real", 0),
+            "state": RequestField(allowed=("good", "bad", "unknown")),
+            "said": OPTIONAL_TEXT,
+            "cure": RequestField(default="restart", allowed=("restart", "move", "reset")),
+            "warning": OPTIONAL_TEXT,
+            "known": TEXT_MAPPING,
+            "question": OPTIONAL_TEXT,
+            "unverified": RequestField("flag", False),
+            "failing_s": RequestField("real", 0),
         },
         "Reports a confirmed health state; `resource` may be a monitor. `question`: the key of the health check, from "
         "`watched`; `unverified`: the monitor is new and has had no good result; `failing_s`: the seconds since its "
@@ -563,25 +596,25 @@ OPERATIONS: dict[str, Operation] = {
     "verified-monitors": Operation(
         COMMAND,
         ROOT,
-        {"keys": Word("list", ())},
+        {"keys": RequestField("list", ())},
         "Between nodes: exchanges the monitors that have had a good result",
     ),
     "monitor-alive": Operation(
         MONITOR,
         ROOT,
-        {"checked": Word("list", ())},
+        {"checked": RequestField("list", ())},
         "Keepalive of monitord, with GROUP.NAME of each health check completed since the last keepalive",
     ),
     "timings": Operation(
         MONITOR,
         ROOT,
-        {"took": TEXTS},
+        {"took": TEXT_MAPPING},
         "Reports, by GROUP.MONITOR, the duration in seconds of the last check and of the day's slowest",
     ),
     "monitors": Operation(
         COMMAND,
         READ,
-        {"group": ABSENT, "here": Word("flag", False)},
+        {"group": OPTIONAL_TEXT, "here": RequestField("flag", False)},
         "Lists the monitors of groups and hosts",
         by_group=True,
     ),
@@ -589,11 +622,11 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         READ,
         {
-            "group": ABSENT,
+            "group": OPTIONAL_TEXT,
             "monitor": TEXT,
-            "since_s": Word("number", 21600),
-            "points": Word("number", 360),
-            "here": Word("flag", False),
+            "since_s": RequestField("number", 21600),
+            "points": RequestField("number", 360),
+            "here": RequestField("flag", False),
         },
         "Returns a monitor's stored results: the slowest and the worst of each time step",
         by_group=True,
@@ -602,12 +635,12 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         READ,
         {
-            "group": ABSENT,
+            "group": OPTIONAL_TEXT,
             "monitor": TEXT,
-            "within_s": Word("real", 0),
-            "tries": Word("number", 0),
-            "since_s": Word("number", 28 * 86400),
-            "here": Word("flag", False),
+            "within_s": RequestField("real", 0),
+            "tries": RequestField("number", 0),
+            "since_s": RequestField("number", 28 * 86400),
+            "here": RequestField("flag", False),
         },
         "Replays a monitor's stored results with other settings",
         by_group=True,
@@ -615,7 +648,7 @@ OPERATIONS: dict[str, Operation] = {
     "monitor-test": Operation(
         COMMAND,
         MANAGE,
-        {"group": ABSENT, "monitor": TEXT, "node": ABSENT, "standby": Word("flag", False)},
+        {"group": OPTIONAL_TEXT, "monitor": TEXT, "node": OPTIONAL_TEXT, "standby": RequestField("flag", False)},
         "Runs a monitor once, on that node or the owner. `standby`: from the global zone of this node",
         by_group=True,
     ),
@@ -623,12 +656,12 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         MANAGE,
         {
-            "request": Word(allowed=("suspend", "resume")),
-            "group": ABSENT,
+            "request": RequestField(allowed=("suspend", "resume")),
+            "group": OPTIONAL_TEXT,
             "name": TEXT,
-            "reason": ABSENT,
-            "for_s": Word("number", 0),
-            "by": ABSENT,
+            "reason": OPTIONAL_TEXT,
+            "for_s": RequestField("number", 0),
+            "by": OPTIONAL_TEXT,
         },
         "Suspends or resumes one resource or monitor",
         by_group=True,
@@ -643,21 +676,21 @@ OPERATIONS: dict[str, Operation] = {
 }
 
 
-def understood(request: Any) -> tuple[str, dict[str, Any]]:
+def parse_request(request: Any) -> tuple[str, dict[str, Any]]:
     """Validate a request. Return the operation's name and its fields, with defaults filled in.
 
     Raise `BadRequest` if the request is invalid.
     """
     if not isinstance(request, dict):
         raise BadRequest("not a JSON object")
-    name = value_of("op", TEXT, request)
+    name = parse_field("op", TEXT, request)
     operation = OPERATIONS.get(name)
     if operation is None:
         name = shorten(name, 80)
         raise BadRequest(
             f"unknown op {name!r}", "one of " + ", ".join(sorted(OPERATIONS)), code=UNKNOWN_OP, fields={"op": name}
         )
-    return name, {key: value_of(key, field, request) for key, field in operation.words.items()}
+    return name, {key: parse_field(key, field, request) for key, field in operation.words.items()}
 
 
 def required_right(name: str, fields: Mapping[str, Any]) -> str:
@@ -669,12 +702,12 @@ def required_right(name: str, fields: Mapping[str, Any]) -> str:
     return MANAGE if fields["request"] in GROUP_REQUESTS + CLUSTER_REQUESTS else CONFIGURE
 
 
-def value_of(key: str, field: Word, request: Mapping[str, Any]) -> Any:
+def parse_field(key: str, field: RequestField, request: Mapping[str, Any]) -> Any:
     """Return the value of one field of a request, or its default. Raise `BadRequest` if the value is invalid."""
     value = request.get(key)
-    if value is None and field.default is not NEEDED:
+    if value is None and field.default is not REQUIRED:
         return field.default
-    is_valid, expected = _KINDS[field.kind]
+    is_valid, expected = _FIELD_TYPES[field.kind]
     if not is_valid(value):
         raise BadRequest(f"{key} is missing or is not {expected}")
     if field.allowed and value not in field.allowed:
@@ -682,19 +715,19 @@ def value_of(key: str, field: Word, request: Mapping[str, Any]) -> Any:
     return value
 
 
-def _is_whole_text(value: Any) -> bool:
+def _is_encodable_text(value: Any) -> bool:
     """Return whether the value is a string without lone surrogates. JSON can escape them, but no file can hold them."""
     return isinstance(value, str) and value.encode(errors="ignore").decode() == value
 
 
-_KINDS: dict[str, tuple[Callable[[Any], bool], str]] = {
+_FIELD_TYPES: dict[str, tuple[Callable[[Any], bool], str]] = {
     "text": (lambda value: isinstance(value, str), "a string"),
     "number": (lambda value: type(value) is int, "an integer"),
     "real": (lambda value: type(value) in (int, float) and abs(value) < 1e18, "a number"),
-    "list": (lambda value: isinstance(value, list) and all(map(_is_whole_text, value)), "a list of strings"),
+    "list": (lambda value: isinstance(value, list) and all(map(_is_encodable_text, value)), "a list of strings"),
     "flag": (lambda value: type(value) is bool, "true or false"),
     "texts": (
-        lambda value: isinstance(value, dict) and all(map(_is_whole_text, value.values())),
+        lambda value: isinstance(value, dict) and all(map(_is_encodable_text, value.values())),
         "a mapping of names to strings",
     ),
 }

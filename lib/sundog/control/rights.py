@@ -28,8 +28,8 @@ AUTHORISATIONS = {
 ZONE_ADMINISTRATION = "solaris.zone.manage"
 #: The console's account. Besides root, only this account may send requests on behalf of another user.
 CONSOLE_USER = "sundogui"
-LONGEST_NAME = 200
-_STATUS_FOR_ALL = ("timeouts", "cluster", "node", "leader", "version", "config_version", "waits", "lease_s", "mode")
+MAX_NAME_LENGTH = 200
+_PUBLIC_STATUS_KEYS = ("timeouts", "cluster", "node", "leader", "version", "config_version", "waits", "lease_s", "mode")
 
 
 class Denied(SundogError):
@@ -51,7 +51,7 @@ class Rights(NamedTuple):
     groups: frozenset[str] = frozenset()
 
     @property
-    def some(self) -> bool:
+    def has_any(self) -> bool:
         return self.read or bool(self.groups)
 
     def plain(self) -> Answer:
@@ -62,7 +62,7 @@ class Rights(NamedTuple):
         return cls(data[READ], data[MANAGE], data[CONFIGURE], False, frozenset(data["groups"]))
 
 
-EVERYTHING = Rights(True, True, True, True)
+ALL_RIGHTS = Rights(True, True, True, True)
 
 
 def group_authorisations(group: str, zones: Sequence[str]) -> list[str]:
@@ -79,7 +79,7 @@ def group_authorisations(group: str, zones: Sequence[str]) -> list[str]:
     ]
 
 
-def holds(held: Iterable[str], required: str) -> bool:
+def has_authorisation(held: Iterable[str], required: str) -> bool:
     """Return whether one of the user's authorisations covers the required one.
 
     The name is tried with and without its `/OBJECT`, as svc.configd does for svcadm (resource/parts/instances.py).
@@ -100,22 +100,24 @@ def _matches(pattern: str, name: str) -> bool:
     )
 
 
-def rights_of(held: Sequence[str], zones: Mapping[str, Sequence[str]]) -> Rights:
+def derive_rights(held: Sequence[str], zones: Mapping[str, Sequence[str]]) -> Rights:
     """Derive a user's rights from the authorisations in `held`. `zones` maps every group to the names of its zones."""
-    configure = holds(held, AUTHORISATIONS[CONFIGURE])
-    if configure or holds(held, AUTHORISATIONS[MANAGE]):
+    configure = has_authorisation(held, AUTHORISATIONS[CONFIGURE])
+    if configure or has_authorisation(held, AUTHORISATIONS[MANAGE]):
         return Rights(True, True, configure)
     return Rights(
-        holds(held, AUTHORISATIONS[READ]),
+        has_authorisation(held, AUTHORISATIONS[READ]),
         groups=frozenset(
             group
             for group in zones
-            if any(holds(held, authorisation) for authorisation in group_authorisations(group, zones[group]))
+            if any(
+                has_authorisation(held, authorisation) for authorisation in group_authorisations(group, zones[group])
+            )
         ),
     )
 
 
-def check(user: str, rights: Rights, name: str, fields: Mapping[str, Any]) -> None:
+def check_permission(user: str, rights: Rights, name: str, fields: Mapping[str, Any]) -> None:
     """Raise `Denied` unless the user may request the operation with these fields."""
     right = required_right(name, fields)
     group = fields.get("group", "") if OPERATIONS[name].by_group else ""
@@ -123,7 +125,7 @@ def check(user: str, rights: Rights, name: str, fields: Mapping[str, Any]) -> No
         group = ""
     if right not in (READ, MANAGE):
         group = ""
-    if getattr(rights, right) or name == "rights" or group in rights.groups or rights.groups and name in _NARROWED:
+    if getattr(rights, right) or name == "rights" or group in rights.groups or rights.groups and name in _REPLY_FILTERS:
         return
     action = clean(" ".join(filter(None, (fields.get("request") or name, fields.get("group")))), 200)
     if right == ROOT:
@@ -139,7 +141,7 @@ def check(user: str, rights: Rights, name: str, fields: Mapping[str, Any]) -> No
     )
 
 
-def check_others(user: str, rights: Rights, fields: Mapping[str, Any], groups: Mapping[str, Any]) -> None:
+def check_affected_groups(user: str, rights: Rights, fields: Mapping[str, Any], groups: Mapping[str, Any]) -> None:
     """Raise `Denied` if the request would also stop or move groups that the user may not manage."""
     request = fields["request"]
     stops = request in ("offline", "restart")
@@ -163,37 +165,37 @@ def check_bounds(rights: Rights, fields: Mapping[str, Any]) -> None:
         if (
             isinstance(value, str)
             and key in ("request", "group", "node")
-            and (len(value) > LONGEST_NAME or not value.isprintable())
+            and (len(value) > MAX_NAME_LENGTH or not value.isprintable())
         ):
-            raise BadRequest(f"{key} is longer than {LONGEST_NAME} characters, or contains an unprintable character")
+            raise BadRequest(f"{key} is longer than {MAX_NAME_LENGTH} characters, or contains an unprintable character")
         if isinstance(value, (int, float)) and not 0 <= value < 2**31:
             raise BadRequest(f"{key} is negative or too large")
 
 
-def confined(rights: Rights, name: str, fields: Answer) -> Answer:
+def restrict_request(rights: Rights, name: str, fields: Answer) -> Answer:
     """Limit a journal search to the user's groups, so that its last lines are the last lines of those groups."""
     if rights.read or name != "journal" or fields["group"] or fields["groups"]:
         return fields
     return {**fields, "groups": ",".join(sorted(rights.groups))}
 
 
-def visible(rights: Rights, name: str, reply: Answer) -> Optional[Answer]:
+def filter_reply(rights: Rights, name: str, reply: Answer) -> Optional[Answer]:
     """Return the part of a reply line that these rights may see, or None if they may see none of it."""
-    if rights.read or name not in _NARROWED or reply.get("ok") is False:
+    if rights.read or name not in _REPLY_FILTERS or reply.get("ok") is False:
         return reply
-    return _NARROWED[name](reply, rights.groups)
+    return _REPLY_FILTERS[name](reply, rights.groups)
 
 
-def visible_status(rights: Rights, status: Answer) -> Answer:
-    return status if rights.read else _status({"status": status}, rights.groups)["status"]
+def filter_status(rights: Rights, status: Answer) -> Answer:
+    return status if rights.read else _filter_status_reply({"status": status}, rights.groups)["status"]
 
 
-def _status(reply: Answer, groups: frozenset[str]) -> Answer:
+def _filter_status_reply(reply: Answer, groups: frozenset[str]) -> Answer:
     status = reply["status"]
     return {
         "ok": True,
         "status": {
-            **{key: status[key] for key in _STATUS_FOR_ALL if key in status},
+            **{key: status[key] for key in _PUBLIC_STATUS_KEYS if key in status},
             "nodes": {
                 name: {"state": node["state"], "since_s": node.get("since_s"), "links": {}}
                 for name, node in status["nodes"].items()
@@ -202,10 +204,10 @@ def _status(reply: Answer, groups: frozenset[str]) -> Answer:
             "maintenance": [
                 entry
                 for entry in status.get("maintenance", ())
-                if (entry["group"] in ("", *groups) if "factor" in entry else _concerns(entry["what"], groups))
+                if (entry["group"] in ("", *groups) if "factor" in entry else _concerns_groups(entry["what"], groups))
             ],
             "layout_failures": [entry for entry in status.get("layout_failures", ()) if entry["group"] in groups],
-            **_health(status, groups),
+            **_filter_health(status, groups),
             "arbiter": {},
             "host": {},
             "fence": {},
@@ -214,7 +216,7 @@ def _status(reply: Answer, groups: frozenset[str]) -> Answer:
     }
 
 
-def _health(status: Answer, groups: frozenset[str]) -> Answer:
+def _filter_health(status: Answer, groups: frozenset[str]) -> Answer:
     """Return the cluster's health, with the problems of these groups and those that the status reveals anyway."""
     if "health" not in status:
         return {}
@@ -228,21 +230,21 @@ def _health(status: Answer, groups: frozenset[str]) -> Answer:
     }
 
 
-def _concerns(subject: str, groups: frozenset[str]) -> bool:
+def _concerns_groups(subject: str, groups: frozenset[str]) -> bool:
     """Return whether maintenance of `subject` concerns these groups. That of the cluster or of a node always does."""
     kind, _, name = subject.rpartition(" ")
     return subject == "the cluster" or kind == "node" or kind in ("group", "") and name.partition(".")[0] in groups
 
 
-def _log(reply: Answer, groups: frozenset[str]) -> Optional[Answer]:
+def _filter_log_line(reply: Answer, groups: frozenset[str]) -> Optional[Answer]:
     return reply if "entry" not in reply or reply["entry"].get("group") in groups else None
 
 
-def _standbys(reply: Answer, groups: frozenset[str]) -> Answer:
+def _filter_standbys(reply: Answer, groups: frozenset[str]) -> Answer:
     return {"ok": True, "alone": {name: reason for name, reason in reply["alone"].items() if name in groups}}
 
 
-def _rows(key: str, *kept: str) -> Callable[[Answer, frozenset[str]], Answer]:
+def _make_row_filter(key: str, *kept: str) -> Callable[[Answer, frozenset[str]], Answer]:
     return lambda reply, groups: {
         "ok": True,
         key: [row for row in reply[key] if row.get("group") in groups],
@@ -251,12 +253,12 @@ def _rows(key: str, *kept: str) -> Callable[[Answer, frozenset[str]], Answer]:
 
 
 #: The cluster-wide operations that a group's administrator may request, each with the filter for its replies.
-_NARROWED: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] = {
-    "status": _status,
-    "watch": _status,
-    "log": _log,
-    "standbys": _standbys,
-    "journal": _rows("entries", "missing", "hosts", "truncated", "cursors"),
-    "monitors": _rows("monitors", "unreached"),
-    "resources": _rows("resources", "unreached"),
+_REPLY_FILTERS: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] = {
+    "status": _filter_status_reply,
+    "watch": _filter_status_reply,
+    "log": _filter_log_line,
+    "standbys": _filter_standbys,
+    "journal": _make_row_filter("entries", "missing", "hosts", "truncated", "cursors"),
+    "monitors": _make_row_filter("monitors", "unreached"),
+    "resources": _make_row_filter("resources", "unreached"),
 }

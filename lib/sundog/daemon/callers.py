@@ -8,8 +8,8 @@ import os
 import pwd
 from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence, Union
 
-from sundog.control.operations import ABSENT, BadRequest, value_of
-from sundog.control.rights import CONSOLE_USER, EVERYTHING, Denied, Rights, rights_of
+from sundog.control.operations import OPTIONAL_TEXT, BadRequest, parse_field
+from sundog.control.rights import ALL_RIGHTS, CONSOLE_USER, Denied, Rights, derive_rights
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.solaris import rbac
@@ -63,14 +63,14 @@ class Callers:
 
         Root and the console may act for another user, with the fields `as_user` and `origin`.
         """
-        client = Caller("root", EVERYTHING) if is_root(uid) else await self._look_up(uid)
+        client = Caller("root", ALL_RIGHTS) if is_root(uid) else await self._look_up(uid)
         is_trusted = is_root(uid) or client.user == CONSOLE_USER
         if "as_user" not in request:
             return client._replace(rights=Rights(read=True)) if client.user == CONSOLE_USER else client
         if not is_trusted:
             raise Denied(f"{client.user} may not act on behalf of another user")
-        user = value_of("as_user", ABSENT, request)
-        origin = value_of("origin", ABSENT, request)
+        user = parse_field("as_user", OPTIONAL_TEXT, request)
+        origin = parse_field("origin", OPTIONAL_TEXT, request)
         if not rbac.is_user_name(user):
             raise BadRequest("as_user is not a valid user name")
         return (await self._look_up(user))._replace(by=f"{user} from {clean(origin, 200)}" if origin else user)
@@ -113,4 +113,4 @@ def _caller(user_id: Union[int, str], zones: Mapping[str, Sequence[str]]) -> Uni
         user, authorisations = account(user_id)
     except (SundogError, OSError) as error:
         return SundogError(f"the rights of user {user_id} cannot be looked up: {error}")
-    return Caller(user, rights_of(authorisations, zones), user)
+    return Caller(user, derive_rights(authorisations, zones), user)

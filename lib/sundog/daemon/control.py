@@ -16,8 +16,15 @@ from contextlib import contextmanager
 from typing import Any, Iterator, Optional
 
 from sundog.config.limits import MAX_MESSAGE_BYTES
-from sundog.control.operations import MANAGE, OPERATIONS, READ, BadRequest, required_right, understood
-from sundog.control.rights import CONSOLE_USER, Denied, check, check_bounds, check_others, confined
+from sundog.control.operations import MANAGE, OPERATIONS, READ, BadRequest, parse_request, required_right
+from sundog.control.rights import (
+    CONSOLE_USER,
+    Denied,
+    check_affected_groups,
+    check_bounds,
+    check_permission,
+    restrict_request,
+)
 from sundog.daemon.allowance import Allowances, RateLimited
 from sundog.daemon.callers import Callers, is_root
 from sundog.daemon.loop import Daemon
@@ -244,7 +251,7 @@ class Control:
     async def _answer(self, line: bytes, call: Call) -> None:
         try:
             call.request = _parse(line)
-            call.name, call.words = understood(call.request)
+            call.name, call.words = parse_request(call.request)
             await self.admit(call)
             check_bounds(call.caller.rights, call.words)
             right = required_right(call.name, call.words)
@@ -254,7 +261,7 @@ class Control:
                 call.words["by"] = call.caller.by
             elif call.caller.by and right == MANAGE:
                 call.asked(call.caller.by, call.name, call.words.get("group", ""))
-            reply = await self._handlers[call.name](call, **confined(call.caller.rights, call.name, call.words))
+            reply = await self._handlers[call.name](call, **restrict_request(call.caller.rights, call.name, call.words))
             if reply is not None:
                 await call.say(reply)
         except SundogError as error:
@@ -275,9 +282,9 @@ class Control:
         """Look up the caller's current rights. Raises Denied if they do not cover the request, or SundogError."""
         call.caller = await self.callers.identify(call.uid, call.request)
         try:
-            check(call.caller.user, call.caller.rights, call.name, call.words)
+            check_permission(call.caller.user, call.caller.rights, call.name, call.words)
             if call.name == "request" and not call.caller.rights.manage:
-                check_others(call.caller.user, call.caller.rights, call.words, self.daemon.cluster.groups)
+                check_affected_groups(call.caller.user, call.caller.rights, call.words, self.daemon.cluster.groups)
         except Denied as error:
             if required_right(call.name, call.words) != READ:
                 self._tell_refusal(call, error)

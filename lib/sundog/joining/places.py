@@ -6,7 +6,7 @@ from typing import Any, Optional, Protocol
 
 from sundog.config.install import DIRECTORY, FILE
 from sundog.config.load import validate_file
-from sundog.control.client import END
+from sundog.control.client import STOP_COMMAND
 from sundog.errors import SundogError
 
 
@@ -48,7 +48,7 @@ class Places:
         if os.path.exists(self.file):
             raise InCluster(
                 f"this host is in {self._cluster()} already: {self.file}",
-                f"'sundog invite' adds other hosts. If this host has left that cluster permanently: {END}; "
+                f"'sundog invite' adds other hosts. If this host has left that cluster permanently: {STOP_COMMAND}; "
                 f"then remove the contents of {self.etc} and {self.var}",
             )
         status = coordinator.running()

@@ -9,7 +9,7 @@ import threading
 import time
 from typing import Any, Callable, Optional
 
-from sundog.control.connection import Connection, HungUp
+from sundog.control.connection import Connection, ConnectionClosed
 
 ANSWER_WITHIN_S = 30.0
 #: Pauses between connection attempts. A restarted coordinator is back within a second, and a disabled one needs no
@@ -38,7 +38,7 @@ def listen(path: str, on_checks: Callable[[bool, dict[str, Any]], None], log: Ca
                 while True:
                     message = connection.hear(None)
                     if not isinstance(message.get("watched"), dict):
-                        raise HungUp(str(message.get("error", "the reply has no list of checks")))
+                        raise ConnectionClosed(str(message.get("error", "the reply has no list of checks")))
                     on_checks(first, message["watched"])
                     first = False
                     logged_error = ""

@@ -3,7 +3,7 @@
 import os
 from typing import Any, Mapping, Optional
 
-from sundog.control.client import CLUSTER, CONTROL
+from sundog.control.client import CLUSTER_FILE, CONTROL
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 
@@ -15,7 +15,7 @@ def possible(control: str) -> bool:
 
     A non-default socket may belong to another cluster than /etc/sundog.
     """
-    return control == CONTROL and os.geteuid() == 0 and os.path.exists(CLUSTER)
+    return control == CONTROL and os.geteuid() == 0 and os.path.exists(CLUSTER_FILE)
 
 
 def status(node: str = "") -> Answer:
@@ -24,7 +24,7 @@ def status(node: str = "") -> Answer:
 
     from sundog.peers import load_peer_client
 
-    peers = load_peer_client(CLUSTER)
+    peers = load_peer_client(CLUSTER_FILE)
     request = {"op": "status"}
     if node:
         return dict(asyncio.run(peers.ask(node, request, WITHIN_S))["status"])
@@ -52,6 +52,6 @@ def all_hosts(control: str, request: Mapping[str, Any]) -> dict[str, Answer]:
     from sundog.peers import load_peer_client
 
     try:
-        return asyncio.run(load_peer_client(CLUSTER).ask_all(request, within_s=WITHIN_S))
+        return asyncio.run(load_peer_client(CLUSTER_FILE).ask_all(request, within_s=WITHIN_S))
     except SundogError as error:
         return {"the other hosts": {**error.answer(), "error": str(error)}}

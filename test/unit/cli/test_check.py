@@ -15,7 +15,7 @@ from sundog.cli.parts import changes
 from sundog.config.fields import Cidr, FileName, ZoneName
 from sundog.config.install import install
 from sundog.config.load import load, validate_file
-from sundog.control.asker import asker
+from sundog.control.asker import current_user_label
 from sundog.errors import SundogError
 from sundog.resource import names
 from sundog.resource.floating_ip import InZone
@@ -241,7 +241,7 @@ def test_apply_sends_the_text_and_the_files_that_it_names(
         "base_version": 3,
         "stop": False,
     }
-    assert coordinator.by == asker()
+    assert coordinator.by == current_user_label()
 
 
 def test_an_old_copy_throws_no_host_out_before_it_is_said_that_this_is_meant(

@@ -344,7 +344,7 @@ def test_without_a_coordinator_every_question_ends_with_3(sundog: Sundog, args: 
 def test_a_host_in_no_cluster_is_told_how_to_get_into_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Enabling the services would only put them into SMF's maintenance state."""
     for there, said in ((False, "'sundog init' to create one"), (True, "svcadm enable -r sundog")):
-        monkeypatch.setattr(client, "CLUSTER", str(tmp_path if there else tmp_path / "none"))
+        monkeypatch.setattr(client, "CLUSTER_FILE", str(tmp_path if there else tmp_path / "none"))
         monkeypatch.setattr(client, "CONTROL", str(tmp_path / "control"))
         with pytest.raises(client.NoDaemon) as caught:
             client.Control(str(tmp_path / "control")).status()

@@ -6,7 +6,7 @@ import socket
 
 import pytest
 
-from sundog.control.rights import Rights, visible_status
+from sundog.control.rights import Rights, filter_status
 from sundog.health.problem import Problem, verdict, worst_first
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.coordinator import group, status
@@ -122,5 +122,5 @@ def test_a_group_of_a_dead_owner_is_not_online_for_any_command(coordinator, sund
 
 def test_the_administrator_of_a_group_sees_no_problem_of_another():
     other = DOWN._replace(name="db", group="db")
-    seen = visible_status(Rights(groups=frozenset({"web"})), having(DOWN, other, VOTE, STOPPED))
+    seen = filter_status(Rights(groups=frozenset({"web"})), having(DOWN, other, VOTE, STOPPED))
     assert (seen["health"], [one["subject"]["name"] for one in seen["problems"]]) == ("critical", ["web", "shop"])

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from sundog.control.asker import asker
+from sundog.control.asker import current_user_label
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.requests import EndMaintenance
 from sundog.core.ledger.upkeep import Upkeep
@@ -28,7 +28,7 @@ def test_a_suspension_has_an_end_a_reason_and_an_author(coordinator: Coordinator
     assert (code, json.loads(out)["ok"]) == (0, True), err
     one = asked(coordinator)
     assert (one["request"], one["for_s"], one["reason"], one["fail_over"]) == ("suspend", 14400, "new switches", True)
-    assert coordinator.by == asker()
+    assert coordinator.by == current_user_label()
 
 
 @pytest.mark.parametrize(

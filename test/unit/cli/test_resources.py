@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from sundog.control.rights import Denied, Rights, check, visible
+from sundog.control.rights import Denied, Rights, check_permission, filter_reply
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.groups.findings import Seen
 from sundog.daemon.operations import resources
@@ -59,12 +59,12 @@ def test_an_earlier_coordinator_is_named_as_the_cause(coordinator, sundog, words
 
 def test_the_administrator_of_a_group_sees_and_restarts_only_its_resources():
     ann = Rights(groups=frozenset({"web"}))
-    check("ann", ann, "resource-restart", {"group": "web"})
+    check_permission("ann", ann, "resource-restart", {"group": "web"})
     for rights in (ann, Rights(read=True)):
         with pytest.raises(Denied):
-            check("ann", rights, "resource-restart", {"group": "db"})
+            check_permission("ann", rights, "resource-restart", {"group": "db"})
     answer = {"ok": True, "resources": [{"group": "web"}, {"group": "db"}], "unreached": {}}
-    assert visible(ann, "resources", answer)["resources"] == [{"group": "web"}]
+    assert filter_reply(ann, "resources", answer)["resources"] == [{"group": "web"}]
 
 
 @pytest.mark.slow

@@ -94,12 +94,12 @@ def schema_keys(shape: Any, path: str) -> Iterator[str]:
 
 def operations() -> Iterator[str]:
     """Yield the operations of the control socket, their parameters, and the fixed values of those."""
-    from sundog.control.operations import NEEDED, OPERATIONS
+    from sundog.control.operations import OPERATIONS, REQUIRED
 
     for name, operation in OPERATIONS.items():
         yield name
         for key, parameter in operation.words.items():
-            yield f"{name} {key}" if parameter.default is NEEDED else f"{name} {key} (optional)"
+            yield f"{name} {key}" if parameter.default is REQUIRED else f"{name} {key} (optional)"
             yield from (f"{name} {key} = {value}" for value in parameter.allowed)
 
 

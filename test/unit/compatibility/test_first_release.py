@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from sundog.control import client
-from sundog.control.rights import Denied, Rights, check
+from sundog.control.rights import Denied, Rights, check_permission
 from sundog.daemon import allowance, control
 from unit.control.desk import UIDS, coordinator, users
 from unit.daemon.test_three import play
@@ -71,13 +71,13 @@ def test_every_node_answers_request_explain_with_a_line_for_each_node(tmp_path):
 
 @pytest.mark.parametrize("rights", [Rights(read=True), Rights(groups=frozenset({"web"}))])
 def test_request_explain_needs_the_right_to_read_the_group(rights):
-    check("ann", rights, "request", {**EXPLAIN, "node": ""})
+    check_permission("ann", rights, "request", {**EXPLAIN, "node": ""})
 
 
 @pytest.mark.parametrize("rights", [Rights(), Rights(groups=frozenset({"payroll"}))])
 def test_request_explain_is_denied_without_the_right_to_read_the_group(rights):
     with pytest.raises(Denied, match="solaris.sundog.read"):
-        check("ann", rights, "request", {**EXPLAIN, "node": ""})
+        check_permission("ann", rights, "request", {**EXPLAIN, "node": ""})
 
 
 def test_request_explain_is_not_journalled_or_counted_as_an_action(tmp_path, monkeypatch):

@@ -15,7 +15,7 @@ from sundog.console.endpoints import RemoteEndpoint
 from sundog.console.login import attempts, pam
 from sundog.console.login.sessions import Sessions
 from sundog.console.settings import ApiToken
-from sundog.control.operations import COMMAND, OPERATIONS, READ, Operation, Word
+from sundog.control.operations import COMMAND, OPERATIONS, READ, Operation, RequestField
 from sunlab.demo.shop import PARTS
 from unit.console.served import PASSWORD, serve, until
 from unit.control.desk import coordinator, users
@@ -87,7 +87,9 @@ def test_an_operation_added_to_the_table_is_in_the_api_and_its_description(conso
     async def double(call, number):
         return {"ok": True, "twice": 2 * number}
 
-    monkeypatch.setitem(OPERATIONS, "double", Operation(COMMAND, READ, {"number": Word("number")}, "twice that"))
+    monkeypatch.setitem(
+        OPERATIONS, "double", Operation(COMMAND, READ, {"number": RequestField("number")}, "twice that")
+    )
     shop.control._handlers["double"] = double
     root = console.browser()
     described = console.stranger().get("/api/v1/openapi.json").json

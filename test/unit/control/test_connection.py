@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sundog.control.connection import NoAnswer, line_of, object_in
+from sundog.control.connection import MalformedReply, decode_line, encode_line
 
 VALUES = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False) | st.text(),
@@ -21,19 +21,20 @@ NO_OBJECTS = [b"", b"220 ready", b"[1]", b'{"ok": true} and more', b'{"ok": ', b
 @settings(derandomize=True, max_examples=60)
 @given(st.dictionaries(st.text(), VALUES, max_size=3))
 def test_objects_are_written_and_read_as_json_does(told):
-    assert line_of(told) == json.dumps(told).encode() + b"\n"
-    assert object_in(line_of(told)) == object_in(json.dumps(told, ensure_ascii=False).encode()) == told
+    assert encode_line(told) == json.dumps(told).encode() + b"\n"
+    assert decode_line(encode_line(told)) == decode_line(json.dumps(told, ensure_ascii=False).encode()) == told
 
 
 @pytest.mark.parametrize("line", NO_OBJECTS)
 def test_what_is_no_object_is_no_answer(line):
-    with pytest.raises(NoAnswer):
-        object_in(line)
+    with pytest.raises(MalformedReply):
+        decode_line(line)
 
 
 def test_it_is_so_too_where_json_was_never_imported():
     code = (
-        f"from sundog.control.connection import {NoAnswer.__name__} as Malformed, {object_in.__name__} as decode\n"
+        f"from sundog.control.connection import {MalformedReply.__name__} as Malformed, {decode_line.__name__} as "
+        "decode\n"
         f"for line in {NO_OBJECTS}:\n"
         "    try: decode(line)\n"
         "    except Malformed: print('refused')\n"

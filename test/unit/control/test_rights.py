@@ -13,7 +13,7 @@ import pytest
 from sundog.config.model import Rules
 from sundog.control import client
 from sundog.control.operations import COMMAND, MANAGE, OPERATIONS, READ, ROOT, TEXT, Operation
-from sundog.control.rights import Denied, Rights, check, rights_of
+from sundog.control.rights import Denied, Rights, check_permission, derive_rights
 from sundog.daemon import control
 from sundog.solaris import rbac
 from sundog.solaris.run import Done
@@ -50,7 +50,7 @@ OPERATOR = Rights(True, True)
     ],
 )
 def test_authorisations_give_rights(held, rights):
-    assert rights_of([held], ZONES) == rights
+    assert derive_rights([held], ZONES) == rights
 
 
 @pytest.mark.parametrize(
@@ -67,30 +67,30 @@ def test_authorisations_give_rights(held, rights):
 )
 def test_a_request_takes_the_right_of_what_it_does_whatever_group_it_names(rights, asked):
     with pytest.raises(Denied):
-        check("ann", rights, "request", {"request": asked, "group": "web", "node": ""})
+        check_permission("ann", rights, "request", {"request": asked, "group": "web", "node": ""})
 
 
 @pytest.mark.parametrize("rights", [ANN, OPERATOR])
 def test_to_accept_a_loss_of_data_takes_the_right_to_configure(rights):
-    check("bob", Rights(True, True, True), "accept-loss", {"group": "web"})
+    check_permission("bob", Rights(True, True, True), "accept-loss", {"group": "web"})
     with pytest.raises(Denied):
-        check("ann", rights, "accept-loss", {"group": "web"})
+        check_permission("ann", rights, "accept-loss", {"group": "web"})
     with pytest.raises(Denied):
-        check("ann", rights, "request", {"request": "accept-loss", "group": "web", "node": ""})
+        check_permission("ann", rights, "request", {"request": "accept-loss", "group": "web", "node": ""})
 
 
 @pytest.mark.parametrize("right", [READ, MANAGE])
 def test_a_new_operation_is_closed_to_the_administrator_of_a_group(monkeypatch, right):
     monkeypatch.setitem(OPERATIONS, "new", Operation(COMMAND, right, {"group": TEXT}, ""))
-    check("bob", OPERATOR, "new", {"group": "web"})
+    check_permission("bob", OPERATOR, "new", {"group": "web"})
     with pytest.raises(Denied):
-        check("ann", ANN, "new", {"group": "web"})
+        check_permission("ann", ANN, "new", {"group": "web"})
 
 
 def test_what_methods_and_the_monitor_say_is_for_root_alone():
     assert {one.right for one in OPERATIONS.values() if one.who != COMMAND} == {ROOT}
     with pytest.raises(Denied, match="run it as root"):
-        check("bob", Rights(True, True, True), "permit", {"group": "web"})
+        check_permission("bob", Rights(True, True, True), "permit", {"group": "web"})
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ import tracemalloc
 import pytest
 
 from sundog.cli.main import run
-from sundog.control.rights import EVERYTHING, Rights
+from sundog.control.rights import ALL_RIGHTS, Rights
 from sundog.daemon.allowance import Allowances, RateLimited
 from sundog.incident import clocks, entries
 from sundog.incident.entries import Choice
@@ -105,7 +105,7 @@ def test_each_user_has_an_allowance_that_only_time_refills():
     allowances.take("ann", ann, "request")
     allowances.take("bob", ann, "note")
     for _ in range(3000):
-        allowances.take("root", EVERYTHING, "note")
+        allowances.take("root", ALL_RIGHTS, "note")
     now[0] += 10
     allowances.take("ann", ann, "note")
     with pytest.raises(RateLimited):

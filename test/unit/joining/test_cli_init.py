@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from sundog.cli import init
 from sundog.cli.main import run, sundog
 from sundog.config.load import validate_file
-from sundog.control.client import START
+from sundog.control.client import START_COMMAND
 from sundog.joining import here
 from sundog.joining.draft import Draft
 from sundog.joining.here import Seat
@@ -50,7 +50,7 @@ def test_a_cluster_begins_with_a_key_and_a_file_that_check_takes(
     assert begin(tmp_path, "--name", "shop") == 0
     out, _ = said(capsys)
     assert f"{places.file}: cluster shop, node n1 at 10.0.0.1, 192.168.7.1" in out
-    assert START in out and "sundog invite" in out
+    assert START_COMMAND in out and "sundog invite" in out
     reading = validate_file(places.file, parameters())
     assert reading.cluster is not None and list(reading.cluster.links) == ["lan1", "lan2"]
     assert reading.cluster.key_file == places.key and len(load_key(places.key)) == 32
@@ -205,7 +205,7 @@ def test_the_controller_is_asked_for_its_address(monkeypatch: pytest.MonkeyPatch
 
 
 def test_a_coordinator_that_was_enabled_too_early_is_cleared(monkeypatch: pytest.MonkeyPatch) -> None:
-    for state, starts in (("maintenance", "svcadm clear sundog/coordinator"), ("disabled", START)):
+    for state, starts in (("maintenance", "svcadm clear sundog/coordinator"), ("disabled", START_COMMAND)):
         script = Script({"svcs": (0, f"{state} - svc:/system/sundog/coordinator:default\n", "")})
         monkeypatch.setattr(init, "run", script)
         assert init.start_command() == starts

@@ -15,7 +15,7 @@ from sundog.config.limits import require_coordinator_accepts
 from sundog.config.load import validate_file
 from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
-from sundog.control.asker import asker
+from sundog.control.asker import current_user_label
 from sundog.json_types import Plain
 from sundog.solaris.log import harmless
 from sundog.terminal import show
@@ -185,7 +185,7 @@ def submit_change(session: Session, **request: Any) -> Plain:
     until = time.monotonic() + _NODE_REMOVAL_TIMEOUT_S
     while True:
         try:
-            answer = session.ask(_APPLY_TIMEOUT_S, by=asker(), **request)
+            answer = session.ask(_APPLY_TIMEOUT_S, by=current_user_label(), **request)
         except KeyboardInterrupt:
             raise Failed("the change continues in the background", "follow it with 'sundog status --watch'") from None
         if not answer.get("leaving"):

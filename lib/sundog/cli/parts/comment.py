@@ -4,7 +4,7 @@ from typing import Any, Callable
 
 import click
 
-from sundog.control.client import LONGEST_COMMENT
+from sundog.control.client import MAX_COMMENT_LENGTH
 
 
 def comment_option(handler: Callable[..., Any]) -> Callable[..., Any]:
@@ -18,6 +18,6 @@ def comment_option(handler: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _check_length(context: click.Context, option: click.Parameter, value: str) -> str:
-    if len(value) > LONGEST_COMMENT:
-        raise click.BadParameter(f"it has {len(value)} characters; the limit is {LONGEST_COMMENT}", context, option)
+    if len(value) > MAX_COMMENT_LENGTH:
+        raise click.BadParameter(f"it has {len(value)} characters; the limit is {MAX_COMMENT_LENGTH}", context, option)
     return value

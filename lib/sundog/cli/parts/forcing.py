@@ -7,7 +7,7 @@ from typing import Any, Optional
 import click
 
 from sundog.cli.parts.session import Failed, Session, TimedOut
-from sundog.control.asker import asker
+from sundog.control.asker import current_user_label
 from sundog.terminal import show
 
 ForcedQuorumPlan = dict[str, Any]
@@ -30,7 +30,7 @@ def request_plan(session: Session, dry_run: bool, lost: Optional[list[str]] = No
     `lost` lists the nodes that the operator has confirmed as lost.
     """
     while True:
-        answer = session.control.ask(op="quorum-force", dry_run=dry_run, lost=lost, by=asker())
+        answer = session.control.ask(op="quorum-force", dry_run=dry_run, lost=lost, by=current_user_label())
         session.record_change(answer["changed"])
         if "force" in answer:
             plan: ForcedQuorumPlan = answer["force"]

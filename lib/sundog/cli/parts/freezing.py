@@ -7,7 +7,7 @@ import click
 from sundog.cli.parts import maintenance
 from sundog.cli.parts.session import Session, json_option, pass_session
 from sundog.config.fields import quoted
-from sundog.control.asker import asker
+from sundog.control.asker import current_user_label
 from sundog.errors import ConfigProblem
 
 QualifiedName = tuple[str, str]  # group and name; a host monitor has no group
@@ -62,6 +62,6 @@ def send_request(session: Session, request: str, kind: str, wanted: str, **words
     """Send the request "suspend" or "resume" for a monitor or resource, and print the reply."""
     group, name = resolve_active_name(session, kind, wanted)
     changed = request == "suspend" or maintenance.has_maintenance_to_end(session, f"{group}.{name}")
-    answer = session.control.ask(op="freeze", request=request, group=group, name=name, by=asker(), **words)
+    answer = session.control.ask(op="freeze", request=request, group=group, name=name, by=current_user_label(), **words)
     session.record_change(changed)
     session.print_result(answer["text"], answer)

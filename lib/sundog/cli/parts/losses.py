@@ -4,7 +4,7 @@ from datetime import datetime, timezone
 from typing import Any, Mapping, NamedTuple
 
 from sundog.cli.parts.session import Session
-from sundog.control.asker import asker
+from sundog.control.asker import current_user_label
 from sundog.control.client import Control
 from sundog.terminal import show
 
@@ -22,7 +22,7 @@ class DataLoss(NamedTuple):
 def accept(session: Session, group: str, node: str, dry_run: bool) -> DataLoss:
     """Ask the cluster to accept the data loss for the group's next start. Raises Refused."""
     answer = Control(session.path, REPLY_TIMEOUT_S).ask(
-        op="accept-loss", group=group, node=node, dry_run=dry_run, by=asker()
+        op="accept-loss", group=group, node=node, dry_run=dry_run, by=current_user_label()
     )
     return DataLoss(answer["node"] or "", answer["stale"])
 

@@ -4,7 +4,7 @@ from typing import Any, Mapping, Sequence
 
 from sundog.cli.parts.causes import is_unknown_operation
 from sundog.cli.parts.session import Failed, Session
-from sundog.control.client import ANSWER_S, Refused
+from sundog.control.client import REPLY_TIMEOUT_S, Refused
 from sundog.terminal import show
 
 COLUMNS = ("RESOURCE", "TYPE", "STATE", "NODE", "HEALTH")
@@ -16,7 +16,7 @@ def send_request(session: Session, instead: str, wait_s: float = 0, **request: A
     `instead` is a command that works with an earlier version. `wait_s` is how long the operation itself waits.
     """
     try:
-        return session.ask(wait_s + ANSWER_S, **request, **({"wait_s": wait_s} if wait_s else {}))
+        return session.ask(wait_s + REPLY_TIMEOUT_S, **request, **({"wait_s": wait_s} if wait_s else {}))
     except Refused as refused:
         if not is_unknown_operation(refused):
             raise

@@ -13,7 +13,7 @@ from sundog.config.install import FILE
 from sundog.config.tree import MAX_DEPTH
 from sundog.console.builder import archive, drafts, members
 from sundog.console.state import read_json_body
-from sundog.control.operations import TEXT, TEXTS, BadRequest, Word, value_of
+from sundog.control.operations import TEXT, TEXT_MAPPING, BadRequest, RequestField, parse_field
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.resource import parameters
@@ -58,17 +58,20 @@ def _get_schema(fields: RequestBody) -> Answer:
 
 def _check_draft(fields: RequestBody) -> Answer:
     draft = _parse_draft(fields)
-    return {**drafts.check_draft(draft), "difference": drafts.diff_drafts(value_of("base", TEXTS, fields), draft)}
+    return {
+        **drafts.check_draft(draft),
+        "difference": drafts.diff_drafts(parse_field("base", TEXT_MAPPING, fields), draft),
+    }
 
 
 def _edit_draft(fields: RequestBody) -> Answer:
-    source = value_of("source", TEXT, fields)
+    source = parse_field("source", TEXT, fields)
     path = fields.get("path")
     value = _parse_value(fields)
     if not isinstance(path, list) or len(path) > MAX_DEPTH or any(type(step) not in (str, int) for step in path):
         raise BadRequest("path is not a list of keys and indexes")
     if "name" in fields:
-        source = yaml_editor.with_key_renamed(source, path, value_of("name", TEXT, fields))
+        source = yaml_editor.with_key_renamed(source, path, parse_field("name", TEXT, fields))
         path = [*path[:-1], fields["name"]]
     else:
         source = yaml_editor.with_value(source, path, value)
@@ -76,8 +79,8 @@ def _edit_draft(fields: RequestBody) -> Answer:
 
 
 def _change_member(fields: RequestBody) -> Answer:
-    kind = value_of("kind", Word(allowed=tuple(members.SECTION_PATHS)), fields)
-    return members.change_member(_parse_draft(fields), kind, value_of("name", TEXT, fields), _parse_value(fields))
+    kind = parse_field("kind", RequestField(allowed=tuple(members.SECTION_PATHS)), fields)
+    return members.change_member(_parse_draft(fields), kind, parse_field("name", TEXT, fields), _parse_value(fields))
 
 
 def _merge_drafts(fields: RequestBody) -> Answer:
@@ -89,10 +92,10 @@ def _merge_drafts(fields: RequestBody) -> Answer:
 
 def _import_files(fields: RequestBody) -> Answer:
     try:
-        raw = base64.b64decode(value_of("content", TEXT, fields), validate=True)
+        raw = base64.b64decode(parse_field("content", TEXT, fields), validate=True)
     except ValueError as error:
         raise BadRequest("content is not base64") from error
-    return {"files": archive.unpack_upload(value_of("name", TEXT, fields), raw)}
+    return {"files": archive.unpack_upload(parse_field("name", TEXT, fields), raw)}
 
 
 def _export_draft(fields: RequestBody) -> Answer:
@@ -100,7 +103,7 @@ def _export_draft(fields: RequestBody) -> Answer:
 
 
 def _parse_draft(fields: RequestBody, key: str = "draft") -> drafts.Draft:
-    draft: drafts.Draft = value_of(key, TEXTS, fields)
+    draft: drafts.Draft = parse_field(key, TEXT_MAPPING, fields)
     if FILE not in draft:
         raise BadRequest(f"{key} has no {FILE}")
     return draft

@@ -7,7 +7,7 @@ from typing import Optional
 
 from sundog.config.install import write_atomically
 from sundog.config.model import Cluster
-from sundog.control.connection import STRETCH
+from sundog.control.connection import TIMEOUT_MULTIPLIER_FILE
 from sundog.core.ledger.timeouts import factor
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups.host import Surroundings
@@ -28,7 +28,7 @@ class Stretching:
         self._host = host
         self._pool = pool
         # SMF's repository survives a reboot, so the marker for its changed timeouts must survive too.
-        self._factors = os.path.join(run, STRETCH)
+        self._factors = os.path.join(run, TIMEOUT_MULTIPLIER_FILE)
         self._sign = os.path.join(var, "stretched")
         self._written: Optional[Limits] = None if os.path.exists(self._sign) else _PLAIN
         self._wanted = _PLAIN

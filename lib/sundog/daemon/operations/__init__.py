@@ -10,9 +10,9 @@ import os
 from importlib import import_module
 from typing import Any, Awaitable, Callable, ContextManager, Coroutine, Optional, Protocol
 
-from sundog.control.client import LONGEST_COMMENT
+from sundog.control.client import MAX_COMMENT_LENGTH
 from sundog.control.operations import BadRequest
-from sundog.control.rights import Rights, visible
+from sundog.control.rights import Rights, filter_reply
 from sundog.daemon.callers import Caller, Callers
 from sundog.daemon.changes.versions import Origin
 from sundog.daemon.loop import Daemon
@@ -69,13 +69,15 @@ class Call:
 
     def origin(self, by: str, comment: str) -> Origin:
         """Return the author and comment of a new configuration version. Raises BadRequest."""
-        if len(comment) > LONGEST_COMMENT:
-            raise BadRequest(f"the comment has {len(comment)} characters; the limit is {LONGEST_COMMENT}", "shorten it")
+        if len(comment) > MAX_COMMENT_LENGTH:
+            raise BadRequest(
+                f"the comment has {len(comment)} characters; the limit is {MAX_COMMENT_LENGTH}", "shorten it"
+            )
         return Origin(one_line(by) or self.caller.user, one_line(comment))
 
     async def say(self, reply: Answer) -> None:
         """Send one reply line, without the parts that the caller has no right to see."""
-        filtered = visible(self.caller.rights, self.name, reply)
+        filtered = filter_reply(self.caller.rights, self.name, reply)
         if filtered is not None:
             self.writer.write(json.dumps(filtered, separators=(",", ":")).encode() + b"\n")
             await self.writer.drain()

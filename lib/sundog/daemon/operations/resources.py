@@ -7,7 +7,7 @@ from typing import Any, Mapping, Optional
 from sundog.config.fields import quoted
 from sundog.config.model import Group
 from sundog.control.client import Refused
-from sundog.control.operations import LONGEST_RESTART_WAIT_S, BadRequest
+from sundog.control.operations import MAX_RESTART_WAIT_S, BadRequest
 from sundog.core.cause import codes, legacy
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.check_result import GOOD
@@ -80,8 +80,8 @@ def _rows(daemon: Daemon, group: Group, owner: Optional[str], group_status: Mapp
 
 async def restart(call: Call, group: str, resource: str, wait_s: int, here: bool, by: str) -> Answer:
     daemon = call.daemon
-    if not 0 <= wait_s <= LONGEST_RESTART_WAIT_S:
-        raise BadRequest(f"wait_s must be from 0 to {LONGEST_RESTART_WAIT_S}")
+    if not 0 <= wait_s <= MAX_RESTART_WAIT_S:
+        raise BadRequest(f"wait_s must be from 0 to {MAX_RESTART_WAIT_S}")
     owner = _owner_for_restart(daemon, group, resource)
     if owner != daemon.name and not here:
         return await _forward(

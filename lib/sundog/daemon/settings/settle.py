@@ -28,7 +28,7 @@ from sundog.config.model import Cluster
 from sundog.config.sections import paths
 from sundog.config.sections.placement import uses_placement_rules
 from sundog.config.smf_values import length_problem
-from sundog.control.client import END
+from sundog.control.client import STOP_COMMAND
 from sundog.core.cause import codes
 from sundog.core.group import holdings
 from sundog.core.lead.upkeep import TOO_EARLY
@@ -541,7 +541,7 @@ class Settlement:
             error = ConfigProblem(
                 f"{self.name} is not among its nodes: this host was removed from the cluster, or has not been "
                 "added yet",
-                f"to add it, run 'sundog node add {self.name}' on a member; otherwise run here: {END}",
+                f"to add it, run 'sundog node add {self.name}' on a member; otherwise run here: {STOP_COMMAND}",
             )
             self.outside = f"configuration {order.version}: {error}"
             raise error

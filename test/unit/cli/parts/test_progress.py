@@ -98,7 +98,7 @@ def test_control_c_among_several_groups_names_those_that_were_not_asked_for(monk
 def test_who_waits_for_an_answer_is_told_each_second(tmp_path, monkeypatch):
     import socket
 
-    monkeypatch.setattr("sundog.control.client.WORD_EACH_S", 0.01)
+    monkeypatch.setattr("sundog.control.client.PROGRESS_INTERVAL_S", 0.01)
     path = str(tmp_path / "control")
     words = []
     monkeypatch.setattr("sundog.control.client.time", SimpleNamespace(monotonic=lambda: 0.1 * len(words)))

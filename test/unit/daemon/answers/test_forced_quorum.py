@@ -5,7 +5,7 @@ import re
 import pytest
 
 from sundog.cli.parts import forcing as steps
-from sundog.control.rights import Denied, Rights, check
+from sundog.control.rights import Denied, Rights, check_permission
 from sundog.daemon.operations import forcing
 from sundog.errors import NotPermitted
 from unit.daemon.changes.test_commands import play  # noqa: F401  (fixture)
@@ -115,9 +115,9 @@ def test_a_survivor_of_another_version_is_a_reason_to_refuse(answer):
 
 
 def test_it_takes_the_right_to_configure():
-    check("ann", Rights(True, True, True), "quorum-force", {})
+    check_permission("ann", Rights(True, True, True), "quorum-force", {})
     with pytest.raises(Denied):
-        check("ann", Rights(True, True), "quorum-force", {})
+        check_permission("ann", Rights(True, True), "quorum-force", {})
 
 
 def test_each_further_risk_is_stated():

@@ -6,7 +6,7 @@ import json
 import pytest
 
 from sundog.cli.main import run
-from sundog.control.asker import asker
+from sundog.control.asker import current_user_label
 from sundog.control.client import Control
 from sundog.daemon.changes import preflight, restart
 from sundog.daemon.groups.findings import Seen
@@ -136,7 +136,7 @@ def test_every_node_lists_the_same_versions_with_author_and_comment(play, monkey
         assert lists[0] == lists[1] == lists[2]
         assert [(one["version"], one["author"], one["comment"]) for one in lists[0]] == [
             (1, "", ""),
-            (2, asker(), "ticket <7>: 変更"),
+            (2, current_user_label(), "ticket <7>: 変更"),
             (3, "bob", "not meant"),
         ]
         assert "not meant" in (await ann.types("rollback", "--list", on="n2"))[1]

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from simulation.drawn.placed import with_rules
-from sundog.control.rights import Denied, Rights, check_others
+from sundog.control.rights import Denied, Rights, check_affected_groups
 from sundog.core.cause import codes
 from sundog.core.group.objections import Nodes
 from sundog.core.ledger import effects, events
@@ -92,7 +92,7 @@ def test_one_request_restarts_a_group_and_its_dependents_where_they_ran(in_use, 
     assert shop.run(3.0).owners == ["db online n1", "web online n3"]
     assert [shop.entry(name).epoch for name in ("db", "web")] == epochs
     with pytest.raises(Denied, match="also stops web"):
-        check_others(
+        check_affected_groups(
             "ann", Rights(groups=frozenset({"db"})), {"request": "restart", "group": "db"}, shop.cluster.groups
         )
 
