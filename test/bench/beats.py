@@ -25,7 +25,7 @@ from sundog import resource  # noqa: E402
 from sundog.config.load import load  # noqa: E402
 from sundog.config.model import Cluster  # noqa: E402
 from sundog.config.sections import paths  # noqa: E402
-from sundog.core.ledger.effects import Activate, Greet, Send, Stored  # noqa: E402
+from sundog.core.ledger.effects import Activate, Send, SendEmptyFrame, VoteState  # noqa: E402
 from sundog.core.ledger.events import Activated, Adopted, Boot, Event, Tick  # noqa: E402
 from sundog.core.node import Node  # noqa: E402
 from sundog.link.lan import Lan  # noqa: E402
@@ -59,7 +59,7 @@ class Wire:
         self.cost_s = dict.fromkeys(cluster.nodes, 0.0)
         self.frames = dict.fromkeys(cluster.nodes, 0)
         self.cores = {
-            name: Node(cluster, name, Boot(f"boot-{name}", 1, f"host-{name}"), Stored(life=f"{name}.1"))
+            name: Node(cluster, name, Boot(f"boot-{name}", 1, f"host-{name}"), VoteState(store_id=f"{name}.1"))
             for name in cluster.nodes
         }
         self.lans = {name: self.lan(name) for name in cluster.nodes}
@@ -87,7 +87,7 @@ class Wire:
         for effect in [effect for event in events for effect in self.cores[name].step(self.now, event)]:
             if isinstance(effect, Send):
                 self.lans[name].send(effect.to, effect.body)
-            elif isinstance(effect, Greet):
+            elif isinstance(effect, SendEmptyFrame):
                 self.lans[name].hail(effect.to)
             elif isinstance(effect, Activate):
                 self.happen(name, Activated(effect.group, effect.permit.epoch, True))

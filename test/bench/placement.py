@@ -31,11 +31,11 @@ from pathlib import Path
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
-from sundog.core.group.objections import Nodes  # noqa: E402
+from sundog.core.group.objections import NodeConditions  # noqa: E402
 from sundog.core.lead import placing  # noqa: E402
-from sundog.core.lead.draft import Draft, View  # noqa: E402
+from sundog.core.lead.draft import LeaderView, PlanDraft  # noqa: E402
 from sundog.core.ledger import formats  # noqa: E402
-from sundog.core.ledger.events import Heard  # noqa: E402
+from sundog.core.ledger.events import FrameReceived  # noqa: E402
 from sundog.core.ledger.frames import GroupReport, Heartbeat  # noqa: E402
 from sundog.core.member.membership import Membership  # noqa: E402
 from sundog.daemon import main as daemon_main  # noqa: E402
@@ -77,7 +77,11 @@ def placement_ms(cluster, ledger, lost=0):
     down = dict.fromkeys(large.HOSTS[:lost], "it is not in the cluster now")
     ledger = large.without(ledger, down)
     peers = Membership(cluster.nodes, 2.0)
-    return cpu_ms(lambda: placing.place(View(0.0, "n32", cluster, peers, 0.0, 0.0), Draft(ledger), Nodes(down)))
+    return cpu_ms(
+        lambda: placing.start_due_groups(
+            LeaderView(0.0, "n32", cluster, peers, 0.0, 0.0), PlanDraft(ledger), NodeConditions(down)
+        )
+    )
 
 
 def configuration(folder):
@@ -117,7 +121,7 @@ async def other_hosts(daemon):
             next_at = now + daemon.cluster.timing.beat_s
             daemon.happen(
                 *(
-                    Heard(
+                    FrameReceived(
                         "lan",
                         name,
                         f"boot of {name}",

@@ -46,7 +46,7 @@ def begin(folder: Path, port: int, clusters: int) -> "subprocess.Popen[bytes]":
 
 
 def block(writer: str, counter: int) -> Block:
-    groups = {f"g{number}": GroupEntry(why="moved by an operator") for number in range(10)}
+    groups = {f"g{number}": GroupEntry(reason="moved by an operator") for number in range(10)}
     return Block(writer, (1, writer), (1, writer), Ledger(version=1, groups=groups), 1, counter, 1, True)
 
 

@@ -94,7 +94,7 @@ class Cures:
 
     def _moved(self, name: str, entry: GroupEntry) -> None:
         steps = self._steps(name)
-        if entry.resets and entry.target is None:
+        if entry.stops_by_reset and entry.target is None:
             return  # the final action
         world = self.world
         owner = entry.owner or ""
@@ -110,26 +110,30 @@ class Cures:
         ]
         moves.append((world.now, owner, version))
         if len(moves) > max(limits.moves for limits in steps):
-            self.world.invariants.fail("R2", f"{name} fails over {len(moves)} times within the window ({entry.why})")
+            self.world.invariants.fail("R2", f"{name} fails over {len(moves)} times within the window ({entry.reason})")
 
     def resets(self, machine: "Machine") -> None:
         """Check R4 and R5 for a host that is about to be reset."""
         for name, entry in self.world.invariants.latest.groups.items():
-            if name in self._kept and entry.state == STOP_FAILED and entry.is_with(machine.name, machine.boot_id):
+            if (
+                name in self._kept
+                and entry.state == STOP_FAILED
+                and entry.is_assigned_to(machine.name, machine.boot_id)
+            ):
                 self.world.invariants.fail(
                     "R4", f"{machine.key} is reset for {name}, which runs there: its stop was aborted"
                 )
             if (
-                entry.resets
+                entry.stops_by_reset
                 and entry.state == STOPPING
-                and entry.is_with(machine.name, machine.boot_id)
+                and entry.is_assigned_to(machine.name, machine.boot_id)
                 and not any(limits.final == "reset-host" for limits in self._steps(name))
             ):
                 self._reset_for(name, machine)
 
     def _reset_for(self, group: str, machine: "Machine") -> None:
         others = [other for other in self.world.machines.values() if other is not machine]
-        for name, entry in self.world.invariants.latest.held(machine.name, machine.boot_id).items():
+        for name, entry in self.world.invariants.latest.groups_assigned_to(machine.name, machine.boot_id).items():
             faults = [self.world.ills.of(machine.key, name, resource.name) for resource in self._resources(name)]
             lost = any(fault is not None and fault.cure == RESET for fault in faults)
             if (name == group or (entry.state == ONLINE and not lost)) and not any(
@@ -214,10 +218,10 @@ class Cures:
                 self._kept[name] = epoch, self.world.now
             elif self.world.now > since + soon_s:
                 self.world.invariants.fail(
-                    "R4", f"the stop of {name} on {entry.owner} was aborted, and it is {entry.state} ({entry.why})"
+                    "R4", f"the stop of {name} on {entry.owner} was aborted, and it is {entry.state} ({entry.reason})"
                 )
 
 
 def _failed_online(entry: GroupEntry) -> int:
     """Return how often the group has failed on its owner, if the last failure happened while it was online."""
-    return next((failure.count for failure in entry.failures if failure.node == entry.owner and failure.ran), 0)
+    return next((failure.count for failure in entry.failures if failure.node == entry.owner and failure.was_online), 0)

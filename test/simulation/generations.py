@@ -35,7 +35,7 @@ class Generations:
         self.watched = False
 
     def of_ballot(self, ballot: Ballot) -> Ballots:
-        return self.chains[generations.of_ballot(ballot)]
+        return self.chains[generations.ballot_generation(ballot)]
 
     def is_stale(self, machine: "Machine") -> bool:
         return machine.stored.ledger.generation < self.invariants.latest.generation
@@ -54,15 +54,15 @@ class Generations:
             and any({(link, at, key), (link, key, at)}.isdisjoint(wire.cuts) for link in wire.qualities)
         ]
 
-    def force(self, at: str) -> Optional[forcing.Objection]:
+    def force(self, at: str) -> Optional[forcing.ForceRefusal]:
         """Run `sundog quorum force --yes` on host `at`. Return the reason for a refusal, or None."""
         machine = self.world.machines[at]
         machines = self.reachable(at)
-        survivors = [survivor.node.survivor(survivor.clock.read()) for survivor in machines]
-        objection = forcing.objection(machine.node.cluster, survivors)
+        survivors = [survivor.node.build_survivor_report(survivor.clock.read()) for survivor in machines]
+        objection = forcing.check_force(machine.node.cluster, survivors)
         if objection is None:
             now_us = int((_EPOCH_S + self.world.now) * 1_000_000)
-            ledger = forcing.first_ledger(machine.node.cluster, survivors, now_us, "an operator")
+            ledger = forcing.build_first_ledger(machine.node.cluster, survivors, now_us, "an operator")
             self._begin(ledger, machines)
             machine.happen(QuorumForced(ledger))
         return objection
@@ -91,9 +91,9 @@ class Generations:
 
         def set_by_operators(ledger: Ledger) -> object:
             return (
-                ledger.upkeep,
+                ledger.maintenance,
                 ledger.stretches,
-                [(ledger.groups[name].wanted, ledger.groups[name].known) for name in known.groups],
+                [(ledger.groups[name].wanted, ledger.groups[name].identities) for name in known.groups],
             )
 
         if new.version <= known.version and not self._skips_a_generation(new, known):

@@ -9,7 +9,7 @@ L is `timing.timeout`.
 * I4: Epochs grow with every activation, and are never shared.
 * I5: Nothing starts without a permit that agrees with the newest ledger. An import is forced only if the previous
   importer cannot write.
-* I6: The ledger makes only `LEGAL` transitions, and takes no group from a host that can still write.
+* I6: The ledger makes only `LEGAL_TRANSITIONS` transitions, and takes no group from a host that can still write.
 * I7: No two nodes lead at the same time.
 * I8: No lease is granted to a node with an active group that the ledger does not assign to it.
 * I9: A host that was paused with its clock past its lease starts nothing, and is down or has a new lease within L.
@@ -35,10 +35,19 @@ from simulation.script import Script
 from sundog.config.model import Timing
 from sundog.core.cause import codes
 from sundog.core.ledger import effects, frames
-from sundog.core.ledger.effects import Permit, Stored
+from sundog.core.ledger.effects import Permit, VoteState
 from sundog.core.ledger.frames import Block
-from sundog.core.ledger.ledger import LEGAL, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
-from sundog.core.ledger.upkeep import held
+from sundog.core.ledger.ledger import (
+    LEGAL_TRANSITIONS,
+    OFFLINE,
+    ONLINE,
+    STARTING,
+    STOP_FAILED,
+    STOPPING,
+    GroupEntry,
+    Ledger,
+)
+from sundog.core.ledger.upkeep import find_failover_block
 from sundog.core.node import Node
 
 if TYPE_CHECKING:
@@ -174,7 +183,9 @@ class Invariants:
         """
         # A grant is no lease unless it answers a heartbeat of this coordinator run. Neither is a grant for a heartbeat
         # sent at the very instant of a pause, which may predate the pause (rule 12).
-        is_reply = machine.node is not None and machine.node._following._beats.get(grant.seq) == grant.sent_at
+        is_reply = (
+            machine.node is not None and machine.node._following._pending_heartbeats.get(grant.seq) == grant.sent_at
+        )
         for group in machine.smf.active if machine.smf and is_reply and grant.sent_at > machine.woke_at else []:
             entry = self.latest.groups.get(group, GroupEntry())
             if (entry.owner, entry.boot_id) != (machine.name, machine.boot_id) or entry.state == OFFLINE:
@@ -212,7 +223,7 @@ class Invariants:
 
     # ---- I3, I6: the ledger
 
-    def stored(self, machine: "Machine", before: Stored) -> None:
+    def stored(self, machine: "Machine", before: VoteState) -> None:
         if machine.stored.blocks is before.blocks:
             return
         if machine.stored.ledger.generation > before.ledger.generation:
@@ -224,7 +235,7 @@ class Invariants:
         chain = self.generations.chains[machine.stored.ledger.generation]
         self._guard(
             lambda: chain.holder_changed(
-                machine.name, machine.stored.life, dict(before.blocks), dict(machine.stored.blocks)
+                machine.name, machine.stored.store_id, dict(before.blocks), dict(machine.stored.blocks)
             )
         )
 
@@ -245,7 +256,7 @@ class Invariants:
         if holder in self.world.partitions:
             return self.world.partitions[holder].life == life
         machine = self.world.machines.get(holder)
-        return machine is not None and machine.stored.life == life and not machine.distrusted
+        return machine is not None and machine.stored.store_id == life and not machine.distrusted
 
     def _binds(self, writer: str) -> None:
         if self.world.health is not None:
@@ -353,7 +364,7 @@ class Invariants:
                 self.world.note(
                     "ledger",
                     f"v{after.version} {name}: {old.state} {old.owner}.{old.epoch} -> "
-                    f"{entry.state} {entry.owner}.{entry.epoch}{force} ({entry.why})",
+                    f"{entry.state} {entry.owner}.{entry.epoch}{force} ({entry.reason})",
                 )
                 self._legal(name, old, entry)
                 self._freed(name, old, entry)
@@ -384,20 +395,22 @@ class Invariants:
 
     def _maintained(self, before: Ledger, after: Ledger) -> None:
         """Check M1."""
-        for name, entry in after.groups.items() if before.upkeep else ():
+        for name, entry in after.groups.items() if before.maintenance else ():
             old = before.groups.get(name, GroupEntry())
             starts = entry.epoch != old.epoch
             if (
                 starts
-                and after.upkeep.get(f"node {entry.owner}") == before.upkeep.get(f"node {entry.owner}", 0)
+                and after.maintenance.get(f"node {entry.owner}") == before.maintenance.get(f"node {entry.owner}", 0)
                 and not self._rejoins(name, entry, after)
             ):
                 self.fail("M1", f"{name} starts on {entry.owner}, which is drained")
-            suspension = held(before.upkeep, name)
-            if suspension is None or held(after.upkeep, name) is None:
+            suspension = find_failover_block(before.maintenance, name)
+            if suspension is None or find_failover_block(after.maintenance, name) is None:
                 continue
             if starts or (entry.state == STOPPING and old.state == ONLINE and entry.target):
-                self.fail("M1", f"{name} goes to {entry.target or entry.owner} ({entry.why}), though it is suspended")
+                self.fail(
+                    "M1", f"{name} goes to {entry.target or entry.owner} ({entry.reason}), though it is suspended"
+                )
 
     def _legal(self, name: str, old: GroupEntry, new: GroupEntry) -> None:
         violation: Optional[str] = None
@@ -418,13 +431,15 @@ class Invariants:
             return
         for machine in self.world.active_on(name):
             if machine.name == old.owner and machine.can_write:
-                self.fail("I6", f"the ledger takes {name} from {machine.key} ({new.why}), where it is still active")
+                self.fail("I6", f"the ledger takes {name} from {machine.key} ({new.reason}), where it is still active")
 
     def _confirmed(self, name: str, old: GroupEntry, new: GroupEntry, after: Ledger) -> None:
         """Check I10 for a group that is taken by force. An orderly stop is confirmed by the owner itself."""
         cluster = self.world.cluster
         owner = old.owner
-        forced = new.force and not old.force and old.state != OFFLINE and new.holds == old.holds
+        forced = (
+            new.force and not old.force and old.state != OFFLINE and new.exclusive_resources == old.exclusive_resources
+        )
         if not forced or owner not in cluster.fence or cluster.recovery.fencing != "required":
             return
         device = self.world.devices[owner]
@@ -434,7 +449,9 @@ class Invariants:
             old.boot_id.rpartition(".")[2]
         ) < device.machine.ran_in
         if not followed and not device.confirmed(old.boot_id):
-            self.fail("I10", f"the ledger takes {name} from {old.boot_id} ({new.why}) before that is known to be off")
+            self.fail(
+                "I10", f"the ledger takes {name} from {old.boot_id} ({new.reason}) before that is known to be off"
+            )
 
     # ---- I4
 
@@ -442,7 +459,7 @@ class Invariants:
         epoch = effect.permit.epoch
         boot = machine.boot_id
         highest, activated_by = self.epochs.get(effect.group, (0, ""))
-        self.world.note(machine.key, f"activate {effect.group}.{epoch}: {effect.permit.why}")
+        self.world.note(machine.key, f"activate {effect.group}.{epoch}: {effect.permit.reason}")
         if epoch < highest or (epoch == highest and activated_by != boot):
             self.fail("I4", f"{boot} activates {effect.group} with epoch {epoch}; {activated_by} had {highest}")
         self.epochs[effect.group] = (epoch, boot)
@@ -465,7 +482,8 @@ class Invariants:
             wanted = entry.wanted == ONLINE and healthy and not blocked
             if wanted and not (len(online) == 1 and entry.state == ONLINE):
                 problems.append(
-                    f"{name} should be online, it is {entry.state} at {entry.owner}, active on {online} ({entry.why})"
+                    f"{name} should be online, it is {entry.state} at {entry.owner}, active on {online} "
+                    f"({entry.reason})"
                 )
             if entry.wanted == OFFLINE and online and not blocked:
                 problems.append(f"{name} should be offline, it is active on {online}")
@@ -478,7 +496,7 @@ def _reaches(state: str, end: str, *, starting: bool) -> bool:
     seen = {state}
     todo = [state]
     while todo:
-        for after in LEGAL[todo.pop()]:
+        for after in LEGAL_TRANSITIONS[todo.pop()]:
             if after not in seen and (starting or after != STARTING):
                 seen.add(after)
                 todo.append(after)

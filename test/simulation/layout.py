@@ -145,7 +145,7 @@ class Layout:
         """Create the machines, powered off."""
         self.cluster = replace(self.cluster, source=f"configuration of seed {self.seed}")
         self.first = self.configurations[self.cluster.digest] = self.cluster
-        self.invariants = Invariants(self, voters.wanted(self.cluster))
+        self.invariants = Invariants(self, voters.configured_names(self.cluster))
         self.devices = {
             name: (Disks if levels[0].type == "scsi" else Device)(self, name)
             for name, levels in self.cluster.fence.items()

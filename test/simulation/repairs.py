@@ -37,7 +37,7 @@ class Repairs:
         world = self.world
         before = self._stranded
         self._stranded = {}
-        if not world.ills.now or world.invariants.latest.upkeep:
+        if not world.ills.now or world.invariants.latest.maintenance:
             return
         for name, group in world.cluster.groups.items():
             entry = world.entry(name)
@@ -48,7 +48,7 @@ class Repairs:
                 wait_s = _WAITS_S[entry.repairs.get(machine.name, 0)] if self._has_failed(entry, machine) else 0.0
                 if world.now > since + _SLOWEST * wait_s + _LONG * world.cluster.timing.timeout_s:
                     world.invariants.fail(
-                        "R6", f"{name} stays on {entry.owner} ({entry.why}), though {machine.key} is repaired"
+                        "R6", f"{name} stays on {entry.owner} ({entry.reason}), though {machine.key} is repaired"
                     )
 
     def _ways_out(self, group: Group, entry: GroupEntry, stable: set[str]) -> list["Machine"]:

@@ -114,13 +114,14 @@ def weather(world: World, storm: Storm, storm_s: float) -> None:
 def resume_all(world: World) -> None:
     """End every suspension and drain of the storm, as soon as there is a leader."""
     for _ in range(_CALMS):
-        for name in world.invariants.latest.upkeep:
+        for name in world.invariants.latest.maintenance:
             kind, _, which = name.partition(" ")
             world.submit(EndMaintenance(which if kind == "group" else "", which if kind == "node" else ""))
-        if not world.invariants.latest.upkeep:
+        if not world.invariants.latest.maintenance:
             return
         world.run(
-            until=lambda: not world.invariants.latest.upkeep or all(map(world.is_up, world.machines)), within_s=CALM_S
+            until=lambda: not world.invariants.latest.maintenance or all(map(world.is_up, world.machines)),
+            within_s=CALM_S,
         )
         world.run(5 * world.cluster.timing.timeout_s)
 
@@ -146,7 +147,7 @@ def calm(world: World) -> None:
         # An action that was ordered during the storm may take effect only now.
         world.boot_barred()
         world.run(
-            until=lambda: is_healthy() or is_any_fenced() or bool(world.invariants.latest.upkeep), within_s=CALM_S
+            until=lambda: is_healthy() or is_any_fenced() or bool(world.invariants.latest.maintenance), within_s=CALM_S
         )
         resume_all(world)  # the other side of a split brain may bring a suspension back
         # Some leases may have expired already, with their hosts about to be reset.

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Iterator, NamedTuple, Optional
 from simulation.hardware.ills import LOOK_S
 from sundog.core.ledger.devices import PoolDevices
 from sundog.core.ledger.ledger import ONLINE, Ledger
-from sundog.core.ledger.upkeep import drained
+from sundog.core.ledger.upkeep import find_drain
 from sundog.core.vote import voters
 from sundog.health import checks, model, observe
 from sundog.health.catalogue import OK
@@ -149,7 +149,7 @@ def _report(world: "World", machine: "Machine") -> NodeReport:
     assert node is not None and machine.smf is not None
     report = observe.core_report(node, machine.clock.read())
     problems = [Problem("host-unhealthy", name, name, "its key is not on its disks", "")] if machine.barred else []
-    held = node.ledger.held(name, machine.boot_id)
+    held = node.ledger.groups_assigned_to(name, machine.boot_id)
     for group in held.keys() & node.cluster.groups.keys() & machine.smf.groups.keys():
         states = {
             resource: "online" if state == "on" else "maintenance"
@@ -209,7 +209,7 @@ def _serves(world: "World", group: str) -> bool:
 
 
 def _whole_hardware(world: "World") -> Hardware:
-    electorate = frozenset(voters.wanted(world.cluster))
+    electorate = frozenset(voters.configured_names(world.cluster))
     return Hardware(frozenset(world.cluster.nodes), electorate, electorate)
 
 
@@ -220,7 +220,7 @@ def _real_hardware(world: "World") -> Hardware:
     hosts = frozenset(machine.name for machine in machines)
     store_ids = {
         voters.ARBITER: voters.PING,
-        **{machine.name: machine.stored.life for machine in machines if not machine.distrusted},
+        **{machine.name: machine.stored.store_id for machine in machines if not machine.distrusted},
         **{name: disk.life for name, disk in world.partitions.items() if not disk.hung and disk.failing < 1},
     }
     no_path = {(name, host) for name, disk in world.partitions.items() for host in disk.unreachable}
@@ -229,7 +229,7 @@ def _real_hardware(world: "World") -> Hardware:
         (group, machine.name)
         for group in world.cluster.groups
         for machine in machines
-        if group in machine.unfit or machine.barred or drained(latest.upkeep, machine.name) is not None
+        if group in machine.unfit or machine.barred or find_drain(latest.maintenance, machine.name) is not None
     }
     return Hardware(
         hosts,

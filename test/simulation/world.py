@@ -24,7 +24,7 @@ from sundog.config.model import Cluster
 from sundog.core.group import holdings
 from sundog.core.ledger import effects, formats, frames, request_codec
 from sundog.core.ledger.effects import Effect
-from sundog.core.ledger.events import Configured, Event, Heard
+from sundog.core.ledger.events import Configured, Event, FrameReceived
 from sundog.core.ledger.ledger import OFFLINE, Ledger
 from sundog.core.ledger.requests import ApplyConfiguration, ClearFailures, ConfirmFence, FenceNode, LeaderRequest
 from sundog.core.node import Node
@@ -211,11 +211,14 @@ class World(Looking):
         self.configurations[new.digest] = new
         self.machines[at].shelf.add(new.digest)
         self._shelve(new)
-        same = (voters.wanted(new), [*new.nodes]) == (voters.wanted(cluster_before), [*cluster_before.nodes])
-        names = () if same else voters.wanted(new)
+        same = (voters.configured_names(new), [*new.nodes]) == (
+            voters.configured_names(cluster_before),
+            [*cluster_before.nodes],
+        )
+        names = () if same else voters.configured_names(new)
         change = diff(cluster_before, new)
         asked = self.machines[at].node
-        extends = holdings.live(change, new, asked.ledger) if asked is not None else {}
+        extends = holdings.live_groups(change, new, asked.ledger) if asked is not None else {}
         request = ApplyConfiguration(
             new.digest,
             change.removed + change.changed,
@@ -262,9 +265,9 @@ class World(Looking):
 
     def guarded(self, machine: Machine, node: Node, now: float, event: Event) -> list[Effect]:
         """Run one step of the core, and return its effects. Any exception violates the core's contract."""
-        if type(event) is Heard and type(event.body) is frames.Grant and machine.counts(event.body.sent_at):
+        if type(event) is FrameReceived and type(event.body) is frames.Grant and machine.counts(event.body.sent_at):
             self.invariants.granted(machine, event.sender, event.body)
-        if type(event) is Heard and event.body is not None and self.invariants.latest.forced is not None:
+        if type(event) is FrameReceived and event.body is not None and self.invariants.latest.forced is not None:
             self.invariants.generations.heard(machine, event.body)
         try:
             wanted: list[Effect] = node.step(now, event)
@@ -336,7 +339,7 @@ class World(Looking):
         spreads = machine.timeout_s is None and machine.stored.ledger.timeouts is not None
         live = change.changed if machine.node.ledger.format >= formats.THIRD else change.extended
         replaced = {*change.removed, *change.changed} - {
-            name for name in live if holdings.covers(machine.node.ledger, new.groups[name])
+            name for name in live if holdings.holds_all(machine.node.ledger, new.groups[name])
         }
         return (
             machine.key not in self.behind
@@ -379,7 +382,7 @@ class World(Looking):
         self.takeovers.clear()
         self._dark.clear()
 
-    def journal(self, machine: Machine, entry: effects.Journal) -> None:
+    def journal(self, machine: Machine, entry: effects.JournalMessage) -> None:
         self.codes[entry.code] = self.codes.get(entry.code, 0) + 1
         if entry.code == "LEADER-ELECTED" and self.health is not None:
             self.health.sound()  # also notices a brief leadership outside the stable partition

@@ -19,5 +19,5 @@ def test_the_tree_names_every_part() -> None:
 def test_the_table_of_formats_names_every_added_field() -> None:
     table = "".join(re.findall(r"^\|.*", PAGE.partition("## Formats")[2].partition("\n## ")[0], re.M))
     kinds = filter(dataclasses.is_dataclass, [*vars(ledger).values(), *vars(frames).values()])
-    added = {name for kind in kinds if isinstance(kind, type) for name in formats.added(kind)}
+    added = {name for kind in kinds if isinstance(kind, type) for name in formats.added_fields(kind)}
     assert added and not added - set(re.findall(r"`(\w+)`", table))

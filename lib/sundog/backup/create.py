@@ -138,7 +138,7 @@ def _pools(cluster: Cluster, omitted: dict[str, str]) -> dict[str, str]:
     with contextlib.suppress(SundogError):
         ledger = state.stored_ledger()
         for entry in ledger.groups.values() if ledger is not None else ():
-            known.update(entry.known)
+            known.update(entry.identities)
     pending = restored.pending()
     pools = {}
     for group in cluster.groups.values():

@@ -179,7 +179,7 @@ def _outdated_backup_warnings(plan: RestorePlan) -> list[str]:
     signs = []
     if ledger.config_digest not in ("", plan.cluster.digest):
         signs.append(f"the cluster last ran configuration {ledger.config_version}, which is not that of the backup")
-    known = {thing: value for entry in ledger.groups.values() for thing, value in entry.known.items()}
+    known = {thing: value for entry in ledger.groups.values() for thing, value in entry.identities.items()}
     for pool, guid in plan.backup.contents.pools.items():
         last = known.get(f"pool {pool}", guid)
         if guid and last != guid:

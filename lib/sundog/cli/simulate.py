@@ -9,7 +9,7 @@ from sundog.cli.parts.loads import format_load
 from sundog.cli.parts.session import FAILED, Session, json_option, pass_session
 from sundog.config.load import require_valid
 from sundog.control.client import Refused
-from sundog.core.group.objections import Nodes
+from sundog.core.group.objections import NodeConditions
 from sundog.core.place import forecast, outage, whatif
 from sundog.errors import ConfigProblem
 from sundog.support.host_check import read
@@ -58,7 +58,9 @@ def command(session: Session, fail: tuple[str, ...], config: str) -> None:
 
 def simulate_file(path: str, failing: list[str]) -> dict[str, Any]:
     cluster = require_valid(read(path))
-    return whatif.simulated(cluster, Nodes(), forecast.settled(cluster), outage.Present(), failing)
+    return whatif.simulate_failures(
+        cluster, NodeConditions(), forecast.stable_ledger(cluster), outage.ClusterCondition(), failing
+    )
 
 
 def simulate_cluster(session: Session, failing: list[str]) -> dict[str, Any]:

@@ -5,83 +5,83 @@ Each safety rule of docs/safety.md is enforced by the functions below. Each of t
 module, so that a test can replace it and show that the rule is needed.
 
 Rule 1, one ledger:
-* `paxos.newest`: a new ballot inherits the newest ledger that may have been chosen.
-* `voters.in_force`: both the old and the new voter set must accept a change of voters.
-* `paxos.required`: a candidate needs majorities of the sets in the newest ledger that it finds.
-* `voters.counts`: a voter with a new store ID is a different voter.
-* `paxos.merged`: a voter preserves the blocks that a writer has forgotten.
+* `paxos.newest_block`: a new ballot inherits the newest ledger that may have been chosen.
+* `voters.active_sets`: both the old and the new voter set must accept a change of voters.
+* `paxos.required_sets`: a candidate needs majorities of the sets in the newest ledger that it finds.
+* `voters.is_valid_store`: a voter with a new store ID is a different voter.
+* `paxos.merge_blocks`: a voter preserves the blocks that a writer has forgotten.
 * `join.is_restored`: a host that was restored from a backup has no vote.
 
 Rule 2, one leader:
-* `authority.refuses_for`: a voter refuses other ballots while its promise lasts.
+* `authority.refusal_remaining_s`: a voter refuses other ballots while its promise lasts.
 * `authority.disk_free_at`: on a quorum device, a candidate watches the leader's counter.
-* `authority.outlasts`: a candidate waits for the leases of a leader with a longer timeout.
+* `authority.extra_lease_s`: a candidate waits for the leases of a leader with a longer timeout.
 
 Rule 3, leases:
-* `lease.until`: a lease counts from the send time of the heartbeat, less the guard.
-* `lease.is_due`: a majority must have acknowledged a probe that was sent after the heartbeat arrived.
+* `lease.expires_at`: a lease counts from the send time of the heartbeat, less the guard.
+* `lease.may_grant`: a majority must have acknowledged a probe that was sent after the heartbeat arrived.
 
 Rule 4, self-fencing:
-* `lease.deadline`: a node with an active group has a failfast deadline.
+* `lease.failfast_deadline`: a node with an active group has a failfast deadline.
 
 Rule 5, failover after a node failure:
-* `takeover.objection`: a node must be silent on all links for the timeout before its groups move.
-* `fencing.objection`: where fencing is required, a device must confirm that the boot has ended.
-* `proofs.key`: the proof for one boot applies to no other.
-* `proofs.leasable`: a node that is only fenced from its disks gets no further lease.
-* `fencing.refute`: a device that reports a live node as off is not believed.
-* `fence_requests.alive`: an operator's confirmation is refused for a node that is alive.
-* `retiming.step`: a failover waits for the longest lease that may be valid.
+* `takeover.check_leases_expired`: a node must be silent on all links for the timeout before its groups move.
+* `fencing.check_fenced`: where fencing is required, a device must confirm that the boot has ended.
+* `proofs.boot_key`: the proof for one boot applies to no other.
+* `proofs.is_leasable`: a node that is only fenced from its disks gets no further lease.
+* `fencing.refute_wrong_device`: a device that reports a live node as off is not believed.
+* `fence_requests.check_confirmation`: an operator's confirmation is refused for a node that is alive.
+* `retiming.next_timeouts`: a failover waits for the longest lease that may be valid.
 * `fencing.runs_detached`: silence frees no group that runs without a lease.
 
 Rule 6, switchover:
-* `moves.confirmed`: an orderly start follows a confirmed stop.
-* `moves.taken`: an exclusive resource of one group is not started with another.
+* `moves.is_stop_confirmed`: an orderly start follows a confirmed stop.
+* `moves.resource_conflict`: an exclusive resource of one group is not started with another.
 
 Rule 7, permits:
-* `permits.objection`: no resource starts without a permit.
+* `permits.permit_refusal`: no resource starts without a permit.
 
 Rule 8, coordinator restart:
 * `agent.adopted_state`: groups that are already running are adopted.
 
 Rule 9, the ping arbiter and split brain:
-* `arbiter.entitled`: the ping targets vote in place of a node only after it has fallen silent.
-* `arbiter.is_shared`: they do not vote in place of a node that may have a different timeout.
-* `arbiter.counts_from`: their vote is as old as the pings.
+* `arbiter.is_entitled`: the ping targets vote in place of a node only after it has fallen silent.
+* `arbiter.is_timeout_shared`: they do not vote in place of a node that may have a different timeout.
+* `arbiter.acknowledgement_time`: their vote is as old as the pings.
 * `arbiter.may_choose`: a ledger that was chosen alone is marked as such.
-* `arbiter.marked`: a ledger that is inherited alone gets a new version.
+* `arbiter.mark_alone`: a ledger that is inherited alone gets a new version.
 * `retiming.is_known_to_both`: timeouts change only with the votes of both nodes.
-* `fork.forked`: a split brain is detected.
-* `fork.gives_way`: exactly one of the two nodes yields.
-* `fork.owners`: a group that had two owners is stopped on both.
-* `fork.held`: a group that the other node may still run is not started.
+* `fork.is_split_brain`: a split brain is detected.
+* `fork.must_yield`: exactly one of the two nodes yields.
+* `fork.doubly_owned_groups`: a group that had two owners is stopped on both.
+* `fork.held_groups`: a group that the other node may still run is not started.
 
 Rule 10, failed stops:
-* `moves.fences`: a failed stop blocks the group, or fences its owner.
+* `moves.should_self_fence`: a failed stop blocks the group, or fences its owner.
 
 Rule 11, joining:
-* `join.unclean`: an evicted node rejoins only without unassigned active groups.
+* `join.unassigned_groups`: an evicted node rejoins only without unassigned active groups.
 
 Rule 12, clock jumps:
-* `clocks.moved`: a jump of the wall clock counts as a pause until the next grant.
+* `clocks.measure_jump`: a jump of the wall clock counts as a pause until the next grant.
 
 Rule 13, no failover loops:
-* `recovery.objection`: a group does not start again on a node where it failed.
-* `repairs.evidence`: the exception is a failure whose cause is gone.
-* `repairs.wait_s`: each further repair has to last longer.
+* `recovery.failure_objection`: a group does not start again on a node where it failed.
+* `repairs.find_evidence`: the exception is a failure whose cause is gone.
+* `repairs.required_evidence_s`: each further repair has to last longer.
 
 Rule 14, strays:
-* `objections.active_outside`: no group starts while another node reports one of its resources as active.
+* `objections.stray_objection`: no group starts while another node reports one of its resources as active.
 * `strays.is_kept`: a report outlasts a short silence of its node.
 * `strays.has_expired`: the report of a dead node expires.
 
 Rule 15, stale mirrors:
-* `mirrors.recorded`: the ledger has the owner's report of a pool's current devices.
+* `mirrors.record_devices`: the ledger has the owner's report of a pool's current devices.
 * `staleness.is_current`: no pool is imported from stale devices alone.
 
 Rule 16, forced quorum:
 * `generations.is_outdated`: nothing from an earlier generation counts.
 * `generations.supersedes`: a node that hears of a later generation leaves its own.
-* `forcing.newest`: the survivors continue from the newest ledger that they have.
+* `forcing.newest_ledger`: the survivors continue from the newest ledger that they have.
 * `forcing.listens_until`: a leader that has just started listens for survivors.
 """

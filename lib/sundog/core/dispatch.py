@@ -4,15 +4,15 @@ import re
 import typing
 from typing import Any, Callable
 
-_HUMPS = re.compile(r"(?<=[a-z])(?=[A-Z])")
+_WORD_BOUNDARY = re.compile(r"(?<=[a-z])(?=[A-Z])")
 
 
-def handlers(kinds: Any, prefix: str, *parts: object) -> dict[type, Callable[..., None]]:
+def build_dispatch_table(kinds: Any, prefix: str, *parts: object) -> dict[type, Callable[..., None]]:
     """Map each class of the Union `kinds` to its handler method, for example ClockJumped to `on_clock_jumped`.
 
     The method is taken from the first of `parts` that has it. Raises AttributeError if a class has no handler.
     """
-    names = {kind: prefix + _HUMPS.sub("_", kind.__name__).lower() for kind in typing.get_args(kinds)}
+    names = {kind: prefix + _WORD_BOUNDARY.sub("_", kind.__name__).lower() for kind in typing.get_args(kinds)}
     return {
         kind: getattr(next((part for part in parts if hasattr(part, name)), parts[0]), name)
         for kind, name in names.items()

@@ -5,16 +5,16 @@ from typing import Mapping, Optional
 from sundog.core.group import rechecks
 from sundog.core.ledger import formats
 from sundog.core.ledger.causes import Recheck
-from sundog.core.ledger.effects import Greet, Send
+from sundog.core.ledger.effects import Send, SendEmptyFrame
 from sundog.core.ledger.frames import Heartbeat, StrayReport
 from sundog.core.member import join
-from sundog.core.state import State
+from sundog.core.state import NodeState
 
 
-class Heartbeats:
+class HeartbeatSender:
     """The heartbeat timer, and the results of preflights and stray checks that heartbeats carry."""
 
-    def __init__(self, state: State) -> None:
+    def __init__(self, state: NodeState) -> None:
         self._state = state
         self.name = state.name
         self.boot = state.boot
@@ -31,71 +31,75 @@ class Heartbeats:
         self.rechecks: Mapping[str, Recheck] = {}
         self.strays: Optional[tuple[StrayReport, ...]] = None
         self._seq = 0
-        self._held = False  # whether the node held a lease at the previous interval
+        self._had_lease = False  # whether the node held a lease at the previous interval
 
-    def beat(self, now: float) -> None:
+    def run_interval(self, now: float) -> None:
         """Do the work of one heartbeat interval: probe the voters, send a heartbeat, resend requests and check the
         links.
         """
         self.next_at = now + self._state.timing.beat_s
-        has_lease = self._following.holds(now)
-        if self._held and not has_lease:
-            self._state.say("LEASE-LOST", "warning", f"{self.name} has lost its lease: no leader renewed it in time")
-        self._held = has_lease
+        has_lease = self._following.has_lease(now)
+        if self._had_lease and not has_lease:
+            self._state.log("LEASE-LOST", "warning", f"{self.name} has lost its lease: no leader renewed it in time")
+        self._had_lease = has_lease
         leadership = self._state.leadership
         ledger = self._state.ledger
         if (
             leadership is not None
-            and self._following.lags_for_long(now, leadership.elected_at)
-            and any(node in self._voting.electorate()[0] for node in join.have(ledger, self._peers))
+            and self._following.is_config_long_outdated(now, leadership.elected_at)
+            and any(node in self._voting.electorate()[0] for node in join.members_with_config(ledger, self._peers))
         ):
             self._voting.step_aside(now)  # only a leader with the active configuration can start the changed groups
-        elif self._following.lags_for_long(now):
-            self._voting.stand_late()  # otherwise two nodes with an outdated configuration would lead in turn
-        self._voting.alive = has_lease or (self._agent.active and self._following.lease_until is not None)
-        self._voting.beat(now)
-        self.report(now)
+        elif self._following.is_config_long_outdated(now):
+            self._voting.defer_candidacy()  # otherwise two nodes with an outdated configuration would lead in turn
+        self._voting.sends_disk_heartbeat = has_lease or (
+            self._agent.active and self._following.lease_until is not None
+        )
+        self._voting.run_interval(now)
+        self.send_heartbeat(now)
         leader = self._state.leader
         if leadership is None and leader is not None:
-            self._out += [Send(leader, ask) for ask in self._asking.open()]
-        self._out += self._asking.given_up(now)
-        self._out += self._links.look(now, self._peers)
-        peer = self._links.to_greet(self._state.leader)
+            self._out += [Send(leader, ask) for ask in self._asking.pending()]
+        self._out += self._asking.expire(now)
+        self._out += self._links.check_links(now, self._peers)
+        peer = self._links.next_to_greet(self._state.leader)
         if peer is not None:
-            self._out.append(Greet(peer))
+            self._out.append(SendEmptyFrame(peer))
 
-    def report(self, now: float) -> None:
+    def send_heartbeat(self, now: float) -> None:
         """Send a heartbeat to the leader. Without a leader, send it to a few of the possible candidates."""
-        body = self.said(now)
-        self._peers.heard(now, "self", self.name, self.boot.boot_id)
-        has_news = self._peers.beat(self.name, self.boot.boot_id, self.boot.incarnation, body)
+        body = self.build_heartbeat(now)
+        self._peers.record_frame(now, "self", self.name, self.boot.boot_id)
+        has_news = self._peers.record_heartbeat(self.name, self.boot.boot_id, self.boot.incarnation, body)
         leadership = self._state.leadership
         if leadership is not None:
             leadership.dirty |= has_news
-            leadership.remind(now, self._state.others(), self._state.timing.beat_s, self._state.ledger.version)
-            if self._voting.alone.forked:
+            leadership.repeat_announcement(
+                now, self._state.other_nodes(), self._state.timing.beat_s, self._state.ledger.version
+            )
+            if self._voting.alone.has_diverged:
                 # A leader sends heartbeats only after it has changed the ledger alone, so that a split brain is
                 # detected.
-                self._out += [Send(node, body) for node in self._state.others()]
+                self._out += [Send(node, body) for node in self._state.other_nodes()]
             return
-        self._following.sent(now, self._seq)
+        self._following.record_heartbeat(now, self._seq)
         leader = self._state.leader
-        for node in self._voting.roll.electors(self._seq) if leader is None else [leader]:
+        for node in self._voting.roll.heartbeat_recipients(self._seq) if leader is None else [leader]:
             self._out.append(Send(node, body))
 
-    def said(self, now: float) -> Heartbeat:
+    def build_heartbeat(self, now: float) -> Heartbeat:
         """Return the next heartbeat, which takes a new sequence number."""
         self._seq += 1
-        unconfigured = self._unknown(now)
+        unconfigured = self._groups_without_config(now)
         # Omit a starting group that this node cannot start without the active configuration, so that the leader gives
         # it to another node.
         reports = tuple(
             report
-            for report in self._agent.said(self._state.ledger)
+            for report in self._agent.reports_to_send(self._state.ledger)
             if report.state != "starting" or report.group not in unconfigured
         )
         if self.rechecks:
-            self.rechecks = rechecks.still_due(self.rechecks, self._state.ledger, self.name)
+            self.rechecks = rechecks.current_results(self.rechecks, self._state.ledger, self.name)
         return Heartbeat(
             self._seq,
             now,
@@ -104,8 +108,8 @@ class Heartbeats:
             reports,
             {**self.unfit, **unconfigured},
             self._state.digest,
-            self._voting.alone.vote,
-            self._links.silent(now),
+            self._voting.alone.vote_state,
+            self._links.silent_links(now),
             self._fork.found,
             self._following.ballot,
             self._fork.succeeds,
@@ -114,16 +118,16 @@ class Heartbeats:
             generation=self._state.ledger.generation,
         )
 
-    def _unknown(self, now: float) -> dict[str, str]:
+    def _groups_without_config(self, now: float) -> dict[str, str]:
         """Return the groups that this node cannot run because its configuration has been outdated for long, each with
         the reason.
         """
-        if not self._following.lags_for_long(now):
+        if not self._following.is_config_long_outdated(now):
             return {}
         known = self._state.cluster.groups
         entries = self._state.ledger.groups
         return {
             group: "it does not have the active configuration"
             for group, entry in entries.items()
-            if group not in known or entry.changed or (entry.epoch and known[group].holds != entry.holds)
+            if group not in known or entry.changed or (entry.epoch and known[group].holds != entry.exclusive_resources)
         }

@@ -4,21 +4,21 @@ from dataclasses import replace
 from typing import Optional
 
 from sundog.config.model import Cluster
-from sundog.core.group.agent import Agent
-from sundog.core.lead.fork import Fork
+from sundog.core.group.agent import GroupAgent
+from sundog.core.lead.fork import SplitBrainResolver
 from sundog.core.lead.leadership import Leadership
-from sundog.core.lead.links import Watch
+from sundog.core.lead.links import LinkMonitor
 from sundog.core.ledger import events, incarnation
-from sundog.core.ledger.effects import Deactivate, Effect, Journal, Stored
+from sundog.core.ledger.effects import Deactivate, Effect, JournalMessage, VoteState
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
-from sundog.core.member.following import Following
+from sundog.core.member.following import FollowerState
 from sundog.core.member.membership import Membership
-from sundog.core.member.open_requests import Asking
+from sundog.core.member.open_requests import OpenRequests
 from sundog.core.vote.voting import Voting
 
 
-class State:
+class NodeState:
     """Shared state of one node.
 
     `configured` is the node's configuration, and `cluster` is the same with the timing that is currently active. These
@@ -26,7 +26,7 @@ class State:
     remaining attributes last as long as the coordinator runs.
     """
 
-    def __init__(self, cluster: Cluster, name: str, boot: events.Boot, stored: Stored) -> None:
+    def __init__(self, cluster: Cluster, name: str, boot: events.Boot, stored: VoteState) -> None:
         self.name = name
         self.boot = boot
         self.configured = self.cluster = cluster
@@ -36,30 +36,33 @@ class State:
         self.leadership: Optional[Leadership] = None
         self.now = float("-inf")  # time of the last step
         self.out: list[Effect] = []
-        self.links = Watch(name, cluster)
+        self.links = LinkMonitor(name, cluster)
         self.peers = Membership(cluster.nodes, cluster.timing.timeout_s)
-        self.peers.learned(self.ledger)
+        self.peers.learn_ledger(self.ledger)
         self.voting = Voting(cluster, name, boot, stored, self.peers, self.out)
-        self.fork = Fork(cluster, name)
-        self.agent = Agent(
-            name, boot.boot_id, cluster, incarnation.is_first(boot.incarnation) or self.voting.roll.knows_all
+        self.fork = SplitBrainResolver(cluster, name)
+        self.agent = GroupAgent(
+            name,
+            boot.boot_id,
+            cluster,
+            incarnation.is_first_of_boot(boot.incarnation) or self.voting.roll.has_complete_history,
         )
-        self.asking = Asking(name, f"{boot.incarnation}.{boot.boot_id}")
-        self.following = Following(stored.ledger.version, cluster.timing)
-        self._follow_timing()
+        self.asking = OpenRequests(name, f"{boot.incarnation}.{boot.boot_id}")
+        self.following = FollowerState(stored.ledger.version, cluster.timing)
+        self._update_timing()
 
     @property
     def leader(self) -> Optional[str]:
         """The leader, as far as this node knows."""
-        if self.voting.leading(self.now):
+        if self.voting.is_leading(self.now):
             return self.name
-        return self.following.leader_now(self.now)
+        return self.following.current_leader(self.now)
 
-    def say(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:
+    def log(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:
         """Add a journal entry to the effects of this step."""
-        self.out.append(Journal(code, severity, text, group, node or self.name))
+        self.out.append(JournalMessage(code, severity, text, group, node or self.name))
 
-    def others(self) -> list[str]:
+    def other_nodes(self) -> list[str]:
         return [node for node in self.peers.peers if node != self.name]
 
     def is_member(self, node: str, boot_id: str) -> bool:
@@ -71,22 +74,22 @@ class State:
             node, boot_id, self.voting.writer.own.ledger or self.ledger
         )
 
-    def learn(self, ledger: Ledger) -> None:
+    def learn_ledger(self, ledger: Ledger) -> None:
         """Adopt a chosen ledger if it is newer than ours."""
         if ledger.version > self.ledger.version:
-            self.take(ledger)
+            self.adopt_ledger(ledger)
 
-    def take(self, ledger: Ledger) -> None:
+    def adopt_ledger(self, ledger: Ledger) -> None:
         """Act on this chosen ledger from now on. A ledger of a later generation may have a lower version than ours."""
-        self.peers.learned(ledger)
+        self.peers.learn_ledger(ledger)
         self.ledger = ledger
-        self.agent.learned(ledger)
-        self.voting.roll.learned(ledger)
-        self.following.knows_of(ledger.version)
-        self.fork.learned(ledger)
-        self._follow_timing()
+        self.agent.adopt_from_ledger(ledger)
+        self.voting.roll.learn_ledger(ledger)
+        self.following.note_version(ledger.version)
+        self.fork.learn_ledger(ledger)
+        self._update_timing()
 
-    def _follow_timing(self) -> None:
+    def _update_timing(self) -> None:
         if self.ledger.timing(self.configured) != self.timing:
             self.configure(self.configured)
 
@@ -102,18 +105,18 @@ class State:
             self.peers.retime(timing.timeout_s)
             self.following.retime(self.now, timing)
             self.voting.leader_seen_at = self.following.seen_at
-        self.peers.follow(cluster.nodes)
-        self.links.follow(cluster)
-        self.fork.configured(cluster)
+        self.peers.set_nodes(cluster.nodes)
+        self.links.configure(cluster)
+        self.fork.configure(cluster)
         self.voting.configure(configured, cluster)
-        self.agent.configured(cluster)
+        self.agent.set_configuration(cluster)
         if self.leadership is not None:
             self.leadership.dirty = True
 
-    def stop_refused(self, now: float, reason: str, remedy: str) -> None:
+    def stop_groups_after_refusal(self, now: float, reason: str, remedy: str) -> None:
         """Log that the cluster does not admit this node, and stop its groups. The stop is retried once per timeout."""
-        is_new, is_due = self.following.refused(now, reason)
-        stops = self.agent.stop_all(reason, self.following.doubtful) if is_due else []
+        is_new, is_due = self.following.record_refusal(now, reason)
+        stops = self.agent.stop_all(reason, self.following.is_lease_in_doubt) if is_due else []
         if is_new or any(isinstance(effect, Deactivate) for effect in stops):
-            self.say("REFUSED", "error", f"the cluster does not admit {self.name} yet: {reason}; {remedy}")
+            self.log("REFUSED", "error", f"the cluster does not admit {self.name} yet: {reason}; {remedy}")
         self.out += stops

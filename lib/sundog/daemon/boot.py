@@ -12,8 +12,8 @@ from typing import Optional
 
 from sundog.config.install import sync_directory, temp_path, write_atomically, write_synced
 from sundog.core.ledger import incarnation
-from sundog.core.ledger.effects import Stored
-from sundog.core.vote.voters import AFTER_LOSS
+from sundog.core.ledger.effects import VoteState
+from sundog.core.vote.voters import AFTER_LOSS_SUFFIX
 from sundog.daemon.reserve import FULL
 from sundog.daemon.store import Store
 from sundog.errors import ConfigProblem, SundogError
@@ -64,7 +64,7 @@ def set_copy_aside(var: str, file_system: str) -> str:
     return renamed
 
 
-def recall(store: Store, persistent_path: str, volatile_path: str) -> Stored:
+def recall(store: Store, persistent_path: str, volatile_path: str) -> VoteState:
     """Load the vote file's record, give it a store ID if it has none, and advance its incarnation.
 
     The incarnation is stored three times: in the vote file, in a file beside it, and in /var/run, which is emptied at
@@ -75,20 +75,23 @@ def recall(store: Store, persistent_path: str, volatile_path: str) -> Stored:
     stored = store.load()
     missing_records = store.lacks(stored)
     last_incarnation = max(_number(persistent_path), _number(volatile_path))
-    if not stored.life:
-        stored = replace(stored, life=new_life() + (AFTER_LOSS if last_incarnation else ""))
+    if not stored.store_id:
+        stored = replace(stored, store_id=new_life() + (AFTER_LOSS_SUFFIX if last_incarnation else ""))
     elif stored.incarnation < last_incarnation and not stored.distrust:
         stored = replace(
             stored,
             distrust="its vote file is an older copy: it is from coordinator start "
-            f"{incarnation.starts(stored.incarnation)}, but the last start was {incarnation.starts(last_incarnation)}",
+            f"{incarnation.total_starts(stored.incarnation)}, but the last start was "
+            f"{incarnation.total_starts(last_incarnation)}",
         )
     elif missing_records and not stored.distrust:
         stored = replace(
             stored, distrust=f"its vote file is an older copy: the last {missing_records} records are missing"
         )
     has_booted = not os.path.exists(volatile_path)
-    stored = replace(stored, incarnation=incarnation.following(max(stored.incarnation, last_incarnation), has_booted))
+    stored = replace(
+        stored, incarnation=incarnation.next_incarnation(max(stored.incarnation, last_incarnation), has_booted)
+    )
     store.save(stored)
     text = b"%d\n" % stored.incarnation
     store.reserve.write(lambda: _write_count(persistent_path, text))

@@ -15,8 +15,8 @@ from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.lead import told, whole
 from sundog.core.ledger import upkeep
-from sundog.core.ledger.effects import Journal as Line
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.effects import JournalMessage as Line
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOPPING, GroupEntry, Ledger
 from sundog.incident import facts
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.read import FILE
@@ -71,7 +71,9 @@ class Chronicle:
         self._orders: dict[str, float] = {}  # node -> `order` of its newest local entry
         self._away_at: dict[str, tuple[float, int]] = {}  # group -> start of its downtime, and its epoch before
         self._failed_checks: dict[str, dict[str, Mapping[str, Any]]] = {}  # group -> resource -> RESOURCE-ILL
-        self._resumed: dict[str, tuple[upkeep.Upkeep, float]] = {}  # maintenance that has ended, with its end time
+        self._resumed: dict[
+            str, tuple[upkeep.MaintenanceRecord, float]
+        ] = {}  # maintenance that has ended, with its end time
         self._withheld: dict[tuple[str, str], Entry] = {}  # (group, resource) -> failure during a suspension
 
     # ---- events that only this node knows
@@ -84,7 +86,7 @@ class Chronicle:
         key = entry["group"], facts.finding(entry).resource
         if code in ("RESOURCE-ILL", "RESOURCE-WELL"):
             self._withheld.pop(key, None)
-        if code in ("RESOURCE-ILL", "STARTED-AGAIN") and _is_suspended(entry, self._ledger().upkeep):
+        if code in ("RESOURCE-ILL", "STARTED-AGAIN") and _is_suspended(entry, self._ledger().maintenance):
             if code == "RESOURCE-ILL":
                 self._withheld[key] = entry
         elif code == "RESOURCE-ILL":
@@ -98,7 +100,7 @@ class Chronicle:
         resumed = [
             now - at
             for name, (maintenance, at) in self._resumed.items()
-            if upkeep.suspended({name: maintenance}, group) or upkeep.parts({name: maintenance}, group)
+            if upkeep.find_suspension({name: maintenance}, group) or upkeep.suspended_parts({name: maintenance}, group)
         ]
         return max(min([self.failing_for_s(group, resource), *resumed]), 0.0)
 
@@ -115,10 +117,10 @@ class Chronicle:
     def _release(self, ledger: Ledger) -> None:
         """Record the failures that outlast their suspension. Drop those of groups that no longer run on this node."""
         for (group, resource), failure in list(self._withheld.items()):
-            entry = ledger.groups.get(group, NEW)
+            entry = ledger.groups.get(group, NEW_ENTRY)
             if entry.owner != self._node or entry.state not in (ONLINE, STOPPING):
                 del self._withheld[group, resource]
-            elif entry.state == ONLINE and not _is_suspended(failure, ledger.upkeep):
+            elif entry.state == ONLINE and not _is_suspended(failure, ledger.maintenance):
                 del self._withheld[group, resource]
                 self._write_own(
                     stamped(
@@ -133,7 +135,7 @@ class Chronicle:
 
     def _write_own(self, entry: Entry) -> None:
         order = round(max(self._orders.get(self._node, 0.0) + 0.001, self.clock.reading().seconds), 3)
-        epoch = {"epoch": self._ledger().groups.get(entry["group"], NEW).epoch} if entry["group"] else {}
+        epoch = {"epoch": self._ledger().groups.get(entry["group"], NEW_ENTRY).epoch} if entry["group"] else {}
         self.learn(self._write({**entry, "was": entry["node"], "own": 1, "order": order, **epoch}))
 
     def _write(self, entry: Entry) -> Entry:
@@ -194,7 +196,7 @@ class Chronicle:
         marks = {name: 1 for name, is_set in (("leads", leads), ("skipped", skipped), ("late", late)) if is_set}
         all_leave = all(name in leaving for name, member in after.members.items() if member.joined)
         for line in lines(before, after, leaving):
-            previous_node = _serving(before.groups.get(line.group, NEW))
+            previous_node = _serving(before.groups.get(line.group, NEW_ENTRY))
             extra_keys: dict[str, Any] = {"was": previous_node} if previous_node else {}
             fields = line.fields
             if line.group in after.groups:
@@ -214,8 +216,8 @@ class Chronicle:
             if line.group and not late:
                 self._time_away(line.group, before, after, leads, silent_s)
         self._first = self._was_away = False
-        for name in before.upkeep.keys() - after.upkeep.keys():
-            self._resumed[name] = before.upkeep[name], self.clock.reading().seconds
+        for name in before.maintenance.keys() - after.maintenance.keys():
+            self._resumed[name] = before.maintenance[name], self.clock.reading().seconds
         self._release(after)
 
     def _time_away(
@@ -225,8 +227,8 @@ class Chronicle:
 
         Every node does, because any node may be the leader when the group is back.
         """
-        old_entry = before.groups.get(group, NEW)
-        entry = after.groups.get(group, NEW)
+        old_entry = before.groups.get(group, NEW_ENTRY)
+        entry = after.groups.get(group, NEW_ENTRY)
         previous_node = _serving(old_entry)
         node = _serving(entry)
         now = self.clock.reading().seconds
@@ -329,12 +331,12 @@ def lines(before: Ledger, after: Ledger, leaving: Collection[str] = ()) -> Itera
             yield Line("NODE-REMOVED", "notice", f"{name} is removed from the cluster", "", name)
         elif member.joined and not after.members[name].joined:
             yield _node_down(name, after, leaving)
-    entries = [line for line in told.lines(before, after) if line.code not in _PASSED_OVER]
+    entries = [line for line in told.describe_changes(before, after) if line.code not in _PASSED_OVER]
     yield from entries
     reported_offline = {line.group for line in entries if line.code == "OFFLINE"}
     cluster_stops = whole.is_stopped(after) and not whole.is_stopped(before)
     for name, entry in after.groups.items():
-        old_entry = before.groups.get(name, NEW)
+        old_entry = before.groups.get(name, NEW_ENTRY)
         if (
             entry.state == OFFLINE
             and name not in reported_offline
@@ -354,7 +356,7 @@ def lines(before: Ledger, after: Ledger, leaving: Collection[str] = ()) -> Itera
             yield Line(
                 "GROUP-ONLINE",
                 "notice",
-                f"group {name} is online on {entry.owner}: {entry.why}",
+                f"group {name} is online on {entry.owner}: {entry.reason}",
                 name,
                 entry.owner or "",
                 entry.cause,
@@ -368,7 +370,7 @@ def _node_down(name: str, ledger: Ledger, leaving: Collection[str]) -> Line:
         # Earlier versions recognise a planned shutdown by this wording (core/cause/legacy.py).
         text = f"{name} has left the cluster: its coordinator was ended"
         cause = codes.SHUTDOWN
-    elif upkeep.drained(ledger.upkeep, name) is not None:
+    elif upkeep.find_drain(ledger.maintenance, name) is not None:
         text = f"{name} is down while it is drained"
         cause = codes.DRAINED
     else:
@@ -379,15 +381,15 @@ def _node_down(name: str, ledger: Ledger, leaving: Collection[str]) -> Line:
 
 def _offline(name: str, entry: GroupEntry, cause: Cause) -> Line:
     return Line(
-        "OFFLINE", "notice", f"group {name} is offline: {sentences.sentence(cause)}", name, entry.owner or "", cause
+        "OFFLINE", "notice", f"group {name} is offline: {sentences.render_cause(cause)}", name, entry.owner or "", cause
     )
 
 
-def _is_suspended(entry: Entry, entries: upkeep.Entries) -> bool:
+def _is_suspended(entry: Entry, entries: upkeep.MaintenanceRecords) -> bool:
     """Return whether the cluster, or the group, resource or monitor of this entry, is suspended."""
     group = entry["group"]
     finding = facts.finding(entry)
-    return upkeep.suspended(entries, group) is not None or not upkeep.parts(entries, group).isdisjoint(
+    return upkeep.find_suspension(entries, group) is not None or not upkeep.suspended_parts(entries, group).isdisjoint(
         (finding.resource, finding.monitor)
     )
 

@@ -24,7 +24,7 @@ class Effects:
         self._refused: set[str] = set()
         self.by_kind: dict[type, Callable[[Any], None]] = {
             effects.Send: self._send,
-            effects.Greet: self._greet,
+            effects.SendEmptyFrame: self._greet,
             effects.Store: self._store,
             effects.WriteDisk: self._write_disk,
             effects.Activate: self._activate,
@@ -36,9 +36,9 @@ class Effects:
             effects.AnswerRestart: lambda answer: permits.restart_gate.answered(answer),
             effects.AnswerRequest: requests.answered,
             effects.FetchConfig: self._fetch_config,
-            effects.Journal: self._journal,
-            effects.Leave: self._leave,
-            effects.Forget: self._forget,
+            effects.JournalMessage: self._journal,
+            effects.ExitMisconfigured: self._leave,
+            effects.DiscardVoteFile: self._forget,
         }
 
     def _send(self, effect: effects.Send) -> None:
@@ -53,7 +53,7 @@ class Effects:
             self._refused.add(kind)
             self._daemon.tell(code, "error", f"{kind}: {text}")
 
-    def _greet(self, effect: effects.Greet) -> None:
+    def _greet(self, effect: effects.SendEmptyFrame) -> None:
         self._daemon.lan.hail(effect.to)
 
     def _store(self, effect: effects.Store) -> None:
@@ -94,16 +94,18 @@ class Effects:
     def _fetch_config(self, effect: effects.FetchConfig) -> None:
         self._daemon.settlement.wanted(effect)
 
-    def _journal(self, effect: effects.Journal) -> None:
+    def _journal(self, effect: effects.JournalMessage) -> None:
         self._daemon.tell(effect.code, effect.severity, effect.text, effect.group, effect.node, fields=effect.fields)
 
-    def _leave(self, effect: effects.Leave) -> None:
+    def _leave(self, effect: effects.ExitMisconfigured) -> None:
         self._daemon.tell("LEAVING", "error", f"{effect.reason}; {effect.remedy}")
         self._daemon.end(NotPermitted(effect.reason, effect.remedy))
 
-    def _forget(self, effect: effects.Forget) -> None:
+    def _forget(self, effect: effects.DiscardVoteFile) -> None:
         saved_path = self._daemon.store.set_aside()
         self._daemon.tell(
-            "GAVE-WAY", "error", f"{effect.why}; this node restarts without its ledger, which is saved as {saved_path}"
+            "GAVE-WAY",
+            "error",
+            f"{effect.reason}; this node restarts without its ledger, which is saved as {saved_path}",
         )
-        self._daemon.end(GaveWay(effect.why))
+        self._daemon.end(GaveWay(effect.reason))

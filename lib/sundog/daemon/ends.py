@@ -17,7 +17,7 @@ End = tuple[Union[EndMaintenance, ResetTimeouts], int]  # the request that ends 
 
 
 def ends(ledger: Ledger) -> Iterator[End]:
-    for name, maintenance in ledger.upkeep.items():
+    for name, maintenance in ledger.maintenance.items():
         kind, _, subject = name.partition(" ")
         if maintenance.until:
             group, node = ("", subject) if kind == "node" else (subject, "")

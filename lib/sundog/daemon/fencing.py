@@ -85,7 +85,7 @@ class Fencer:
     # ---- fencing
 
     def fence(self, order: Fence) -> None:
-        self._say_once(order, 0, "FENCING", f"fencing {order.node}: {order.why}")
+        self._say_once(order, 0, "FENCING", f"fencing {order.node}: {order.reason}")
         self.begin(self._through_levels(order))
 
     def _say_once(self, order: Fence, level: int, code: str, text: str) -> None:

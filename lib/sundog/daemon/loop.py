@@ -19,7 +19,7 @@ from sundog.control.replies.status import ClusterStatus
 from sundog.core.ledger import events
 from sundog.core.ledger.requests import ConfirmFence, FenceNode, LeaderRequest, QueryStandbys
 from sundog.core.member import join
-from sundog.core.member.clocks import Clocks
+from sundog.core.member.clocks import ClockJumpDetector
 from sundog.core.node import Node
 from sundog.daemon.ages.presence import Presence
 from sundog.daemon.ages.since import Since
@@ -135,7 +135,7 @@ class Daemon:
         self._unsure = False  # more may be active here than SMF and the ledgers received so far show
         self.identity = ""  # a problem with this host's name or key file; the coordinator continues despite it
         self.pending = ""  # what the shutdown of a disabled coordinator is waiting for
-        self._clocks = Clocks(cluster.timing.guard_s, cluster.timing.timeout_s)
+        self._clocks = ClockJumpDetector(cluster.timing.guard_s, cluster.timing.timeout_s)
         self._late_at = float("-inf")
         self._queue: deque[events.Event] = deque()
         self._draining = False
@@ -255,13 +255,13 @@ class Daemon:
         # Check this first: a host that was paused and resumes after its deadline must not act.
         if self.deadline.passed(now):
             return
-        self.reservations.follow(isinstance(event, events.Heard))
-        jump_s = self._clocks.jumped(now, time.time())
+        self.reservations.follow(isinstance(event, events.FrameReceived))
+        jump_s = self._clocks.check_for_jump(now, time.time())
         if jump_s:
             self.permits.jumps += 1
             self._queue.appendleft(event)
             event = events.ClockJumped(jump_s)
-        if isinstance(event, events.Heard):
+        if isinstance(event, events.FrameReceived):
             self.presence.heard(event.sender, now)
         elif isinstance(event, events.Configured):
             self.lan.follow(event.cluster)
@@ -279,7 +279,7 @@ class Daemon:
         if self.node.ledger is not before:
             leads = self.node.leader == self.name
             self.since.follow(now, self.node.ledger.groups, self.chronicle.is_late(leads))
-            leaving = {**dict.fromkeys(before.detached, now), **self.node.parting}
+            leaving = {**dict.fromkeys(before.detached, now), **self.node.nodes_shutting_down}
             wait_s = before.wait_s(self.cluster.timing)
             with self.defects.caught(HISTORY):
                 self.chronicle.follow(
@@ -379,8 +379,8 @@ class Daemon:
             "ok": True,
             "epoch": permit.epoch,
             "force": permit.force,
-            "why": permit.why,
-            "known": dict(permit.known),
+            "why": permit.reason,
+            "known": dict(permit.identities),
         }
 
     def lease(self) -> Optional[float]:
@@ -404,7 +404,7 @@ class Daemon:
 
     def identified(self, group: str, known: dict[str, str]) -> None:
         """Record the identities of resources of the group, such as the GUID of a pool."""
-        self.happen(events.Identified(group, known))
+        self.happen(events.IdentitiesFound(group, known))
 
     async def record_devices(self, group: str, fmri: str) -> None:
         """If the instance is a pool with redundancy, update the ledger's record of its current devices."""

@@ -211,7 +211,7 @@ class Run:
         await self.daemon.control.open()
         await self.daemon.settlement.open()
         say(
-            f"node {self.name} of cluster {self.cluster.name}, start {incarnation.starts(self.boot.incarnation)}"
+            f"node {self.name} of cluster {self.cluster.name}, start {incarnation.total_starts(self.boot.incarnation)}"
             + (f", adopts {', '.join(f'{group} ({state})' for group, state in adopted.items())}" if adopted else "")
         )
         if self._aside:
@@ -371,8 +371,8 @@ class Run:
             loop,
             self.name,
             lambda: rollout.cluster,
-            self.node.fence_wanted,
-            self.node.heard,
+            self.node.is_fence_wanted,
+            self.node.last_heard_by_link,
             daemon.happen,
             daemon.tell,
             daemon.begin,

@@ -12,7 +12,7 @@ from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, Resource
 from sundog.core.lead import parting
-from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.events import PreflightChecked
 from sundog.daemon.groups.host import Surroundings
 from sundog.daemon.groups.rechecks import Rechecks
 from sundog.daemon.groups.standby import Standby
@@ -159,7 +159,7 @@ class Readiness:
 
     def _known(self) -> dict[str, Mapping[str, str]]:
         """Return the resource identities of each group."""
-        return {name: self.daemon.node.known(name) for name in self.daemon.node.ledger.groups}
+        return {name: self.daemon.node.resource_identities(name) for name in self.daemon.node.ledger.groups}
 
     def report(self) -> None:
         """Report to the core which groups this node cannot run.
@@ -171,9 +171,9 @@ class Readiness:
         active = self.daemon.execution.active()
         shutdown_mark = {}
         if self.handed_over:
-            host_problem = parting.LEAVING
+            host_problem = parting.SHUTDOWN_REASON
             active = ()
-            shutdown_mark = {parting.MARK: parting.LEAVING}
+            shutdown_mark = {parting.MARK: parting.SHUTDOWN_REASON}
         groups = self.daemon.settlement.cluster.groups if host_problem else {}
         blocked = {
             name: host_problem for name, group in groups.items() if self.name in group.nodes and name not in active
@@ -183,4 +183,4 @@ class Readiness:
             for name, cause in self.daemon.settlement.refused.items()
             if name not in active
         }
-        self.daemon.happen(Preflight({**self.unfit, **refused, **blocked, **shutdown_mark}))
+        self.daemon.happen(PreflightChecked({**self.unfit, **refused, **blocked, **shutdown_mark}))

@@ -79,7 +79,7 @@ class Shutdown:
             self.daemon.chronicle.leave()
             await await_current_ledger(self.daemon)
             await self.daemon.leave_orderly()
-            held = self.daemon.node.ledger.held(self.daemon.name, self.daemon.boot.boot_id)
+            held = self.daemon.node.ledger.groups_assigned_to(self.daemon.name, self.daemon.boot.boot_id)
             self.daemon.chronicle.stopped(held.keys() - set(self.daemon.execution.active()))
             await self.daemon.history.hand_over()
 

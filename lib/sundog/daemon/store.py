@@ -13,7 +13,7 @@ from functools import partial
 from typing import Optional
 
 from sundog.config.install import sync_directory, write_failure_hint
-from sundog.core.ledger.effects import Stored
+from sundog.core.ledger.effects import VoteState
 from sundog.daemon.reserve import Reserve
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.codec import FrameError, pack, unpack
@@ -50,18 +50,18 @@ class Store:
         self._sequence = 0
         self._count: Optional[int] = None  # descriptor of the count file
 
-    def load(self) -> Stored:
+    def load(self) -> VoteState:
         """Return the newest intact record, or an empty one if nothing was ever written."""
         raw = [os.pread(self._fd, PLACE, index * PLACE) for index in (0, 1)]
         records = [record for record in map(_whole, raw) if record is not None]
-        stored: Optional[Stored]
+        stored: Optional[VoteState]
         if not records:
             if any(slot.strip(b"\0") for slot in raw):
                 raise ConfigProblem(
                     f"{self.path}: both copies are damaged",
                     f"if every other node is healthy, remove {self.path}; the node then gets the ledger from them",
                 )
-            return Stored()
+            return VoteState()
         if any(stored is None for _, stored in records):
             raise ConfigProblem(
                 f"{self.path}: written by another version of Sundog",
@@ -72,7 +72,7 @@ class Store:
         assert stored is not None
         return stored
 
-    def save(self, stored: Stored) -> None:
+    def save(self, stored: VoteState) -> None:
         """Write the record. It is durable when this method returns."""
         text = pack(stored)
         if _HEAD.size + len(text) > PLACE:
@@ -87,7 +87,7 @@ class Store:
         except OSError as error:
             raise StoreFailed(f"{self.path}: {error.strerror}", self._remedy) from None
         self._sequence = sequence
-        self._tell(stored.life)
+        self._tell(stored.store_id)
 
     def _write(self, raw: bytes, offset: int) -> None:
         """Write and sync one slot. Raises OSError."""
@@ -109,7 +109,7 @@ class Store:
         except OSError:
             pass  # the record itself is safe; without the count, an older copy is less likely to be detected
 
-    def lacks(self, stored: Stored) -> int:
+    def lacks(self, stored: VoteState) -> int:
         """Return how many records are known to be newer than the one that `load` found.
 
         More than 0 means an older copy.
@@ -117,7 +117,7 @@ class Store:
         try:
             with open(f"{self.path}.count", encoding="ascii", errors="replace") as file:
                 sequence, _, store_id = file.read(_COUNT).strip().partition(" ")
-            return max(0, int(sequence) - self._sequence) if store_id == stored.life else 0
+            return max(0, int(sequence) - self._sequence) if store_id == stored.store_id else 0
         except (OSError, ValueError):
             return 0
 
@@ -141,7 +141,7 @@ def _digest(sequence: int, text: bytes) -> bytes:
     return hashlib.sha256(sequence.to_bytes(8, "big") + text).digest()
 
 
-def _whole(raw: bytes) -> Optional[tuple[int, Optional[Stored]]]:
+def _whole(raw: bytes) -> Optional[tuple[int, Optional[VoteState]]]:
     """Return the sequence number and the record of a slot, or None if the slot is damaged.
 
     The record is None if another version of Sundog wrote it.
@@ -155,6 +155,6 @@ def _whole(raw: bytes) -> Optional[tuple[int, Optional[Stored]]]:
     if magic != _MAGIC or _digest(sequence, text) != digest:
         return None
     try:
-        return sequence, unpack(Stored, text)
+        return sequence, unpack(VoteState, text)
     except FrameError:
         return sequence, None

@@ -27,7 +27,7 @@ class Windows:
             for name, entry in daemon.node.ledger.groups.items()
             if name in groups
             and entry.state == ONLINE
-            and failback.preferred(groups[name], entry.owner)
+            and failback.preferred_nodes(groups[name], entry.owner)
             and is_window_open(groups[name].failback, 60 * local_time.tm_hour + local_time.tm_min)
         ]
         if due:

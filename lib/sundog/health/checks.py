@@ -22,8 +22,8 @@ def of_group(
 
     `states` has the SMF states of its resources, and `rows` the check results by resource or monitor.
     """
-    frozen = upkeep.parts(ledger.upkeep, group.name)
-    is_suspended = upkeep.suspended(ledger.upkeep, group.name) is not None
+    frozen = upkeep.suspended_parts(ledger.maintenance, group.name)
+    is_suspended = upkeep.find_suspension(ledger.maintenance, group.name) is not None
     not_online = {
         name: state for name, state in states.items() if state != "online" and name not in frozen and not is_suspended
     }
@@ -69,7 +69,7 @@ def of_group(
 
 def of_host(cluster: Cluster, node: str, ledger: Ledger, rows: Mapping[str, Row]) -> Iterator[Problem]:
     """Yield the problems that the host monitors report."""
-    frozen = upkeep.parts(ledger.upkeep, "")
+    frozen = upkeep.suspended_parts(ledger.maintenance, "")
     members = {name for monitor in cluster.monitors for name in monitor.members}
     for monitor in (one for one in cluster.monitors if one.name in rows):
         name = monitor.name

@@ -4,10 +4,10 @@ from typing import Iterator, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
-from sundog.core.group.load import Load
-from sundog.core.group.objections import misplaced
+from sundog.core.group.load import LoadIndex
+from sundog.core.group.objections import violated_constraint
 from sundog.core.ledger import upkeep
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, listed
 
@@ -21,7 +21,7 @@ def is_current(problem: Problem, evidence: Evidence) -> bool:
     """Return whether a problem from a node's report still matches the ledger, which may be newer than the report."""
     if problem.group is None or problem.code not in _OF_ONLINE_GROUPS:
         return True
-    entry = evidence.ledger.groups.get(problem.group, NEW)
+    entry = evidence.ledger.groups.get(problem.group, NEW_ENTRY)
     return entry.state == ONLINE and entry.owner == problem.node
 
 
@@ -45,7 +45,7 @@ def serving(evidence: Evidence, known_problems: Sequence[Problem]) -> dict[str, 
     is_incomplete = any(problem.code == "health-failed" for problem in known_problems)
     states: dict[str, Optional[bool]] = {}
     for name in evidence.cluster.groups:
-        entry = evidence.ledger.groups.get(name, NEW)
+        entry = evidence.ledger.groups.get(name, NEW_ENTRY)
         if not evidence.has_quorum:
             states[name] = None
         elif entry.state != ONLINE or name in interrupted or is_owner_down(entry, evidence):
@@ -57,9 +57,9 @@ def serving(evidence: Evidence, known_problems: Sequence[Problem]) -> dict[str, 
 
 def problems(evidence: Evidence) -> Iterator[Problem]:
     """Yield the problems of all groups."""
-    load = Load(evidence.cluster).follow(evidence.ledger.groups)
+    load = LoadIndex(evidence.cluster).update(evidence.ledger.groups)
     for name, group in evidence.cluster.groups.items():
-        entry = evidence.ledger.groups.get(name, NEW)
+        entry = evidence.ledger.groups.get(name, NEW_ENTRY)
         outage = _outage(name, entry, evidence)
         if outage is not None:
             yield outage
@@ -85,19 +85,19 @@ def _outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Proble
             "group-stop-failed",
             name,
             owner,
-            f"group {name} failed to stop on {owner}: {entry.why}",
+            f"group {name} failed to stop on {owner}: {entry.reason}",
             f"remove the cause, then run 'sundog group clear {name}'",
             name,
         )
     if entry.state == ONLINE:
-        if not entry.is_unhealthy or upkeep.suspended(evidence.ledger.upkeep, name) is not None:
+        if not entry.is_unhealthy or upkeep.find_suspension(evidence.ledger.maintenance, name) is not None:
             return None
-        return Problem("group-unhealthy", name, owner, f"group {name} is unhealthy: {entry.why}", explain, name)
+        return Problem("group-unhealthy", name, owner, f"group {name} is unhealthy: {entry.reason}", explain, name)
     if entry.wanted != ONLINE and not entry.restarter:
         return _unwanted(name, entry)
     node = None if entry.state == OFFLINE else owner
     state = f"{entry.state} on {node}" if node else entry.state
-    message = f"group {name} is {state}: {entry.why or 'it has not been started yet'}"
+    message = f"group {name} is {state}: {entry.reason or 'it has not been started yet'}"
     if _is_planned(entry, evidence.ledger):
         return Problem("group-in-transition", name, None, message, f"if this lasts, {explain}", name, planned=True)
     if entry.state == OFFLINE:
@@ -107,7 +107,7 @@ def _outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Proble
 
 def _unwanted(name: str, entry: GroupEntry) -> Optional[Problem]:
     """Return a problem if the cluster keeps the group offline. A group that an operator took offline has none."""
-    message = f"group {name} is {entry.state}: {entry.why}"
+    message = f"group {name} is {entry.state}: {entry.reason}"
     remedy = f"run 'sundog group online {name}'"
     if entry.cause.code in (codes.FINAL_STOP, codes.SPLIT_BRAIN):
         return Problem("group-down", name, None, message, f"remove the cause, then {remedy}", name)
@@ -119,17 +119,17 @@ def _unwanted(name: str, entry: GroupEntry) -> Optional[Problem]:
 def _is_planned(entry: GroupEntry, ledger: Ledger) -> bool:
     """Return whether a group is down for planned work. A group that only follows another is treated like that group."""
     if entry.cause.code in (codes.DEPENDENCY_OFFLINE, codes.FOLLOWS_PARTNER):
-        other = ledger.groups.get(entry.cause.group, NEW)
+        other = ledger.groups.get(entry.cause.group, NEW_ENTRY)
         return other.state == ONLINE or other.cause.code in _PLANNED
-    return entry.gentle or entry.cause.code in _PLANNED
+    return entry.graceful or entry.cause.code in _PLANNED
 
 
-def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, load: Load) -> Iterator[Problem]:
+def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, load: LoadIndex) -> Iterator[Problem]:
     name = group.name
     owner = entry.owner or ""
     if entry.state != ONLINE:
         return
-    if upkeep.drained(evidence.ledger.upkeep, owner) is not None:
+    if upkeep.find_drain(evidence.ledger.maintenance, owner) is not None:
         yield Problem(
             "group-on-drained-node",
             name,
@@ -139,7 +139,7 @@ def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, loa
             name,
             planned=True,
         )
-    broken_rule = misplaced(group, load)
+    broken_rule = violated_constraint(group, load)
     if broken_rule:
         yield Problem(
             "group-misplaced",

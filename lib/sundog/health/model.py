@@ -91,7 +91,7 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 node,
                 f"{node} is down or not in the cluster",
                 f"boot {node} if it is off, else check the network and run 'svcs -x sundog' there; see 'sundog log'",
-                planned=is_stopped or upkeep.drained(ledger.upkeep, node) is not None,
+                planned=is_stopped or upkeep.find_drain(ledger.maintenance, node) is not None,
             )
         elif node in evidence.older:
             yield Problem(
@@ -145,9 +145,9 @@ def _layout_problems(evidence: Evidence) -> Iterator[Problem]:
 
 
 def _maintenance(evidence: Evidence) -> Iterator[Problem]:
-    for key, entry in evidence.ledger.upkeep.items():
-        subject = upkeep.subject(key)
-        node = next((name for name in evidence.cluster.nodes if key == upkeep.key(node=name)), None)
+    for key, entry in evidence.ledger.maintenance.items():
+        subject = upkeep.describe_subject(key)
+        node = next((name for name in evidence.cluster.nodes if key == upkeep.record_key(node=name)), None)
         name = key.partition(" ")[2]
         group = None if node else name.partition(".")[0] or None
         if node:
@@ -161,13 +161,13 @@ def _maintenance(evidence: Evidence) -> Iterator[Problem]:
             "maintenance",
             subject,
             node,
-            f"{subject} is {upkeep.done(key)}: {entry}",
+            f"{subject} is {upkeep.describe_state(key)}: {entry}",
             f"to end it, run '{command}'",
             group,
             planned=True,
         )
     for group, stretch in evidence.ledger.stretches.items():
-        subject = timeouts.subject(group)
+        subject = timeouts.describe_subject(group)
         yield Problem(
             "maintenance",
             subject,

@@ -4,7 +4,7 @@ from typing import Callable, Mapping
 
 from sundog.config.model import Cluster
 from sundog.core.group import placement
-from sundog.core.group.objections import Nodes
+from sundog.core.group.objections import NodeConditions
 from sundog.core.lead import links, plan
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import NEVER
@@ -29,17 +29,22 @@ def heard_nodes(node: Node, now: float) -> list[str]:
     return [
         name
         for name in node.cluster.nodes
-        if name == node.name or any(node.heard(name).get(link, NEVER) > since for link in node.links.ways.get(name, ()))
+        if name == node.name
+        or any(
+            node.last_heard_by_link(name).get(link, NEVER) > since for link in node.links.links_by_peer.get(name, ())
+        )
     ]
 
 
-def groups_without_standby(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Mapping[str, str]:
+def groups_without_standby(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Mapping[str, str]:
     """Return the running groups that no other node could take over, each with the reasons."""
-    return placement.alone(cluster.groups.values(), nodes, ledger)
+    return placement.groups_without_standby(cluster.groups.values(), nodes, ledger)
 
 
 def cluster_view(
-    node: Node, now: float, search: Callable[[Cluster, Nodes, Ledger], Mapping[str, str]] = groups_without_standby
+    node: Node,
+    now: float,
+    search: Callable[[Cluster, NodeConditions, Ledger], Mapping[str, str]] = groups_without_standby,
 ) -> ClusterView:
     """Return the leader's view of the cluster, or the part of it that another node knows."""
     cluster = node.cluster
@@ -59,17 +64,17 @@ def cluster_view(
             silent.append(name)
         elif beat is not None and beat.config != ledger.config_digest:
             old_configuration.append(name)
-    no_standby = search(cluster, plan.nodes_seen(view, ledger), ledger)
+    no_standby = search(cluster, plan.node_availability(view, ledger), ledger)
     return ClusterView(tuple(silent), _lost_votes(node, now), no_standby, tuple(old_configuration))
 
 
 def _lost_votes(node: Node, now: float) -> dict[str, str]:
     ledger = node.ledger
-    ages = node.voting.roll.ages(now)
+    ages = node.voting.roll.acknowledgement_ages(now)
     lost = {}
-    for name in sorted({*ledger.voters, *voters.wanted(node.cluster)}):
+    for name in sorted({*ledger.voters, *voters.configured_names(node.cluster)}):
         named = ledger.voters.get(name)
-        seen = node.voting.life if name == node.name else node.voting.memories.lives.get(name, "")
+        seen = node.voting.store_id if name == node.name else node.voting.store_ids.by_voter.get(name, "")
         if name == voters.ARBITER and named is not None:
             continue  # each node pings the targets itself, and reports the result
         if name in ledger.distrusted and ledger.distrusted[name] == (seen or named):
@@ -78,7 +83,7 @@ def _lost_votes(node: Node, now: float) -> dict[str, str]:
             lost[name] = SILENT
         elif not named:
             lost[name] = NOT_ADMITTED
-        elif seen and not voters.counts(named, seen):
+        elif seen and not voters.is_valid_store(named, seen):
             lost[name] = REINITIALISED
     return lost
 
@@ -106,9 +111,9 @@ def core_report(node: Node, now: float) -> NodeReport:
 
 def _silent_links(node: Node, now: float) -> tuple[tuple[str, str], ...]:
     silent = []
-    for peer, shared in node.links.ways.items():
+    for peer, shared in node.links.links_by_peer.items():
         member = node.ledger.members.get(peer)
         if member is not None and member.joined:
             states = node.link_states(now, peer)
             silent += [(peer, link) for link in shared if states.get(link) != links.UP]
-    return (*silent, *sorted(node.links.unseen))
+    return (*silent, *sorted(node.links.lost_disk_heartbeats))

@@ -3,7 +3,7 @@
 from typing import Iterator, Mapping
 
 from sundog.core.ledger import upkeep
-from sundog.core.ledger.ledger import NEW, ONLINE
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.vote import voters
 from sundog.health import groups
 from sundog.health.evidence import (
@@ -48,7 +48,7 @@ def _votes(evidence: Evidence, view: ClusterView, reports: Reports) -> Iterator[
     nodes and not to the device.
     """
     cluster = evidence.cluster
-    for name in sorted({*voters.wanted(cluster), *view.lost_votes}):
+    for name in sorted({*voters.configured_names(cluster), *view.lost_votes}):
         reason = view.lost_votes.get(name)
         if name in cluster.nodes:
             if name in reports and reports[name].is_distrusted:
@@ -160,7 +160,7 @@ def _fence_devices(reports: Reports) -> Iterator[Problem]:
 def _standbys(evidence: Evidence, view: ClusterView) -> Iterator[Problem]:
     for name, reasons in view.no_standby.items():
         group = evidence.cluster.groups.get(name)
-        entry = evidence.ledger.groups.get(name, NEW)
+        entry = evidence.ledger.groups.get(name, NEW_ENTRY)
         if group is None or entry.state != ONLINE or entry.strays or groups.is_owner_down(entry, evidence):
             continue
         standbys = [node for node in group.nodes if node != entry.owner]
@@ -177,4 +177,4 @@ def _standbys(evidence: Evidence, view: ClusterView) -> Iterator[Problem]:
 
 def _are_in_maintenance(evidence: Evidence, nodes: list[str]) -> bool:
     ledger = evidence.ledger
-    return all(upkeep.drained(ledger.upkeep, node) is not None or node in ledger.detached for node in nodes)
+    return all(upkeep.find_drain(ledger.maintenance, node) is not None or node in ledger.detached for node in nodes)

@@ -47,12 +47,12 @@ def finding_fields(detail: str, resource: str = "", monitor: str = "") -> dict[s
 def reason(entry: Entry) -> str:
     """Return the reason in an entry about a group, as text for people."""
     if entry["code"] in CHECKS:
-        return sentences.check_result(finding(entry))
+        return sentences.render_check_result(finding(entry))
     fields = entry.get("fields", {})
     if "cause" not in fields:
         return legacy.reason_of_entry(str(entry["text"]))
     further = fields["further_causes"] if isinstance(fields.get("further_causes"), list) else []
-    return sentences.reason((cause(entry), *(codes.from_json(one) for one in further if isinstance(one, dict))))
+    return sentences.render_reason((cause(entry), *(codes.from_json(one) for one in further if isinstance(one, dict))))
 
 
 def silent_s(entry: Entry) -> float:

@@ -73,7 +73,7 @@ class NodeIncidents:
             reason = str(entry["text"])
         elif result.resource:
             name = result.resource
-            reason = sentences.check_result(result)
+            reason = sentences.render_check_result(result)
         else:
             name = f"monitor {result.monitor}"
             reason = result.detail

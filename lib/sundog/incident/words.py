@@ -142,7 +142,7 @@ def _first_failure(incident: Incident) -> list[str]:
 def _failure(entry: Entry) -> Optional[Cause]:
     """Return the failure of a group that an entry reports, with the node where it happened."""
     if entry["code"] in ("RESOURCE-ILL", "RESTARTING"):
-        return facts.finding(entry).recoded(codes.UNHEALTHY, str(entry["node"]))
+        return facts.finding(entry).with_code(codes.UNHEALTHY, str(entry["node"]))
     if not entry.get("group") or entry["code"] in facts.CHECKS:
         return None
     cause = facts.cause(entry)

@@ -146,7 +146,7 @@ def _form(kind: Any) -> Callable[[Any], Any]:
         return lambda value: [_plain(getattr(value, *names))]
     values = operator.attrgetter(*names)
     read: Callable[[Any], Any] = (lambda value: values(value.without_sentence())) if kind in _WITH_CAUSES else values
-    defaults = formats.added(kind)
+    defaults = formats.added_fields(kind)
     if kind is Ledger:
         return _remembering(_grown(read, defaults))
     if kind is GroupEntry:
@@ -341,7 +341,7 @@ def _parts(kind: Any) -> tuple[tuple[Decode, ...], int]:
         part = decoder(hints[field.name])
         # The core reads a default of None outside Optional as empty. It is encoded as null.
         parts.append(_optional(part) if field.default is not MISSING and field.default is None else part)
-    return tuple(parts), len(parts) - len(formats.added(kind))
+    return tuple(parts), len(parts) - len(formats.added_fields(kind))
 
 
 def _dataclass(kind: Any) -> Decode:

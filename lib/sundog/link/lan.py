@@ -14,7 +14,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional
 
 from sundog.config.model import Cluster, NodeSpec, SerialLink
 from sundog.config.sections import paths
-from sundog.core.ledger.events import Heard
+from sundog.core.ledger.events import FrameReceived
 from sundog.core.ledger.frames import Body, Refused, Write
 from sundog.link.cluster_ids import ClusterIds
 from sundog.link.codec import BodyPacker, FrameError
@@ -257,12 +257,12 @@ class Lan:
         self._deliver(*received_events)
         return len(received_events) == _MOST_AT_ONCE
 
-    def _deliver(self, *received_events: Optional[Heard]) -> None:
+    def _deliver(self, *received_events: Optional[FrameReceived]) -> None:
         events = [event for event in received_events if event is not None]
         if events:
             self.deliver(*events)
 
-    def _receive(self, link: str, source: Any, datagram: bytes) -> Optional[Heard]:
+    def _receive(self, link: str, source: Any, datagram: bytes) -> Optional[FrameReceived]:
         self.received += 1
         try:
             frame = self._unseal(datagram)
@@ -284,7 +284,7 @@ class Lan:
         # Final log lines do not count as a heartbeat, because they would delay the failover.
         if verdict == GREET or last:
             return None
-        return Heard(link, frame.sender, frame.boot_id, frame.incarnation, body)
+        return FrameReceived(link, frame.sender, frame.boot_id, frame.incarnation, body)
 
     def _say_stranger(self, link: str, source: Any, reason: str) -> None:
         """Log a sender with the wrong key, or a configured node with the wrong cluster ID, once per address.

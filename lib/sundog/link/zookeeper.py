@@ -266,7 +266,7 @@ def trimmed(blocks: dict[str, Block]) -> dict[str, Block]:
 
     Every candidate would choose that same block.
     """
-    newest = paxos.newest(blocks.values())
+    newest = paxos.newest_block(blocks.values())
     return {
         name: block if newest is None or block is newest else replace(block, ledger=None)
         for name, block in blocks.items()

@@ -35,11 +35,11 @@ class Host:
         self._orders: dict[str, object] = {}  # the latest operation for each active group
         self._power = True
         self._incarnation = 0
-        self._stored = effects.Stored(life=name)
+        self._stored = effects.VoteState(store_id=name)
         self._tick_at = self._deadline = _NEVER
         self._carry: dict[type, Callable[[Any], None]] = {
             effects.Send: lambda send: self._send(send.to, send.body),
-            effects.Greet: lambda greet: self._send(greet.to, None),
+            effects.SendEmptyFrame: lambda greet: self._send(greet.to, None),
             effects.WriteDisk: lambda write: self._later(_DISK_S * site.random.random(), self._exchange, write),
             effects.Store: self._store,
             effects.SetDeadline: self._set_deadline,
@@ -47,13 +47,13 @@ class Host:
             effects.Activate: self._activate,
             effects.Deactivate: self._deactivate,
             effects.Restart: self._restart,
-            effects.Leave: lambda _: self.kill_coordinator(),
-            effects.Forget: lambda _: self.kill_coordinator(),
+            effects.ExitMisconfigured: lambda _: self.kill_coordinator(),
+            effects.DiscardVoteFile: lambda _: self.kill_coordinator(),
         }
 
     def start_coordinator(self) -> None:
         if self._power and self.node is None:
-            self._incarnation = incarnation.following(self._incarnation, booted=not self._incarnation)
+            self._incarnation = incarnation.next_incarnation(self._incarnation, booted=not self._incarnation)
             boot = events.Boot(self.name, self._incarnation, self.name)
             self.node = Node(self.site.cluster, self.name, boot, self._stored)
             self._tick_at = _NEVER
@@ -76,11 +76,11 @@ class Host:
     def look_at_network(self) -> None:
         """Report the groups that have lost their network, as the monitor daemon does when a datalink changes."""
         lost = {name: self.site.cut_off(self.name, group) for name, group in self.site.cluster.groups.items()}
-        self.happen(events.Preflight({name: "no network" for name, resource in lost.items() if resource}))
+        self.happen(events.PreflightChecked({name: "no network" for name, resource in lost.items() if resource}))
         for name in sorted(self.online):
             if lost[name]:
                 self._serves(name, self.name, False)
-                self.happen(events.ResourceIll(name, lost[name], failed_check("no network", MOVE)))
+                self.happen(events.ResourceUnhealthy(name, lost[name], failed_check("no network", MOVE)))
 
     def break_resource(self, group: str) -> None:
         """Fail a random resource of the group. The next health check detects the failure, and a restart fixes it."""
@@ -91,7 +91,7 @@ class Host:
                 group,
                 resource.watch.every_s * self.site.random.random(),
                 self.happen,
-                events.ResourceIll(group, resource.name, failed_check("it has failed")),
+                events.ResourceUnhealthy(group, resource.name, failed_check("it has failed")),
             )
 
     def happen(self, event: events.Event) -> None:
@@ -121,7 +121,7 @@ class Host:
 
     def _send(self, to: str, body: Optional[Body]) -> None:
         for link in self.site.between(self.name, to):
-            heard = events.Heard(link, self.name, self.name, self._incarnation, body)
+            heard = events.FrameReceived(link, self.name, self.name, self._incarnation, body)
             self.site.later(_FRAME_S, self._hosts[to].happen, heard)
             body = None  # on further links, the frame only shows that the link works
 
@@ -129,13 +129,13 @@ class Host:
         self._stored = store.stored
 
     def _exchange(self, write: effects.WriteDisk) -> None:
-        if not self.site.reaches_holder(self.name, write.holder):
-            self.happen(events.DiskAnswered(write.holder, write.request, None, "no answer"))
+        if not self.site.reaches_holder(self.name, write.device):
+            self.happen(events.DiskReplied(write.device, write.request, None, "no answer"))
             return
-        blocks = self.site.blocks.setdefault(write.holder, {})
+        blocks = self.site.blocks.setdefault(write.device, {})
         if write.block is not None:
-            blocks[self.name] = paxos.merged(blocks.get(self.name), write.block)
-        self.happen(events.DiskAnswered(write.holder, write.request, tuple(blocks.values()), life=write.holder))
+            blocks[self.name] = paxos.merge_blocks(blocks.get(self.name), write.block)
+        self.happen(events.DiskReplied(write.device, write.request, tuple(blocks.values()), store_id=write.device))
 
     def _ping(self) -> None:
         site = self.site
@@ -153,7 +153,7 @@ class Host:
                 if held.startswith("address ")
                 and all(site.reaches(node, held.split()[1]) for node in (self.name, other.name))
             }
-            self.happen(events.Arbitrated(site.now, answering))
+            self.happen(events.PingTargetsReached(site.now, answering))
 
     def _set_deadline(self, deadline: effects.SetDeadline) -> None:
         self._deadline = at = _NEVER if deadline.at is None else deadline.at
@@ -198,7 +198,7 @@ class Host:
             self._up,
             order.group,
             events.Restarted(order.group, order.epoch, order.resource, True),
-            events.ResourceWell(order.group, order.resource),
+            events.ResourceHealthy(order.group, order.resource),
         )
 
     def _stop_s(self, group: str) -> float:

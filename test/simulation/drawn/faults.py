@@ -21,7 +21,7 @@ from simulation.hardware.machine import Machine
 from simulation.hardware.memory import Memory
 from simulation.script import Draws, Fault, Void, replayed
 from simulation.world import World
-from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.events import PreflightChecked
 
 
 class Storm(
@@ -361,8 +361,8 @@ class Storm(
         return True
 
 
-def _preflight(unfit: Optional[dict[str, str]] = None) -> Preflight:
-    return Preflight(dict(unfit or {}))
+def _preflight(unfit: Optional[dict[str, str]] = None) -> PreflightChecked:
+    return PreflightChecked(dict(unfit or {}))
 
 
 def _among(key: str, up: list[Machine]) -> Machine:

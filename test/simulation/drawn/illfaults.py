@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING
 
 from simulation.hardware.ills import Illness
 from simulation.hardware.part import Kind, Part
-from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.events import PreflightChecked
 from sundog.kinds import MOVE, RESET, RESTART
 
 if TYPE_CHECKING:
@@ -74,7 +74,7 @@ class IllFaults(Part):
 
         def show(unfit: tuple[str, ...]) -> None:
             machine.unfit = dict.fromkeys(unfit, reason)
-            machine.happen(Preflight(dict(machine.unfit)))
+            machine.happen(PreflightChecked(dict(machine.unfit)))
 
         self.later(self.a_while(), lambda: show(groups))
         self.later(self.a_while() * 5, lambda: show(()))

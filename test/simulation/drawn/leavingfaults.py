@@ -4,10 +4,10 @@ from typing import TYPE_CHECKING, Callable
 
 from sundog.core.lead import parting
 from sundog.core.ledger.effects import Deactivate
-from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.events import PreflightChecked
 from sundog.core.ledger.ledger import OFFLINE
 from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance, LeaderRequest, QueryShutdown
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.upkeep import MaintenanceRecord
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -43,7 +43,7 @@ class LeavingFaults:
             group = self.random.choice(sorted(self.world.cluster.groups))
         elif scope == "node":
             node = self.random.choice(sorted(self.world.cluster.nodes))
-        record = Upkeep("patching", "ann", 0, 0, self.random.random() < 0.3)
+        record = MaintenanceRecord("patching", "ann", 0, 0, self.random.random() < 0.3)
         for_s = self.a_while() * 4
         self.later(for_s, lambda: ask(EndMaintenance(group, node)))
         return ask(BeginMaintenance(record, group, node))
@@ -54,7 +54,7 @@ class LeavingFaults:
         """
 
         def begin(machine: "Machine") -> None:
-            self._fit(machine, parting.LEAVING)
+            self._fit(machine, parting.SHUTDOWN_REASON)
             assert machine.smf is not None
             for group in machine.smf.active:
                 self.world.ask("leave", group, at=machine.key)
@@ -64,7 +64,7 @@ class LeavingFaults:
 
     def _fit(self, machine: "Machine", reason: str = "") -> None:
         machine.unfit = dict.fromkeys((*self.world.cluster.groups, parting.MARK), reason) if reason else {}
-        machine.happen(Preflight(dict(machine.unfit)))
+        machine.happen(PreflightChecked(dict(machine.unfit)))
 
     def _go_on(self, machine: "Machine", run: int, until: float) -> None:
         if not self._is_same(machine, run) or machine.node is None or machine.smf is None:
@@ -75,7 +75,7 @@ class LeavingFaults:
         if (
             self.world.is_up(machine.key)
             and not active
-            and (late or not machine.node.ledger.held(machine.name, machine.boot_id))
+            and (late or not machine.node.ledger.groups_assigned_to(machine.name, machine.boot_id))
         ):
             self._retire(machine, run)
             return

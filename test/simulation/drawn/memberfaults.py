@@ -71,7 +71,7 @@ class MemberFaults(Part):
         at = self.machine()
         cluster = self.world.cluster
         name = self.random.choice(sorted(cluster.nodes))
-        if at is None or len(cluster.nodes) <= _FEWEST or not voters.wanted(emptied(cluster, name)):
+        if at is None or len(cluster.nodes) <= _FEWEST or not voters.configured_names(emptied(cluster, name)):
             return False
         in_steps = self.random.random() < 0.4
         if in_steps:
@@ -85,15 +85,17 @@ class MemberFaults(Part):
         at = self.machine()
         if name not in world.cluster.nodes or world.now > until or len(world.cluster.nodes) <= _FEWEST:
             return
-        free = not requests.ties(name, world.invariants.latest)
+        free = not requests.removal_obstacle(name, world.invariants.latest)
         if at is not None and not in_steps:
             staying = tuple(node for node in world.cluster.nodes if node != name)
-            world.submit(PrepareRemoval((name,), staying, voters.wanted(emptied(world.cluster, name))), at.key)
+            world.submit(
+                PrepareRemoval((name,), staying, voters.configured_names(emptied(world.cluster, name))), at.key
+            )
         elif at is not None and not free:
             world.submit(VacateNodes((name,)), at=at.key)
         if at is not None and at.name != name and (free or self.random.random() < 0.05):
             out = emptied(world.cluster, name)
-            if not voters.wanted(out):
+            if not voters.configured_names(out):
                 return
             nodes = {node: spec for node, spec in out.nodes.items() if node != name}
             fence = {node: levels for node, levels in out.fence.items() if node != name}

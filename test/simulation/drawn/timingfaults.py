@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 from simulation.hardware.part import Kind, Part
 from sundog.config.model import Timing
 from sundog.core.ledger.requests import BeginMaintenance, DetachNode, EndMaintenance, ResetTimeouts, StretchTimeouts
-from sundog.core.ledger.timeouts import Stretch
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.timeouts import TimeoutMultiplier
+from sundog.core.ledger.upkeep import MaintenanceRecord
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -17,11 +17,11 @@ def stretch(machine: "Machine", factor: float) -> str:
     machine.world.note(machine.key, f"asks: stretch {factor:g}")
     if factor == 1:
         return machine.request(ResetTimeouts())
-    return machine.request(StretchTimeouts(Stretch(factor, "backup", "ann", 0, 0)))
+    return machine.request(StretchTimeouts(TimeoutMultiplier(factor, "backup", "ann", 0, 0)))
 
 
 def suspend(machine: "Machine") -> str:
-    return machine.request(BeginMaintenance(Upkeep("upgrade", "ann", 0)))
+    return machine.request(BeginMaintenance(MaintenanceRecord("upgrade", "ann", 0)))
 
 
 def detach(machine: "Machine") -> str:
@@ -41,7 +41,7 @@ class TimingFaults(Part):
 
     def apply_timeout(self) -> bool:
         timing = Timing(self.world.first.timing.timeout_s * self.random.choice((1, 1, 1.5, 3)))
-        return not self.world.invariants.latest.alone and self._on_a_machine(
+        return not self.world.invariants.latest.chosen_alone_by and self._on_a_machine(
             lambda machine: self.world.apply(replace(self.world.known_cluster(machine), timing=timing), machine.key)
         )
 

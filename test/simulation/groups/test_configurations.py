@@ -8,7 +8,7 @@ from simulation.layout import with_group
 from simulation.world import World
 from sundog.config.fields import PoolName
 from sundog.config.model import Cluster, DiskHolder, Group, PingArbiter, Resource
-from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.events import PreflightChecked
 from sundog.core.vote import voters
 
 
@@ -90,7 +90,7 @@ def test_what_a_leader_that_lags_has_started_becomes_what_the_configuration_says
     world.behind = set()
     world.run(until=lambda: world.online("a") is not None and world.online("b") is not None, within_s=30).run(10)
     for group in "ab":
-        assert world.online(group) and world.entry(group).holds == world.cluster.groups[group].holds
+        assert world.online(group) and world.entry(group).exclusive_resources == world.cluster.groups[group].holds
 
 
 def test_a_leader_that_lags_starts_nothing_by_the_configuration_before() -> None:
@@ -325,7 +325,7 @@ def test_a_leader_that_has_missed_that_a_group_is_gone_does_not_start_it() -> No
     while world.leader() != "n1":
         world.lead_elsewhere(world.leader() or "")
     world.machines["n1"].unfit = {}
-    world.machines["n1"].happen(Preflight({}))
+    world.machines["n1"].happen(PreflightChecked({}))
     world.run(20)
     assert not world.active_on("c")
 
@@ -418,7 +418,7 @@ def test_new_nodes_do_not_begin_a_cluster_of_their_own_beside_the_old_one(seed: 
         groups={"web": replace(world.cluster.groups["web"], nodes=("n1",))},
     )
     world.configurations[before.digest] = world.machines["n1"].cluster = before
-    world.invariants.ballots.holders = frozenset(voters.wanted(before))
+    world.invariants.ballots.holders = frozenset(voters.configured_names(before))
     world.boot("n1").run(until=lambda: world.online("web") == "n1").run(5)
     world.cut("n1", "n2", "n3").boot("n2").boot("n3").run(60)
     assert world.online("web") == "n1" and not world.machines["n2"].node.ledger.version  # type: ignore[union-attr]

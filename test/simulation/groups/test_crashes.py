@@ -5,9 +5,9 @@ import pytest
 from simulation.groups.test_ill import ill, moved, three
 from simulation.invariants import Broken
 from simulation.world import World
-from sundog.core.group.ills import Ills
+from sundog.core.group.ills import LocalRecovery
 from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.upkeep import MaintenanceRecord
 
 
 def crash(world: World, times: int) -> World:
@@ -25,7 +25,7 @@ def test_a_server_that_keeps_crashing_moves_at_the_third_crash() -> None:
 
 def test_each_restart_counts_until_it_is_as_old_as_the_window() -> None:
     group = three().cluster.groups["web"]
-    ills = Ills(1.0)
+    ills = LocalRecovery(1.0)
     assert [ills.take_restart(at, group, "ip") for at in (0, 16, 29, 31, 45)] == [True, True, False, True, False]
 
 
@@ -38,13 +38,13 @@ def test_restarts_by_smf_leave_fewer_for_a_failed_health_check() -> None:
 @pytest.mark.parametrize("what", ["", "web", "web.ip"])
 def test_what_is_suspended_is_restarted_only_after_resume(what: str) -> None:
     world = three()
-    world.submit(BeginMaintenance(Upkeep("upgrade", "ann", 0), what), at="n3")
+    world.submit(BeginMaintenance(MaintenanceRecord("upgrade", "ann", 0), what), at="n3")
     assert not crash(world.run(2), 1).smf("n1").groups["web"].serves
     world.submit(EndMaintenance(what), at="n3")
     assert world.run(10).smf("n1").groups["web"].serves and not moved(world)
 
 
 def test_the_judge_misses_a_budget_that_leaves_out_smfs_restarts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Ills, "take_restart", lambda *_: True)
+    monkeypatch.setattr(LocalRecovery, "take_restart", lambda *_: True)
     with pytest.raises(Broken, match="^R3: web.ip is restarted on n1 3 times"):
         crash(three(), 3)

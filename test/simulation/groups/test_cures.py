@@ -10,7 +10,7 @@ from simulation.world import World
 from sundog.core.group import agent, recovery
 from sundog.core.lead import relief, repairs
 from sundog.core.ledger.effects import Restart
-from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.events import PreflightChecked
 from sundog.kinds import MOVE, RESET
 
 
@@ -21,7 +21,7 @@ def judged(seed: int = 1) -> World:
 
 
 def test_a_group_that_is_given_up_though_a_host_could_start_it_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(recovery, "last_resort", lambda *_: [])
+    monkeypatch.setattr(recovery, "last_resort_nodes", lambda *_: [])
     world = judged()
     world.failing |= {(host, "web", "start") for host in ("n2", "n3")}
     ills.ill(world, MOVE, "n1")
@@ -32,20 +32,20 @@ def test_a_group_that_is_given_up_though_a_host_could_start_it_is_missed(monkeyp
 
 def test_a_group_that_moves_on_and_on_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        relief, "_elsewhere", lambda draft, group, entry, *_: ("n3" if entry.owner == "n2" else "n2", "")
+        relief, "_choose_failover_target", lambda draft, group, entry, *_: ("n3" if entry.owner == "n2" else "n2", "")
     )
     with pytest.raises(Broken, match="^R2: web fails over 2 times"):
         ills.ill(judged()).run(60)
 
 
 def test_a_group_that_stays_without_a_link_beside_a_whole_host_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(repairs, "evidence", lambda *_: None)
+    monkeypatch.setattr(repairs, "find_evidence", lambda *_: None)
     with pytest.raises(Broken, match="^R6: web stays on n2"):
         repaired.link_drops_on_one_node_and_later_on_the_other()
 
 
 def test_a_group_that_bounces_between_two_hosts_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(repairs, "wait_s", lambda _: 0.0)
+    monkeypatch.setattr(repairs, "required_evidence_s", lambda _: 0.0)
     with pytest.raises(Broken, match="^R7: web leaves n1 9 times"):
         repaired.check_errs_on_every_node()
 
@@ -61,24 +61,24 @@ def test_a_restart_beyond_the_budget_is_missed() -> None:
 def test_a_group_that_is_not_online_again_when_its_stop_was_held_up_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
     world = judged()
     world.held.add(("n1", "web"))
-    monkeypatch.setattr(agent.Agent, "deactivated", lambda *_: [])
+    monkeypatch.setattr(agent.GroupAgent, "handle_deactivated", lambda *_: [])
     world.ask("move", "web", "n2")
     with pytest.raises(Broken, match="^R4: the stop of web on n1 was aborted"):
         world.run(30)
 
 
 def test_a_reset_that_helps_nobody_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(relief, "_elsewhere", lambda *_: ("n2", ""))
+    monkeypatch.setattr(relief, "_choose_failover_target", lambda *_: ("n2", ""))
     world = judged()
     for host in ("n2", "n3"):
         world.machines[host].unfit = {"web": "a device of the pool is not visible"}
-        world.machines[host].happen(Preflight(dict(world.machines[host].unfit)))
+        world.machines[host].happen(PreflightChecked(dict(world.machines[host].unfit)))
     with pytest.raises(Broken, match="^R5: n1 is reset for web, and no other host can take web"):
         ills.ill(world.run(5), RESET, "n1", "data").run(10)
 
 
 def test_what_nobody_restarts_is_missed_when_the_faults_are_over(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(agent.Agent, "tend", lambda *_: [])
+    monkeypatch.setattr(agent.GroupAgent, "recover", lambda *_: [])
     world = ills.ill(ills.three(), until_restart=True).run(5)
     world.smf("n2").fail("db")
     wrong = world.run(5).invariants.online_once()

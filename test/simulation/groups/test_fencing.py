@@ -40,7 +40,7 @@ def test_groups_wait_for_a_device_that_does_not_answer_and_say_so(world: World) 
     settled(world).devices["n1"].failing = True
     world.power_off("n1").run(60)
     assert world.owner("web") == "n1" and world.online("db")
-    assert world.entry("web").why == "waits for fencing of n1: no answer"
+    assert world.entry("web").reason == "waits for fencing of n1: no answer"
     assert 3 < world.devices["n1"].orders < 10
     world.devices["n1"].mend()
     world.run(until=lambda: world.online("web") == "n2", within_s=40)
@@ -62,7 +62,11 @@ def test_nor_is_it_called_wrong_later(world: World) -> None:
     world.run(5)
     assert leader is not None and world.leader() == leader and not world.codes.get("FENCE-WRONG")
     node = world.machines[leader].node
-    assert node is not None and node._state.leadership is not None and node._state.leadership.proofs.over("n1", boot_id)
+    assert (
+        node is not None
+        and node._state.leadership is not None
+        and node._state.leadership.proofs.is_fenced("n1", boot_id)
+    )
 
 
 def test_an_operators_word_is_not_taken_for_a_node_that_is_heard_or_that_nothing_waits_for(world: World) -> None:

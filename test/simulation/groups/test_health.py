@@ -10,7 +10,7 @@ from simulation.trial import trial
 from simulation.truthful import Truthful, problems_of
 from simulation.world import World
 from sundog.config.model import Steps
-from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.events import PreflightChecked
 from sundog.core.ledger.requests import (
     BeginMaintenance,
     LeaderRequest,
@@ -21,7 +21,7 @@ from sundog.core.ledger.requests import (
     StartCluster,
     StopCluster,
 )
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.health import checks, groups, redundancy
 from sundog.health.problem import verdict
 
@@ -70,7 +70,7 @@ def fence_device_fails(world: World) -> None:
 
 def standby_is_not_ready(world: World) -> None:
     world.machines["n1"].unfit = {"web": "no such pool"}
-    world.machines["n1"].happen(Preflight({"web": "no such pool"}))
+    world.machines["n1"].happen(PreflightChecked({"web": "no such pool"}))
 
 
 def owner_dies_and_cannot_be_fenced(world: World) -> None:
@@ -106,7 +106,7 @@ def test_a_fault_gives_its_problems_and_no_others(
     assert health(world.run(SETTLES_S)) == (expected, problems)
     world.heal().settle()
     world.machines["n1"].unfit = {}
-    world.machines["n1"].happen(Preflight({}))
+    world.machines["n1"].happen(PreflightChecked({}))
     world.run(until=lambda: world.leader() is not None and health(world) == ("ok", set()))
 
 
@@ -159,7 +159,7 @@ def test_planned_work_is_never_critical_and_every_problem_of_it_is_planned() -> 
     carry_out(lambda: world.online("web"), StartCluster())
     carry_out(
         lambda: world.online("web") == "n1",
-        BeginMaintenance(Upkeep("patching; stays: for a day", "ann", 1), node="n2"),
+        BeginMaintenance(MaintenanceRecord("patching; stays: for a day", "ann", 1), node="n2"),
     )
     world.power_off("n2").run(SETTLES_S).run(until=lambda: is_planned_until(lambda: True))
     assert seen >= {"group-in-transition", "cluster-stopped", "maintenance", "no-standby", "node-down"}

@@ -11,7 +11,7 @@ from simulation.hardware.host_monitors import HostMonitors
 from simulation.world import World
 from sundog.config.model import Monitor, Steps, Watch
 from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.upkeep import MaintenanceRecord
 
 RESETS = Steps(restarts=2, restart_window_s=20.0, final="reset-host", script="/opt/fix")
 #: One step takes 1 s for the script and a pause of 3 s.
@@ -27,7 +27,7 @@ def failing_host(steps: Steps = RESETS, nodes: tuple[str, ...] = ("n1",)) -> tup
 
 
 def suspend(world: World) -> None:
-    assert world.answered(world.submit(BeginMaintenance(Upkeep("upgrade", "ann", 0)))).ok
+    assert world.answered(world.submit(BeginMaintenance(MaintenanceRecord("upgrade", "ann", 0)))).ok
 
 
 def test_script_runs_up_to_the_limit_and_again_when_the_window_has_passed() -> None:

@@ -5,9 +5,9 @@ import pytest
 from simulation.hardware.ills import Illness
 from simulation.world import World
 from sundog.config.model import Steps
-from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.events import PreflightChecked
 from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.kinds import MOVE, RESET, RESTART
 
 NEVER = float("-inf")
@@ -75,7 +75,7 @@ def test_a_path_to_the_disks_that_only_one_host_has_lost_resets_it(world: World)
 def test_a_host_whose_groups_no_other_could_take_is_not_reset(world: World) -> None:
     for host in ("n2", "n3"):
         world.machines[host].unfit = {"web": "a device of the pool is not visible"}
-        world.machines[host].happen(Preflight(dict(world.machines[host].unfit)))
+        world.machines[host].happen(PreflightChecked(dict(world.machines[host].unfit)))
     ill(world.run(2), RESET, "n1", "data").run(30)
     assert world.online("web") == "n1" and world.resets == 0
 
@@ -129,7 +129,7 @@ def test_a_move_that_somebody_holds_up_leaves_the_group_where_it_is_and_names_th
     for _ in range(4):  # the process is found either before the stop or when the stop fails
         world.answered(world.ask("move", "web", "n2"))
         world.run(until=lambda: world.online("web") == "n1", within_s=10)
-        assert "process 312 (sh) of ann" in world.entry("web").why
+        assert "process 312 (sh) of ann" in world.entry("web").reason
     assert world.resets == 0 and world.entry("web").epoch == 1
 
 
@@ -137,7 +137,7 @@ def test_an_operator_who_asks_again_at_once_is_not_told_what_was_so_before(world
     leader = world.lead_elsewhere("n1").leader() or ""
     world.held.add(("n1", "web"))
     world.ask("move", "web", "n2")
-    world.run(until=lambda: "process" in world.entry("web").why).held.clear()
+    world.run(until=lambda: "process" in world.entry("web").reason).held.clear()
     world.cut("n1", leader, one_way=True).ask("move", "web", "n2", at=leader)
     world.run(0.5).heal().run(until=lambda: world.online("web") == "n2", within_s=5)
     assert not world.entry("web").failures
@@ -191,7 +191,7 @@ def test_what_has_failed_on_two_hosts_goes_to_no_third_whatever_it_may() -> None
 
 
 def test_a_suspended_resource_is_left_alone_until_it_is_resumed(world: World) -> None:
-    world.submit(BeginMaintenance(Upkeep("rewiring", "ann", 0), "web.ip"), at="n3")
+    world.submit(BeginMaintenance(MaintenanceRecord("rewiring", "ann", 0), "web.ip"), at="n3")
     ill(world.run(2), host="n1").run(20)
     assert "RESTARTING" not in world.codes and not moved(world)
     world.submit(EndMaintenance("web.ip"), at="n3")

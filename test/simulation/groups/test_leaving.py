@@ -4,7 +4,7 @@ import pytest
 
 from simulation.world import World
 from sundog.core.lead import parting
-from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.events import PreflightChecked
 from sundog.core.ledger.requests import QueryShutdown
 
 
@@ -13,14 +13,14 @@ def leave(world: World, key: str) -> None:
     has none here.
     """
     machine = world.machines[key]
-    machine.happen(Preflight(dict.fromkeys((*world.cluster.groups, parting.MARK), parting.LEAVING)))
+    machine.happen(PreflightChecked(dict.fromkeys((*world.cluster.groups, parting.MARK), parting.SHUTDOWN_REASON)))
     world.run(0.05)
     for group in world.smf(key).active:
         assert world.answered(world.ask("leave", group, at=key)).ok
     assert machine.node is not None
     node = machine.node
     boot_id = machine.boot_id
-    world.run(until=lambda: not node.ledger.held(key, boot_id), within_s=20)
+    world.run(until=lambda: not node.ledger.groups_assigned_to(key, boot_id), within_s=20)
     assert not world.smf(key).active
     end = world.now + 10
     while world.answered(world.submit(QueryShutdown(key), at=key)).text:
@@ -31,7 +31,7 @@ def leave(world: World, key: str) -> None:
 
 def come_back(world: World, key: str) -> None:
     world.machines[key].start_daemon()
-    world.machines[key].happen(Preflight({}))
+    world.machines[key].happen(PreflightChecked({}))
 
 
 @pytest.mark.parametrize("by", ["ipmi", "scsi"])
@@ -97,7 +97,7 @@ def test_who_is_told_to_end_with_the_others_passes_no_vote_on() -> None:
     world = World(5).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5)
     world.slowness = 15.0
     for key in ("n2", "n3", "n1"):
-        world.machines[key].happen(Preflight(dict.fromkeys(("web", parting.MARK), parting.LEAVING)))
+        world.machines[key].happen(PreflightChecked(dict.fromkeys(("web", parting.MARK), parting.SHUTDOWN_REASON)))
     world.run(0.5).ask("leave", "web", at="n1")
     asked = world.submit(QueryShutdown("n3"), at="n3")
     assert "n1 would lose quorum" in world.answered(asked).text

@@ -266,7 +266,7 @@ def test_one_that_hears_again_in_the_last_moment_has_no_lease_while_it_is_being_
     one = world.machines[leader]
     boot_id = world.machines["n3"].boot_id
     assert one.node is not None
-    due = one.node._peers.deaf_at("n3", boot_id) + world.cluster.timing.timeout_s
+    due = one.node._peers.unresponsive_at("n3", boot_id) + world.cluster.timing.timeout_s
     world.run(until=lambda: one.clock.read() > due - 0.3)
     world.wire.heal()
     world.slowness = 0.1

@@ -2,7 +2,7 @@
 
 from simulation.trial import trial
 from simulation.world import World
-from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.events import PreflightChecked
 
 
 def degraded(seed=0):
@@ -68,7 +68,7 @@ def test_a_half_counts_again_after_its_resilver_and_not_before():
 
 def test_a_consent_holds_for_one_start():
     world, mirror = site_lost()
-    world.machines["n3"].happen(Preflight({"db": "only stale devices"}))
+    world.machines["n3"].happen(PreflightChecked({"db": "only stale devices"}))
     assert world.run(2).answered(mirror.accept_loss("db", "n3")).ok
     world.run(until=lambda: world.online("db") == "n3").run(10).boot("n1").run(10).power_off("n3")
     swap(mirror)

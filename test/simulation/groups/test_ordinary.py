@@ -75,7 +75,7 @@ def test_an_owner_outlives_the_leader_when_two_stand_in_the_same_instant() -> No
         for machine in world.machines.values():
             if machine.node is not None:
                 voting = machine.node.voting
-                voting._turn.comes_at = machine.clock.read() + next(stands_in_s) - voting.roll.stagger_s
+                voting._turn.ready_at = machine.clock.read() + next(stands_in_s) - voting.roll.stagger_s
         assert not world.run(4).resets
 
 

@@ -35,7 +35,7 @@ def test_the_address_changes_under_the_same_epoch_and_the_ledger_lets_go_of_the_
 
     def changed():
         assert "pool a" in world.smf("n1").holds
-        return set(world.smf("n1").holds) == set(world.entry("a").holds) == wanted
+        return set(world.smf("n1").holds) == set(world.entry("a").exclusive_resources) == wanted
 
     world.run(until=changed, within_s=10)
     assert (world.online("a"), world.entry("a").epoch) == ("n1", 1)
@@ -46,14 +46,14 @@ def test_another_group_gets_the_old_address_only_when_it_is_down():
     world.behind = {"n1"}
     handed_on(world)
     world.run(15)
-    assert world.online("a") == "n1" and not world.online("b") and "is held by group a" in world.entry("b").why
+    assert world.online("a") == "n1" and not world.online("b") and "is held by group a" in world.entry("b").reason
     world.behind = set()
     world.run(until=lambda: world.online("b"), within_s=20)
     assert world.entry("a").epoch == 1
 
 
 def test_a_half_upgraded_cluster_takes_the_change_only_for_an_offline_group(monkeypatch):
-    monkeypatch.setattr(formats, "agreed", lambda now, known: formats.SECOND)
+    monkeypatch.setattr(formats, "agreed_format", lambda now, known: formats.SECOND)
     world = site(1)
     answer = world.answered(world.apply(with_address(world.cluster, "a", NEW), "n2"))
     assert not answer.ok and "not offline" in answer.text
@@ -84,7 +84,7 @@ def test_both_groups_end_up_whole_whatever_fails_meanwhile(seed):
         node = world.online(name)
         return (
             node
-            and world.entry(name).holds == new.groups[name].holds
+            and world.entry(name).exclusive_resources == new.groups[name].holds
             and set(new.groups[name].holds) <= set(world.smf(node).holds)
         )
 
@@ -93,7 +93,7 @@ def test_both_groups_end_up_whole_whatever_fails_meanwhile(seed):
 
 def failed_on_probation():
     world = site(1)
-    mark = probation.mark("n3", world.machines["n3"].node.ledger.config_version)
+    mark = probation.make_mark("n3", world.machines["n3"].node.ledger.config_version)
     assert world.answered(world.submit(BeginProbation(("a",), mark), at="n3")).ok
     world.failing.add(("n1", "a", "start"))
     world.ask("restart", "a", at="n3")

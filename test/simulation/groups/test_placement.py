@@ -7,11 +7,11 @@ from simulation.invariants import Broken
 from simulation.trial import trial
 from simulation.world import World
 from sundog.core.cause import codes
-from sundog.core.group.load import Load
-from sundog.core.group.objections import Nodes
+from sundog.core.group.load import LoadIndex
+from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger.request_codec import parse_command
 from sundog.core.ledger.requests import BeginMaintenance
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.core.place import outage, whatif
 
 ONE = {"cpu": 1}
@@ -46,7 +46,7 @@ def apply(world, cpus=9, **groups):
 def test_a_higher_priority_displaces_the_lowest_which_starts_again_when_there_is_room():
     world = cluster(1, db={"uses": ONE, "priority": 9}, mail={"uses": ONE, "priority": 5}, test={"uses": ONE})
     assert hosts(world.power_off("n1").run(10)) == ["n3", "n2", None]
-    assert "not enough cpu" in world.entry("test").why and world.codes["DISPLACED"] == 1
+    assert "not enough cpu" in world.entry("test").reason and world.codes["DISPLACED"] == 1
     assert hosts(world.boot("n1").run(10)) == ["n3", "n2", "n1"]
 
 
@@ -88,7 +88,7 @@ def test_a_group_keeps_running_when_the_one_after_it_is_in_use():
     world = cluster(db={}, web={"after": ["db"]})
     world.held.add(("n1", "web"))
     assert hosts(asked(world, "offline", "db").run(20)) == ["n1", "n1"]
-    assert world.stopped("n1", "db") == NEVER and "web has to stop first" in world.entry("db").why
+    assert world.stopped("n1", "db") == NEVER and "web has to stop first" in world.entry("db").reason
 
 
 def test_a_failover_does_not_restart_the_groups_after_it():
@@ -98,7 +98,7 @@ def test_a_failover_does_not_restart_the_groups_after_it():
 
 def test_a_drain_moves_the_largest_group_last():
     world = cluster(a={"uses": {"cpu": 4}}, b={"uses": ONE}, c={"uses": {"cpu": 2}})
-    submitted(world, BeginMaintenance(Upkeep("patching", "ann", 0), node="n1"))
+    submitted(world, BeginMaintenance(MaintenanceRecord("patching", "ann", 0), node="n1"))
     assert NEVER < world.started("n2", "b") < world.stopped("n1", "c") < world.stopped("n1", "a")
 
 
@@ -157,13 +157,15 @@ def test_a_forecast_comes_true(node):
         web={"uses": ONE, "together": ["db"], "after": ["db"]},
         **{f"g{number}": {"nodes": "any", "uses": ONE, "priority": number} for number in range(4)},
     )
-    forecast = whatif.simulated(world.cluster, Nodes(), world.invariants.latest, outage.Present(), [node])
+    forecast = whatif.simulate_failures(
+        world.cluster, NodeConditions(), world.invariants.latest, outage.ClusterCondition(), [node]
+    )
     assert hosts(world.power_off(node).run(15)) == [one["to"] for one in forecast["groups"].values()]
     assert forecast["homeless"] == ["g0", "g1"]
 
 
 def test_a_start_beyond_capacity_is_found_out(monkeypatch):
-    monkeypatch.setattr(Load, "objection", lambda *_: None)
+    monkeypatch.setattr(LoadIndex, "objection", lambda *_: None)
     with pytest.raises(Broken, match="^P1"):
         cluster(1, a={"uses": ONE}, b={"uses": ONE})
 

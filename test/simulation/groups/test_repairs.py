@@ -9,7 +9,7 @@ from simulation.hardware.ills import Illness
 from simulation.world import World
 from sundog.config.model import Rules, Steps, Watch
 from sundog.core.ledger import causes
-from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.events import PreflightChecked
 from sundog.kinds import MOVE, RESET, RESTART
 
 
@@ -185,7 +185,7 @@ def test_a_switch_that_every_preflight_sees_fail_moves_nothing() -> None:
     world = three()
     for host in ("n2", "n3"):
         world.machines[host].unfit = {"web": "the public link is down"}
-        world.machines[host].happen(Preflight(dict(world.machines[host].unfit)))
+        world.machines[host].happen(PreflightChecked(dict(world.machines[host].unfit)))
     fault(world, "")
     assert world.run(60).entry("web").epoch == 1
 

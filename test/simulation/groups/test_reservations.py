@@ -31,7 +31,7 @@ def test_a_suspended_owner_wakes_to_closed_disks(world: World) -> None:
 def test_groups_wait_while_one_disk_is_out_of_reach(world: World) -> None:
     world.devices["n1"].failing = True
     world.power_off("n1").run(30)
-    assert world.owner("web") == "n1" and world.entry("web").why.startswith("waits for fencing of n1")
+    assert world.owner("web") == "n1" and world.entry("web").reason.startswith("waits for fencing of n1")
     world.devices["n1"].mend()
     world.run(until=lambda: world.online("web") == "n2", within_s=40)
 

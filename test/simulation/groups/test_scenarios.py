@@ -251,7 +251,7 @@ def test_a_group_that_failed_everywhere_stays_offline_and_says_why(world: World)
     world.smf("n1").fail("web")
     world.run(20)
     entry = world.entry("web")
-    assert entry.state == "offline" and entry.why
+    assert entry.state == "offline" and entry.reason
     assert {failure.node for failure in entry.failures} == {"n1", "n2", "n3"}
 
 

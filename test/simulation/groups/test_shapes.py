@@ -8,7 +8,7 @@ from simulation.drawn.placed import with_rules
 from simulation.drawn.shapes import FAULTS, SHAPES
 from simulation.world import World
 from sundog.core.ledger.requests import BeginMaintenance
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.upkeep import MaintenanceRecord
 
 
 @pytest.mark.parametrize("fault", FAULTS)
@@ -28,7 +28,7 @@ def test_a_shape_survives(name, fault):
         world.failing.add((node, "g1", "start"))
         world.smf(node).fail("g1")
     elif fault == "host drained":
-        world.submit(BeginMaintenance(Upkeep("patching", "ann", 0), node=node))
+        world.submit(BeginMaintenance(MaintenanceRecord("patching", "ann", 0), node=node))
     else:
         world.power_off(node)
     world.run(until=lambda: all(world.online(group) not in (None, node) for group in hit)).run(5)

@@ -63,7 +63,7 @@ class Device:
             self._act(requester, order)
 
     def _after_delay(self, requester: "Machine", order: effects.Fence) -> None:
-        if requester.node is not None and requester.node.fence_wanted(order.node, order.boot_id):
+        if requester.node is not None and requester.node.is_fence_wanted(order.node, order.boot_id):
             self._act(requester, order)
         else:
             self._answer(requester, order, False, "it is not needed any more")

@@ -26,7 +26,7 @@ from simulation.drawn.rules import open_nodes
 from sundog.config.sections.holders import ENSEMBLE
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import ONLINE, STOP_FAILED
-from sundog.core.ledger.upkeep import drained, held
+from sundog.core.ledger.upkeep import find_drain, find_failover_block
 from sundog.core.vote import voters
 
 if TYPE_CHECKING:
@@ -91,7 +91,7 @@ class Health:
                     entry = world.entry(group)
                     world.invariants.fail(
                         rule,
-                        f"{group} is {entry.state} at {entry.owner} ({entry.why}), though "
+                        f"{group} is {entry.state} at {entry.owner} ({entry.reason}), though "
                         f"{', '.join(sorted(stable))} are stable",
                     )
         world.cures.look(stable)
@@ -159,7 +159,7 @@ class Health:
             hosts -= {key for key, count in missing.items() if count == max(missing.values())}
             apart = [pair for pair in apart if pair <= hosts]
         nodes = {
-            world.machines[key].name: world.machines[key].stored.life
+            world.machines[key].name: world.machines[key].stored.store_id
             for key in hosts
             if not world.machines[key].distrusted
         }
@@ -169,12 +169,12 @@ class Health:
             if all(self._no_path.get((name, key), NEVER) < since for key in hosts)
         }
         # A voter change that can no longer be undone needs both sets, whether it has been chosen or not.
-        before = voters.configured(world.first)
+        before = voters.configured_set(world.first)
         sets = [
-            voter_set for ledger in world.invariants.ballots.open() for voter_set in voters.in_force(ledger, before)
+            voter_set for ledger in world.invariants.ballots.open() for voter_set in voters.active_sets(ledger, before)
         ]
         # Disks alone may be a majority, but a host has to lead.
-        able = nodes and since >= 0 and voters.agree(sets, {**nodes, **disks})
+        able = nodes and since >= 0 and voters.has_quorum(sets, {**nodes, **disks})
         outside = [
             one
             for key, one in world.machines.items()
@@ -185,7 +185,7 @@ class Health:
         ruled = world.now < self._outsider_at + world.cluster.timing.timeout_s
         return hosts if able and not ruled and not self._rivalled(hosts, sets) else set()
 
-    def _rivalled(self, hosts: set[str], sets: Sequence[voters.Lives]) -> bool:
+    def _rivalled(self, hosts: set[str], sets: Sequence[voters.VoterSet]) -> bool:
         """Return whether recently disturbed hosts that are cut off from `hosts` could elect a leader with the same
         disks.
         """
@@ -198,8 +198,8 @@ class Health:
             and world.is_up(key)
             and all(self._apart.get(frozenset((key, host)), NEVER) > lately for host in hosts)
         ]
-        store_ids = {host.name: host.stored.life for host in others if not host.distrusted}
-        return bool(store_ids) and voters.agree(
+        store_ids = {host.name: host.stored.store_id for host in others if not host.distrusted}
+        return bool(store_ids) and voters.has_quorum(
             sets, {**store_ids, **{name: disk.life for name, disk in world.partitions.items()}}
         )
 
@@ -208,7 +208,7 @@ class Health:
     def _excused(self, group: str, stable: set[str]) -> bool:
         world = self.world
         entry = self.world.entry(group)
-        if held(world.invariants.latest.upkeep, group) is not None:
+        if find_failover_block(world.invariants.latest.maintenance, group) is not None:
             return True
         latest = world.invariants.latest
         if entry.owner in latest.detached or latest.wait_s(world.cluster.timing) > world.first.timing.timeout_s:
@@ -242,7 +242,7 @@ class Health:
             and machine.name not in failed
             and group not in machine.unfit
             and not machine.barred
-            and drained(self.world.invariants.latest.upkeep, machine.name) is None
+            and find_drain(self.world.invariants.latest.maintenance, machine.name) is None
         ]
 
     def _startable(self, group: str, stable: set[str]) -> list[str]:
@@ -259,7 +259,7 @@ class Health:
             if machine.name in nodes
             and not machine.barred
             and group not in machine.unfit
-            and drained(world.invariants.latest.upkeep, machine.name) is None
+            and find_drain(world.invariants.latest.maintenance, machine.name) is None
             and not (
                 machine.name in failed and machine.start_failed_at.get(group, NEVER) > world.started(machine.key, group)
             )
@@ -269,7 +269,7 @@ class Health:
         """Check L2 for a host that is about to be reset."""
         world = self.world
         stuck = any(
-            (entry.state == STOP_FAILED or entry.resets) and entry.owner == machine.name
+            (entry.state == STOP_FAILED or entry.stops_by_reset) and entry.owner == machine.name
             for entry in world.invariants.latest.groups.values()
         )
         # If an ensemble is the only voter, its polling delay, the authority period A and two exchanges leave an owner

@@ -6,9 +6,9 @@ from simulation.hardware.ills import Monitor
 from simulation.hardware.smf import Smf
 from simulation.timeline import Clock
 from sundog.config.model import Cluster, DiskHolder
-from sundog.core.ledger.effects import Stored
+from sundog.core.ledger.effects import VoteState
 from sundog.core.node import Node
-from sundog.core.vote.voters import AFTER_LOSS
+from sundog.core.vote.voters import AFTER_LOSS_SUFFIX
 
 if TYPE_CHECKING:
     from simulation.world import World
@@ -37,7 +37,7 @@ class Host:
         self.incarnation = 0  # on disk
         self.ran_in = 0  # the boot in which the coordinator last started
         self.files = 1  # how many vote files this host has had
-        self.stored = Stored(life=f"{key}.1")  # on disk
+        self.stored = VoteState(store_id=f"{key}.1")  # on disk
         self.distrusted = ""  # why the vote file cannot be trusted
         self.cluster: Optional[Cluster] = None  # on disk, once the first configuration has been replaced
         self.timeout_s: Optional[float] = None  # on disk, where it differs from the other nodes'
@@ -301,12 +301,12 @@ class Host:
         """Replace the vote file by an empty one. The incarnation file beside it shows that there was an earlier one."""
         assert self.node is None
         self.files += 1
-        self.stored = Stored(life=f"{self.key}.{self.files}{AFTER_LOSS}")
+        self.stored = VoteState(store_id=f"{self.key}.{self.files}{AFTER_LOSS_SUFFIX}")
         self.distrusted = ""
         self.world.note(self.key, "the vote file is lost")
         self.world.invariants.forgot(self)
 
-    def put_back(self, older: Stored) -> None:
+    def put_back(self, older: VoteState) -> None:
         """Restore an older copy of the vote file. The incarnation shows that it is outdated."""
         assert self.node is None
         self.stored = older

@@ -8,7 +8,7 @@ from typing import Optional
 from simulation.world import World
 from sundog.config.model import Monitor
 from sundog.core.ledger.check_result import GOOD, CheckResult, failed_check
-from sundog.core.ledger.effects import Journal
+from sundog.core.ledger.effects import JournalMessage
 from sundog.core.ledger.events import Tick
 from sundog.core.recovery.host import (
     HostChecked,
@@ -51,8 +51,8 @@ class HostMonitors:
             for monitor in self._monitors
         }
         # As in the daemon, only a change is an event. Later steps depend on `wake_at`.
-        if (results, node.ledger.upkeep) != self._sent:
-            self._sent = results, node.ledger.upkeep
+        if (results, node.ledger.maintenance) != self._sent:
+            self._sent = results, node.ledger.maintenance
             self._submit(HostChecked(results))
 
     def _start(self) -> None:
@@ -68,14 +68,14 @@ class HostMonitors:
         machine = self._machine
         assert machine.node is not None
         before = self.recovery.wake_at
-        for effect in self.recovery.step(machine.clock.read(), event, machine.node.ledger.upkeep):
+        for effect in self.recovery.step(machine.clock.read(), event, machine.node.ledger.maintenance):
             self._carry_out(effect)
         wake_at = self.recovery.wake_at
         if wake_at is not None and wake_at != before:
             machine.daemon_later(machine.clock.true(wake_at) - self._world.now + 0.001, self._submit, Tick())
 
     def _carry_out(self, effect: HostEffect) -> None:
-        if isinstance(effect, Journal):
+        if isinstance(effect, JournalMessage):
             self._world.journal(self._machine, effect)
         elif isinstance(effect, RunHostScript):
             self.actions.append("final script" if effect.is_final else "script")

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Optional, Union
 
 from sundog.core.ledger.check_result import failed_check
-from sundog.core.ledger.events import ResourceIll, ResourceWell
+from sundog.core.ledger.events import ResourceHealthy, ResourceUnhealthy
 from sundog.kinds import RESTART
 
 if TYPE_CHECKING:
@@ -124,27 +124,27 @@ class Monitor:
                 self._said[group, resource.name] = cure
                 self._tell(
                     instance.epoch,
-                    ResourceIll(group, resource.name, failed_check("it does not answer", cure))
+                    ResourceUnhealthy(group, resource.name, failed_check("it does not answer", cure))
                     if cure
-                    else ResourceWell(group, resource.name),
+                    else ResourceHealthy(group, resource.name),
                 )
 
-    def _tell(self, epoch: int, event: Union[ResourceIll, ResourceWell]) -> None:
+    def _tell(self, epoch: int, event: Union[ResourceUnhealthy, ResourceHealthy]) -> None:
         now = self.machine.world.now
         self._free_at = max(self._free_at, now + _TAKES_S + self.slow_s)
         self.machine.later(self._free_at - now, self._told, self._run, epoch, event)
 
-    def _told(self, run: int, epoch: int, event: Union[ResourceIll, ResourceWell]) -> None:
+    def _told(self, run: int, epoch: int, event: Union[ResourceUnhealthy, ResourceHealthy]) -> None:
         if run == self._run:
             self.machine.daemon_later(0.001, self._taken, epoch, event)
 
-    def _taken(self, epoch: int, event: Union[ResourceIll, ResourceWell]) -> None:
+    def _taken(self, epoch: int, event: Union[ResourceUnhealthy, ResourceHealthy]) -> None:
         """Pass a result to the core.
 
         The coordinator knows its epoch, but not whether the resource has restarted since.
         """
         instance = None if self.machine.smf is None else self.machine.smf.groups.get(event.group)
         if instance is not None and instance.epoch == epoch and instance.rests:
-            if isinstance(event, ResourceIll) and event.result.cure != RESTART:
+            if isinstance(event, ResourceUnhealthy) and event.result.action != RESTART:
                 self.machine.world.cures.excuse(event.group)
             self.machine.happen(event)

@@ -72,13 +72,13 @@ class Looking(Layout):
         """Return whether the ledger names every configured voter with its current store ID."""
         latest = self.invariants.latest
         return not latest.next_voters and latest.voters == {
-            name: self._store_id(name) for name in voters.wanted(self.cluster)
+            name: self._store_id(name) for name in voters.configured_names(self.cluster)
         }
 
     def _store_id(self, voter: str) -> str:
         if voter in self.partitions:
             return self.partitions[voter].life
-        return voters.PING if voter == voters.ARBITER else self.machines[voter].stored.life
+        return voters.PING if voter == voters.ARBITER else self.machines[voter].stored.store_id
 
     def leader(self) -> Optional[str]:
         return next(

@@ -17,7 +17,7 @@ from sundog.core.ledger import effects, events, incarnation
 from sundog.core.ledger.effects import Effect
 from sundog.core.ledger.events import Boot, Event
 from sundog.core.ledger.requests import AttachNode, LeaderRequest
-from sundog.core.member.clocks import Clocks
+from sundog.core.member.clocks import ClockJumpDetector
 from sundog.core.node import Node
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ class Machine(Host):
         self._tick_due = self._wake = float("inf")
         self._carry: dict[type, Callable[[Any], None]] = {
             effects.Send: self._send,
-            effects.Greet: self._greet,
+            effects.SendEmptyFrame: self._greet,
             effects.Store: self._store,
             effects.WriteDisk: self._write_disk,
             effects.Activate: self._activate,
@@ -63,9 +63,9 @@ class Machine(Host):
             effects.AnswerRestart: self._answer_restart,
             effects.AnswerRequest: self._answer_request,
             effects.FetchConfig: self._fetch_config,
-            effects.Journal: self._journal,
-            effects.Leave: self._leave,
-            effects.Forget: self._forget,
+            effects.JournalMessage: self._journal,
+            effects.ExitMisconfigured: self._leave,
+            effects.DiscardVoteFile: self._forget,
         }
 
     @property
@@ -102,7 +102,7 @@ class Machine(Host):
         """Start sundogd as svc.startd does. It reads its stored state, and adopts the running groups."""
         if not self.power or self.node is not None or self.left or self.smf is None:
             return
-        self.incarnation = incarnation.following(self.incarnation, booted=self.ran_in != self.boot)
+        self.incarnation = incarnation.next_incarnation(self.incarnation, booted=self.ran_in != self.boot)
         self.ran_in = self.boot
         self.world.runs += 1
         self.run = self.world.runs
@@ -120,14 +120,14 @@ class Machine(Host):
         self.troubled_at = self.world.now
         self.timing = self.leased_by = cluster.timing
         self.pace = self.node.cluster.timing
-        self._clocks = Clocks(self.pace.guard_s, self.pace.timeout_s)
+        self._clocks = ClockJumpDetector(self.pace.guard_s, self.pace.timeout_s)
         self.world.invariants.daemon_started(self)
         self.rechecker = Rechecker(self)
         self.happen(events.Adopted(self.smf.adopted()))
         if self.world.pings is not None:
             self.world.pings.start(self)
         if self.unfit:
-            self.happen(events.Preflight(dict(self.unfit)))
+            self.happen(events.PreflightChecked(dict(self.unfit)))
         self.world.strays.report(self)
         self.monitor.connected()
         self.rechecker.follow()
@@ -199,7 +199,7 @@ class Machine(Host):
         if self.deadline is not None and now >= self.deadline:
             self.reset("the daemon finds its deadline passed")
             return
-        by_s = self._clocks.jumped(now, self.world.now + self.wall_s)
+        by_s = self._clocks.check_for_jump(now, self.world.now + self.wall_s)
         if by_s:
             self._held_daemon.appendleft((self.happen, (event,)))
             event = events.ClockJumped(by_s)
@@ -298,7 +298,7 @@ class Machine(Host):
             return
         over.append(link)
         body = frame.body if len(over) == 1 else None
-        self.happen(events.Heard(link, frame.sender, frame.boot_id, frame.incarnation, body))
+        self.happen(events.FrameReceived(link, frame.sender, frame.boot_id, frame.incarnation, body))
 
     # ---- requests to the coordinator
 
@@ -307,7 +307,7 @@ class Machine(Host):
             return False
         self._asks += 1
         self._permits[self._asks] = (group, resource, answer)
-        self.happen(events.PermitAsked(self._asks, group, resource))
+        self.happen(events.PermitRequested(self._asks, group, resource))
         return True
 
     def request(self, request: LeaderRequest) -> str:
@@ -332,7 +332,7 @@ class Machine(Host):
             self.world.invariants.fail("I3", f"{self.key} sends {effect.body} before its state is durable")
         self.world.wire.send(self, effect.to, effect.body)
 
-    def _greet(self, effect: effects.Greet) -> None:
+    def _greet(self, effect: effects.SendEmptyFrame) -> None:
         self.world.wire.send(self, effect.to, None)
 
     def _store(self, effect: effects.Store) -> None:
@@ -350,7 +350,7 @@ class Machine(Host):
             self._resume()
 
     def _write_disk(self, effect: effects.WriteDisk) -> None:
-        self.world.partitions[effect.holder].exchange(self, effect)
+        self.world.partitions[effect.device].exchange(self, effect)
 
     def _activate(self, effect: effects.Activate) -> None:
         if self.deadline is not None and self.clock.read() >= self.deadline:
@@ -365,7 +365,7 @@ class Machine(Host):
         self.smf.activate(effect)
 
     def _restart(self, effect: effects.Restart) -> None:
-        self.world.note(self.key, f"restarts {effect.group}.{effect.epoch} {effect.resource}: {effect.why}")
+        self.world.note(self.key, f"restarts {effect.group}.{effect.epoch} {effect.resource}: {effect.reason}")
         assert self.smf is not None
         self.world.cures.restarted(self, effect)
         self.smf.restart(effect)
@@ -378,7 +378,7 @@ class Machine(Host):
         self.smf.restart_answered(effect)
 
     def _deactivate(self, effect: effects.Deactivate) -> None:
-        self.world.note(self.key, f"deactivate {effect.group}.{effect.epoch}: {effect.why}")
+        self.world.note(self.key, f"deactivate {effect.group}.{effect.epoch}: {effect.reason}")
         assert self.smf is not None
         self.smf.deactivate(effect)
 
@@ -388,13 +388,13 @@ class Machine(Host):
             return
         if not self.world.invariants.generations.may_act(self, f"fences {effect.node}"):
             return
-        self.world.note(self.key, f"fences {effect.node}: {effect.why}")
+        self.world.note(self.key, f"fences {effect.node}: {effect.reason}")
         self.world.devices[effect.node].order(self, effect)
 
     def _answer_permit(self, effect: effects.AnswerPermit) -> None:
         # If the rest of the step was decided before a pause, so was this reply.
         decided_in = self._suspended - self._stale_step
-        self.later(0.001, self._pass_on, *self._permits.pop(effect.ask), effect, decided_in)
+        self.later(0.001, self._pass_on, *self._permits.pop(effect.request_id), effect, decided_in)
 
     def _pass_on(
         self, group: str, resource: str, answer: PermitAnswer, effect: effects.AnswerPermit, suspended: int
@@ -406,21 +406,21 @@ class Machine(Host):
             answer(None)
 
     def _answer_request(self, effect: effects.AnswerRequest) -> None:
-        self.world.answers[effect.ask] = effect
+        self.world.answers[effect.request_id] = effect
 
     def _fetch_config(self, effect: effects.FetchConfig) -> None:
         self.world.fetch(self, effect)
 
-    def _journal(self, effect: effects.Journal) -> None:
+    def _journal(self, effect: effects.JournalMessage) -> None:
         self.world.journal(self, effect)
 
-    def _leave(self, effect: effects.Leave) -> None:
+    def _leave(self, effect: effects.ExitMisconfigured) -> None:
         self.left = effect.reason
         self.kill_daemon()
 
-    def _forget(self, effect: effects.Forget) -> None:
+    def _forget(self, effect: effects.DiscardVoteFile) -> None:
         """Discard the vote file and exit. SMF restarts the coordinator."""
-        self.world.note(self.key, f"forgets: {effect.why}")
+        self.world.note(self.key, f"forgets: {effect.reason}")
         self.world.forgotten += 1
         self.world.invariants.gives_up(self)
         self.kill_daemon()

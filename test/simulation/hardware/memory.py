@@ -64,7 +64,11 @@ class Memory:
         copy = machine.stored
 
         def restore() -> None:
-            if machine.stored.life == copy.life and machine.stored.blocks is not copy.blocks and not machine.distrusted:
+            if (
+                machine.stored.store_id == copy.store_id
+                and machine.stored.blocks is not copy.blocks
+                and not machine.distrusted
+            ):
                 self._change(machine, lambda host: host.put_back(copy))
                 self.storm.later(self.storm.a_while() * 3, lambda: self.mend(machine))
 

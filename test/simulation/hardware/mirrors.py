@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Optional
 from zlib import crc32
 
 from sundog.core.group import staleness
-from sundog.core.group.staleness import DeviceState, Label, Vdev
+from sundog.core.group.staleness import DeviceLabel, DeviceState, Vdev
 from sundog.core.ledger import devices, formats
 from sundog.core.ledger.devices import PoolDevices, Tags
 from sundog.core.ledger.effects import Permit
@@ -63,11 +63,11 @@ class Mirror:
         machine = pool.importer
         return machine if machine is not None and not pool.exported and machine.boot == pool.importer_boot else None
 
-    def _label(self, half: Half) -> Label:
-        return Label(half.name, self.pool, "1", half.guid, 0, self._tree, frozenset({(1, 0)}), 0)
+    def _label(self, half: Half) -> DeviceLabel:
+        return DeviceLabel(half.name, self.pool, "1", half.guid, 0, self._tree, frozenset({(1, 0)}), 0)
 
-    def judge(self, current: Tags) -> staleness.Verdict:
-        return staleness.judge(current, [self._label(half) for half in self.halves if half.is_up])
+    def judge(self, current: Tags) -> staleness.ImportVerdict:
+        return staleness.judge_import(current, [self._label(half) for half in self.halves if half.is_up])
 
     # ---- faults and operators
 
@@ -100,14 +100,14 @@ class Mirror:
             return None
         for half in self.halves:
             half.is_accepted = half.is_accepted or half.is_up
-        tags = {self.thing: staleness.accepting(current, verdict)}
+        tags = {self.thing: staleness.tags_after_accepting(current, verdict)}
         return self.world.submit(AcceptDataLoss(group, node, entry.epoch, tags), at)
 
     # ---- methods
 
     def refusal(self, permit: Permit) -> Optional[str]:
         """Return why the import is refused, as resource/parts/poolcheck.py decides, or None."""
-        record = devices.from_known(permit.known, self.thing)
+        record = devices.from_identities(permit.identities, self.thing)
         if not any(half.is_up for half in self.halves):
             return "no such pool available"
         if self.judge(record.current).stale and (not record.accepted or self.judge(record.accepted).stale):
@@ -230,7 +230,7 @@ class Mirrors:
     def chosen(self, ledger: Ledger) -> None:
         """Reopen the window for pools that are in no group. The cluster guarantees nothing for them."""
         for mirror in self._by_pool.values():
-            is_held = any(mirror.thing in entry.holds for entry in ledger.groups.values())
+            is_held = any(mirror.thing in entry.exclusive_resources for entry in ledger.groups.values())
             for half in () if is_held else mirror.halves:
                 half.is_known_stale = False
                 half.reported_s = 0.0

@@ -7,7 +7,7 @@ heartbeat interval. If `honest` is False both may, which is the case that this w
 from random import Random
 from typing import TYPE_CHECKING, Optional
 
-from sundog.core.ledger.events import Arbitrated
+from sundog.core.ledger.events import PingTargetsReached
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -43,7 +43,7 @@ class Pings:
             machine.daemon_later(delay, self._answered, machine, machine.clock.read())
 
     def _answered(self, machine: "Machine", began_at: float) -> None:
-        machine.happen(Arbitrated(began_at, self._answering(machine)))
+        machine.happen(PingTargetsReached(began_at, self._answering(machine)))
 
     def _answering(self, machine: "Machine") -> dict[str, str]:
         """Return the addresses of the groups that are active on another host on the LAN."""

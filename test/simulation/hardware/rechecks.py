@@ -33,7 +33,7 @@ class Rechecker:
 
     def _due(self) -> dict[str, Failure]:
         node = self.machine.node
-        return {} if node is None else rechecks.due(node.ledger, self.machine.name)
+        return {} if node is None else rechecks.failures_to_recheck(node.ledger, self.machine.name)
 
     def _check(self, due: dict[str, Failure]) -> None:
         passed = {name: self._passes(name) for name in due}

@@ -123,7 +123,7 @@ class Smf:
             self._tell(events.Deactivated(order.group, order.epoch, True))
             return
         instance = self.groups[order.group]
-        gentle = order.gentle and instance.order == UP
+        gentle = order.graceful and instance.order == UP
         if not gentle:
             self.machine.world.cures.stops(instance.name)
         if gentle and self._is_held(instance) and self.random.random() < _SEEN:
@@ -143,7 +143,7 @@ class Smf:
         """Abort a graceful stop whose blocking processes were found before it began."""
         if instance.orders == orders:
             self.machine.world.cures.kept(instance.name, epoch)
-            self._tell(events.Deactivated(instance.name, epoch, False, _HOLDER, kept=True))
+            self._tell(events.Deactivated(instance.name, epoch, False, _HOLDER, aborted=True))
             self.machine.monitor.came_online(instance.name)
 
     def _is_held(self, instance: Instance) -> bool:
@@ -223,7 +223,7 @@ class Smf:
         instance = self.groups[group]
         if instance.serves and instance.rests:
             instance.states[resource] = DEAD
-            self.machine.happen(events.RestartAsked(group, resource))
+            self.machine.happen(events.RestartRequested(group, resource))
             self.machine.monitor.look_at(group)
 
     def restart_answered(self, answer: AnswerRestart) -> None:
@@ -231,7 +231,7 @@ class Smf:
         if not instance.rests or instance.states.get(answer.resource) != DEAD:
             return
         if answer.refusal:
-            self._tell(events.ResourceIll(instance.name, answer.resource, failed_check("it has stopped")))
+            self._tell(events.ResourceUnhealthy(instance.name, answer.resource, failed_check("it has stopped")))
             return
         instance.revives = True
         instance.active.add(_ITSELF)
@@ -320,7 +320,7 @@ class Smf:
             reason = given_up or failed
             self._report(instance, events.Restarted(instance.name, instance.epoch, restarts, not reason, reason))
         elif given_up and self._is_watched(instance):
-            self._report(instance, events.Deactivated(instance.name, instance.epoch, False, given_up, kept=True))
+            self._report(instance, events.Deactivated(instance.name, instance.epoch, False, given_up, aborted=True))
             if failed:
                 self._tell(events.GroupFailed(instance.name, "it", failed))
             else:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Callable, Optional
 
 from simulation.timeline import Timeline
 from sundog.core.ledger.effects import WriteDisk
-from sundog.core.ledger.events import DiskAnswered
+from sundog.core.ledger.events import DiskReplied
 from sundog.core.ledger.frames import Block
 from sundog.core.vote import paxos
 
@@ -61,7 +61,7 @@ class Partition:
             late = self._busy[at]
             self._busy[at] = order
             if late is not None:
-                machine.daemon_later(0.0, machine.happen, DiskAnswered(self.name, late.request, None, "overtaken"))
+                machine.daemon_later(0.0, machine.happen, DiskReplied(self.name, late.request, None, "overtaken"))
             return
         self._busy[at] = None
         if self.hung:
@@ -109,19 +109,19 @@ class Partition:
             return
         if machine.run == at[1] or machine.node is None:
             self._landed[machine.name] = count
-            self.slots[machine.name] = paxos.merged(self.slots.get(machine.name), order.block)
+            self.slots[machine.name] = paxos.merge_blocks(self.slots.get(machine.name), order.block)
 
     def _read(self, machine: "Machine", at: tuple[str, int], order: WriteDisk, fails: bool) -> None:
         waiting = self._busy.pop(at, None)
         if waiting is not None:
             self.exchange(machine, waiting)
         if fails:
-            machine.happen(DiskAnswered(self.name, order.request, None, "I/O error"))
+            machine.happen(DiskReplied(self.name, order.request, None, "I/O error"))
             return
         blocks = tuple(self.slots[name] for name in sorted(self.slots))
         if order.block is not None:
             self.read_back(self, order.block, blocks)
-        machine.happen(DiskAnswered(self.name, order.request, blocks, life=self.life))
+        machine.happen(DiskReplied(self.name, order.request, blocks, store_id=self.life))
 
 
 class Pool:

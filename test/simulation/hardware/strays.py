@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from sundog.core.ledger import formats
 from sundog.core.ledger.events import StraysFound
 from sundog.core.ledger.frames import StrayReport
-from sundog.core.ledger.ledger import NEW, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -81,8 +81,8 @@ class Strays:
     def judge(self, before: Ledger, after: Ledger) -> None:
         """Check S1 for one ledger change."""
         for group in sorted({group for _, group in self._copies}):
-            entry = after.groups.get(group, NEW)
-            for machine, copy in self.of(group) if entry.epoch != before.groups.get(group, NEW).epoch else ():
+            entry = after.groups.get(group, NEW_ENTRY)
+            for machine, copy in self.of(group) if entry.epoch != before.groups.get(group, NEW_ENTRY).epoch else ():
                 is_adopted = copy.adoptable and machine.name == entry.owner
                 if not is_adopted and self._counts(machine, copy, group, after):
                     self.world.invariants.fail(

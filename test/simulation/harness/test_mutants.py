@@ -55,7 +55,7 @@ from simulation.scenarios import (
 from simulation.votes import test_forced as forced
 from simulation.votes import test_stretch as stretch
 from simulation.votes import test_timeouts as timeouts
-from sundog.core.lead.retiming import step
+from sundog.core.lead.retiming import next_timeouts
 
 
 @dataclass(frozen=True)
@@ -75,47 +75,56 @@ def confirmed_by_epoch(entry: Any, report: Any) -> bool:
 MUTANTS = [
     Mutant(
         1,
-        "voters.in_force",
+        "voters.active_sets",
         lambda ledger, before: (
             (before,) if ledger is None or not ledger.voters else (ledger.next_voters or ledger.voters,)
         ),
         (storms_of_memory,),
     ),
-    Mutant(1, "paxos.required", lambda blocks, before: (before,), (storms_of_memory,)),
-    Mutant(1, "voters.counts", lambda named, life: True, (forgets_all, storms_of_memory)),
-    Mutant(1, "paxos.merged", lambda kept, block: block, (storms_of_memory,)),
+    Mutant(1, "paxos.required_sets", lambda blocks, before: (before,), (storms_of_memory,)),
+    Mutant(1, "voters.is_valid_store", lambda named, life: True, (forgets_all, storms_of_memory)),
+    Mutant(1, "paxos.merge_blocks", lambda kept, block: block, (storms_of_memory,)),
     Mutant(1, "join.is_restored", lambda *_: False, (put_back_as_a_whole,)),
-    Mutant(1, "paxos.newest", lambda blocks: None, (*storms(), leader_dies_in_a_change)),
-    Mutant(2, "authority.refuses_for", lambda *_: 0.0, (leader_cut_one_way, *storms())),
+    Mutant(1, "paxos.newest_block", lambda blocks: None, (*storms(), leader_dies_in_a_change)),
+    Mutant(2, "authority.refusal_remaining_s", lambda *_: 0.0, (leader_cut_one_way, *storms())),
     Mutant(2, "authority.disk_free_at", lambda moved_at, _: moved_at, (disk_leader_cut_off, *storms())),
     Mutant(
         2,
-        "authority.outlasts",
+        "authority.extra_lease_s",
         lambda *_: 0.0,
         (lambda: timeouts.test_what_a_disk_keeps_tells_of_a_longer_timeout_that_a_node_has_missed(0),),
     ),
     Mutant(
-        3, "lease.until", lambda sent_at, timeout_s, guard_s: sent_at + timeout_s + 1.0, (owner_is_late, owner_cut_off)
+        3,
+        "lease.expires_at",
+        lambda sent_at, timeout_s, guard_s: sent_at + timeout_s + 1.0,
+        (owner_is_late, owner_cut_off),
     ),
-    Mutant(3, "lease.until", lambda sent_at, timeout_s, guard_s: sent_at + timeout_s, (owner_is_late, owner_cut_off)),
+    Mutant(
+        3, "lease.expires_at", lambda sent_at, timeout_s, guard_s: sent_at + timeout_s, (owner_is_late, owner_cut_off)
+    ),
     Mutant(
         3,
-        "lease.is_due",
+        "lease.may_grant",
         lambda *_: True,
         (lambda: pauses.test_a_leader_that_cannot_see_its_pause_gives_no_lease_that_outlasts_it(1.2, 0),),
     ),
-    Mutant(4, "lease.deadline", lambda *_: None, (owner_stalls,)),
-    Mutant(4, "lease.deadline", lambda active, until, standing: until + 5 if active else None, (owner_stalls,)),
-    Mutant(5, "takeover.objection", lambda *_: None, (*storms(first=2), owner_cut_off, owner_freezes)),
-    Mutant(5, "fencing.objection", lambda *_: None, (owner_freezes_with_a_dead_device, *storms())),
-    Mutant(5, "proofs.key", lambda node, boot_id: (node, ""), (fenced_twice,)),
-    Mutant(5, "proofs.leasable", lambda course: True, (barred_and_alive,)),
-    Mutant(5, "fencing.refute", lambda *_: None, (device_of_another_host,)),
-    Mutant(5, "fence_requests.alive", lambda *_: None, (device_does_not_answer_and_the_operator_is_early,)),
+    Mutant(4, "lease.failfast_deadline", lambda *_: None, (owner_stalls,)),
+    Mutant(
+        4, "lease.failfast_deadline", lambda active, until, standing: until + 5 if active else None, (owner_stalls,)
+    ),
+    Mutant(5, "takeover.check_leases_expired", lambda *_: None, (*storms(first=2), owner_cut_off, owner_freezes)),
+    Mutant(5, "fencing.check_fenced", lambda *_: None, (owner_freezes_with_a_dead_device, *storms())),
+    Mutant(5, "proofs.boot_key", lambda node, boot_id: (node, ""), (fenced_twice,)),
+    Mutant(5, "proofs.is_leasable", lambda course: True, (barred_and_alive,)),
+    Mutant(5, "fencing.refute_wrong_device", lambda *_: None, (device_of_another_host,)),
+    Mutant(
+        5, "fence_requests.check_confirmation", lambda *_: None, (device_does_not_answer_and_the_operator_is_early,)
+    ),
     Mutant(
         5,
-        "retiming.step",
-        lambda old, timeout_s, times, age_s: step(old, timeout_s, times, float("inf")),
+        "retiming.next_timeouts",
+        lambda old, timeout_s, times, age_s: next_timeouts(old, timeout_s, times, float("inf")),
         (lambda: stretch.test_a_long_lease_is_waited_for_though_the_stretch_has_ended(False),),
     ),
     Mutant(5, "fencing.runs_detached", lambda *_: False, (lambda: stretch.detached(stretch.site(), "n1"),)),
@@ -125,10 +134,10 @@ MUTANTS = [
         lambda *_: True,
         (stretch.test_a_node_that_carries_on_alone_gives_itself_no_longer_lease,),
     ),
-    Mutant(6, "moves.confirmed", confirmed_by_epoch, (slow_move,)),
+    Mutant(6, "moves.is_stop_confirmed", confirmed_by_epoch, (slow_move,)),
     Mutant(
         6,
-        "moves.taken",
+        "moves.resource_conflict",
         lambda *_: None,
         (configurations.test_a_pool_that_goes_to_another_group_by_hand_waits_for_the_host_that_may_have_it_still,),
     ),
@@ -138,32 +147,32 @@ MUTANTS = [
         lambda *_: True,
         (partial_restart.test_another_group_gets_the_old_address_only_when_it_is_down,),
     ),
-    Mutant(7, "permits.objection", lambda *_: None, (start_by_hand,)),
+    Mutant(7, "permits.permit_refusal", lambda *_: None, (start_by_hand,)),
     Mutant(8, "agent.adopted_state", lambda found: "stop-failed", (daemon_restarts,)),
-    Mutant(10, "moves.fences", lambda *_: False, (stop_fails,)),
-    Mutant(11, "join.unclean", lambda *_: None, (comes_back_unclean,)),
-    Mutant(9, "arbiter.entitled", lambda *_: True, (in_peace,)),
+    Mutant(10, "moves.should_self_fence", lambda *_: False, (stop_fails,)),
+    Mutant(11, "join.unassigned_groups", lambda *_: None, (comes_back_unclean,)),
+    Mutant(9, "arbiter.is_entitled", lambda *_: True, (in_peace,)),
     Mutant(
         9,
-        "arbiter.is_shared",
+        "arbiter.is_timeout_shared",
         lambda *_: True,
         (lambda: timeouts.test_of_two_with_a_ping_arbiter_only_the_one_with_the_earlier_timeout_goes_on_alone(2),),
     ),
-    Mutant(9, "arbiter.counts_from", lambda now, reached_at: now, (targets_lost_alone,)),
-    Mutant(9, "arbiter.marked", lambda ledger, me: ledger, (forks, one_forgets_what_two_did)),
-    Mutant(9, "fork.forked", lambda *_: False, (forks,)),
-    Mutant(9, "fork.gives_way", lambda *_: False, (forks,)),
-    Mutant(9, "fork.gives_way", lambda *_: True, (forks,)),
-    Mutant(9, "fork.held", lambda *_: {}, (answers_still,)),
-    Mutant(9, "fork.owners", lambda *_: frozenset(), (doubled,)),
-    Mutant(12, "clocks.moved", lambda *_: 0.0, (owner_is_suspended, *storms())),
-    Mutant(13, "recovery.objection", lambda *_: None, (group_fails_at_home,)),
-    Mutant(13, "repairs.evidence", lambda *_: None, (repairs.link_drops_on_one_node_and_later_on_the_other,)),
-    Mutant(13, "repairs.wait_s", lambda _: 0.0, (repairs.check_errs_on_every_node,)),
-    Mutant(14, "objections.active_outside", lambda *_: None, (strays.blocked,)),
+    Mutant(9, "arbiter.acknowledgement_time", lambda now, reached_at: now, (targets_lost_alone,)),
+    Mutant(9, "arbiter.mark_alone", lambda ledger, me: ledger, (forks, one_forgets_what_two_did)),
+    Mutant(9, "fork.is_split_brain", lambda *_: False, (forks,)),
+    Mutant(9, "fork.must_yield", lambda *_: False, (forks,)),
+    Mutant(9, "fork.must_yield", lambda *_: True, (forks,)),
+    Mutant(9, "fork.held_groups", lambda *_: {}, (answers_still,)),
+    Mutant(9, "fork.doubly_owned_groups", lambda *_: frozenset(), (doubled,)),
+    Mutant(12, "clocks.measure_jump", lambda *_: 0.0, (owner_is_suspended, *storms())),
+    Mutant(13, "recovery.failure_objection", lambda *_: None, (group_fails_at_home,)),
+    Mutant(13, "repairs.find_evidence", lambda *_: None, (repairs.link_drops_on_one_node_and_later_on_the_other,)),
+    Mutant(13, "repairs.required_evidence_s", lambda _: 0.0, (repairs.check_errs_on_every_node,)),
+    Mutant(14, "objections.stray_objection", lambda *_: None, (strays.blocked,)),
     Mutant(14, "strays.is_kept", lambda *_: False, (strays.test_a_report_outlasts_its_coordinator_and_the_leader,)),
     Mutant(14, "strays.has_expired", lambda *_: False, (strays.test_the_report_of_a_dead_node_expires,)),
-    Mutant(15, "mirrors.recorded", lambda entry, report, ledger: entry, (mirrors.site_lost,)),
+    Mutant(15, "mirrors.record_devices", lambda entry, report, ledger: entry, (mirrors.site_lost,)),
     Mutant(15, "staleness.is_current", lambda *_: True, (mirrors.site_lost,)),
     Mutant(
         16,
@@ -183,7 +192,7 @@ MUTANTS = [
     ),
     Mutant(
         16,
-        "forcing.newest",
+        "forcing.newest_ledger",
         lambda survivors: min(((one.ledger, one.node) for one in survivors), key=lambda pair: pair[0].version),
         (forced.test_the_newest_ledger_of_any_survivor_counts_with_what_operators_have_set,),
     ),

@@ -34,7 +34,9 @@ def broken_after(faults: int) -> Broken:
 
 
 def test_a_failure_is_shrunk_to_the_few_faults_that_it_needs(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(takeover, "objection", lambda now, heard, led, timeout_s: "" if now < heard + 0.5 else None)
+    monkeypatch.setattr(
+        takeover, "check_leases_expired", lambda now, heard, led, timeout_s: "" if now < heard + 0.5 else None
+    )
     first = broken_after(10)
     script, again = shortest(first, within_s=30.0)
     assert again.rule == first.rule and len(script.faults) <= 3

@@ -110,7 +110,7 @@ def test_a_gentle_stop_that_is_held_up_leaves_all_of_it_running(
     monkeypatch.setattr(smf, "_SEEN", seen)
     world.held.add(("n1", "web"))
     passed = course(stop(world), told)
-    assert told == [Deactivated("web", 1, False, "process 312 (sh) of ann sits in it", kept=True)]
+    assert told == [Deactivated("web", 1, False, "process 312 (sh) of ann sits in it", aborted=True)]
     assert states(world) == UP and (len(passed) == 1) == bool(seen)
 
 

@@ -11,7 +11,7 @@ from simulation.trial import replay, trial
 from simulation.world import World
 from sundog.config.model import DiskHolder
 from sundog.config.sections.fencing import HEAD_START_S
-from sundog.core.ledger.events import Arbitrated, Heard, Preflight
+from sundog.core.ledger.events import FrameReceived, PingTargetsReached, PreflightChecked
 from sundog.core.ledger.frames import Heartbeat
 from sundog.core.vote.arbiter import LED_ALONE
 
@@ -25,7 +25,7 @@ def test_the_survivor_of_two_takes_over_by_its_targets(world: World) -> None:
     world.settle().run(5).power_off("n1")
     world.run(until=lambda: world.online("web") == "n2", within_s=5)
     assert world.online("db") == "n2" and world.resets == 0
-    world.boot("n1").run(until=lambda: world.invariants.latest.alone == "", within_s=20)
+    world.boot("n1").run(until=lambda: world.invariants.latest.chosen_alone_by == "", within_s=20)
     world.run(5)
     assert world.resets == 0
 
@@ -56,7 +56,7 @@ def test_a_host_that_booted_without_a_network_has_time_to_find_the_other(world: 
     world.pings.honest = False
     began_at = machine.clock.read() - 0.8
     for beats in range(5):
-        machine.happen(Arbitrated(began_at + beats * 0.2, {}))
+        machine.happen(PingTargetsReached(began_at + beats * 0.2, {}))
     world.run(1).heal().run(10)
     assert world.online("web") == world.online("db") == "n2" and world.resets == 1 and not world.forgotten
 
@@ -193,7 +193,7 @@ def test_both_owners_stop_also_where_the_one_that_gives_way_hears_the_other_firs
 
 def unfit(world: World, **reasons: str) -> None:
     for machine in world.machines.values():
-        machine.happen(Preflight(reasons))
+        machine.happen(PreflightChecked(reasons))
 
 
 @pytest.mark.parametrize("leaves", [False, True])
@@ -251,7 +251,7 @@ def test_nobody_gives_way_to_one_that_gives_way(gives: str, stays: str) -> None:
     one = world.machines[gives]
     if gives == "n1":
         world.kill_daemon("n1", back_in_s=0.05)  # n1 comes first, and yields only because it has not led
-    world.run(until=lambda: one.node is not None and bool(one.node._fork.gives_way)).run(0.3)
+    world.run(until=lambda: one.node is not None and bool(one.node._fork.yield_reason)).run(0.3)
     world.kill_daemon(stays, back_in_s=0.3).run(1)
     world.slowness = 1.0
     world.run(60)
@@ -289,13 +289,15 @@ def test_two_that_have_both_given_way_do_not_both_forget() -> None:
     one = world.machines["n1"]
     other = world.machines["n2"]
     assert one.node is not None and other.node is not None
-    assert one.node.voting.alone.vote == other.node.voting.alone.vote == LED_ALONE
-    late = Heard("link0", "n1", one.boot_id, one.node.boot.incarnation, Heartbeat(10**6, 0.0, 1, "", vote=LED_ALONE))
+    assert one.node.voting.alone.vote_state == other.node.voting.alone.vote_state == LED_ALONE
+    late = FrameReceived(
+        "link0", "n1", one.boot_id, one.node.boot.incarnation, Heartbeat(10**6, 0.0, 1, "", vote=LED_ALONE)
+    )
     world.kill_daemon("n1", back_in_s=0.1)
     world.wire.heal()
-    world.cut("n1", "n2", one_way=True).run(until=lambda: one.node is not None and one.node.voting.alone.gave_way)
+    world.cut("n1", "n2", one_way=True).run(until=lambda: one.node is not None and one.node.voting.alone.has_yielded)
     other.happen(late)
-    assert other.node.voting.alone.gave_way
+    assert other.node.voting.alone.has_yielded
     world.run(1).heal().run(until=lambda: world.online("web") is not None).run(20)
     assert world.forgotten == 1 and world.voters_are_whole()
 

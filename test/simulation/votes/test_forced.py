@@ -12,7 +12,7 @@ from sundog.config.model import Timing
 from sundog.core.lead import forcing
 from sundog.core.ledger import formats
 from sundog.core.ledger.requests import BeginMaintenance
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.upkeep import MaintenanceRecord
 
 L = 2.0
 #: For each kind of cluster: how it is built, and the nodes that survive the loss of all other votes.
@@ -152,13 +152,13 @@ def test_the_newest_ledger_of_any_survivor_counts_with_what_operators_have_set()
     world = World(1).nodes("n1", "n2", "n3", "n4", "n5").group("db", on="n1").group("web").group("old").settle()
     world.run(5).power_off("n5")
     world.answered(world.ask("offline", "old"))
-    world.answered(world.submit(BeginMaintenance(Upkeep("patching", "ann", 1), "web")))
+    world.answered(world.submit(BeginMaintenance(MaintenanceRecord("patching", "ann", 1), "web")))
     world.run(2 * L)
     lose_all_but(world, "n4").run(2 * L).boot("n5")
     assert refusal(world, "n5") == ""
     world.run(until=lambda: world.online("db") in ("n4", "n5")).run(5 * L)
     assert not world.active_on("old") and not world.active_on("web")
-    assert [one.reason for one in world.invariants.latest.upkeep.values()] == ["patching"]
+    assert [one.reason for one in world.invariants.latest.maintenance.values()] == ["patching"]
 
 
 def test_it_lasts_over_reboots_of_the_survivors_and_a_second_force() -> None:

@@ -49,7 +49,7 @@ class Watched:
         """Return the disk links that the node's heartbeats report as lost."""
         machine = self.world.machines[node]
         assert machine.node is not None
-        said = machine.node.links.silent(machine.clock.read())
+        said = machine.node.links.silent_links(machine.clock.read())
         return {way: for_s for way, for_s in said.items() if "disk:" in way}
 
     def rows(self, node: str, link: str = "disk:disk1") -> dict[str, tuple[str, Optional[int]]]:

@@ -6,7 +6,7 @@ import pytest
 
 from simulation.scenarios import backup, three, two
 from simulation.world import World
-from sundog.core.ledger.effects import AnswerRequest, Stored
+from sundog.core.ledger.effects import AnswerRequest, VoteState
 from sundog.core.ledger.requests import PrepareRemoval, ReplaceNode
 
 
@@ -27,7 +27,7 @@ def test_a_reinstalled_host_gets_a_new_vote_that_counts(cluster: Callable[[int],
     assert replace_n2(world).ok
     machine = world.machines["n2"]
     machine.lose_vote_file()
-    machine.stored, machine.incarnation, machine.hostid = Stored(life="anew"), 0, hostid or machine.hostid
+    machine.stored, machine.incarnation, machine.hostid = VoteState(store_id="anew"), 0, hostid or machine.hostid
     world.run(5).boot("n2").run(until=lambda: world.voters().get("n2") == "anew", within_s=30)
     world.run(10).power_off("n1").run(until=lambda: bool(world.online("web") and world.online("db")), within_s=30)
     assert world.resets == 0 and "n1" not in (world.online("web"), world.online("db"))

@@ -118,7 +118,7 @@ def test_who_has_promised_its_vote_to_another_timeout_does_not_go_on_alone_with_
     world.pings.hidden = True
 
     def known(key: str) -> float:
-        newest = paxos.newest(world.machines[key].stored.blocks.values())
+        newest = paxos.newest_block(world.machines[key].stored.blocks.values())
         return 0.0 if newest is None else newest.timeout_s
 
     world.restarted(SHORT_S, "n1", "n2").run(until=lambda: {known("n1"), known("n2")} == {SHORT_S, LONG_S})

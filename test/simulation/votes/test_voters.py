@@ -7,7 +7,7 @@ import pytest
 from simulation.scenarios import backup, put_back_as_a_whole
 from simulation.world import World
 from sundog.config.model import Cluster, DiskHolder
-from sundog.core.ledger.effects import Stored
+from sundog.core.ledger.effects import VoteState
 from sundog.core.vote import voters
 
 
@@ -187,7 +187,7 @@ def test_a_clone_under_another_name_has_no_vote_before_it_is_refused(world: Worl
     clone.stored = world.machines["n2"].stored
     world.invariants.forgot(clone)
     world.boot("n3").run(5)
-    assert clone.left and not voters.votes((world.voters(),), "n3", clone.stored.life)
+    assert clone.left and not voters.has_vote((world.voters(),), "n3", clone.stored.store_id)
 
 
 def test_a_disk_labelled_anew_is_taken_in_again() -> None:
@@ -200,7 +200,7 @@ def test_a_disk_labelled_anew_is_taken_in_again() -> None:
 def test_a_holder_that_has_forgotten_the_first_ledger_gives_no_majority_to_one_that_never_had_it() -> None:
     world = World(1).nodes("n1", "n2", "n3").group("web", on="n2").settle()
     world.power_off("n1").power_off("n2").power_off("n3").machines["n3"].lose_vote_file()
-    world.machines["n1"].stored = Stored(life="n1.anew")  # the host was reinstalled
+    world.machines["n1"].stored = VoteState(store_id="n1.anew")  # the host was reinstalled
     world.invariants.forgot(world.machines["n1"])
     world.boot("n1").boot("n3").run(30)
     assert world.leader() is None and not world.active_on("web")

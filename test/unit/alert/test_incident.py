@@ -190,9 +190,9 @@ def follow(told: Chronicle, before: Ledger, after: Ledger, leads: bool = True) -
 def test_each_host_writes_what_changes_in_the_ledger(tmp_path: Path) -> None:
     told = Chronicle("n2", str(tmp_path), print, lambda *_: None)
     runs = ledger(4, db=GroupEntry("online", "n1", 1))
-    waits = ledger(5, False, db=GroupEntry("online", "n1", 1, why="waits for fencing of n1"))
+    waits = ledger(5, False, db=GroupEntry("online", "n1", 1, reason="waits for fencing of n1"))
     follow(told, runs, waits)
-    follow(told, waits, ledger(6, db=GroupEntry("online", "n1", 1, why="n1 came back before it was fenced")))
+    follow(told, waits, ledger(6, db=GroupEntry("online", "n1", 1, reason="n1 came back before it was fenced")))
     told.close()
     with open(tmp_path / FILE, "a") as file:
         file.write('[1]\n{"time": "2026-1')

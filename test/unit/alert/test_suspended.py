@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.core.ledger.upkeep import CLUSTER, Upkeep, key
+from sundog.core.ledger.upkeep import CLUSTER, MaintenanceRecord, record_key
 from sundog.daemon.chronicle import Chronicle
 from sundog.incident import words
 from sundog.incident.read import entries
@@ -21,7 +21,8 @@ class Owner:
     def __init__(self, folder: Path, *suspended: str) -> None:
         self.folder = str(folder)
         self.ledger = Ledger(
-            groups={"web": GroupEntry("online", "n2", 1)}, upkeep=dict.fromkeys(suspended, Upkeep("patches", "root", 0))
+            groups={"web": GroupEntry("online", "n2", 1)},
+            maintenance=dict.fromkeys(suspended, MaintenanceRecord("patches", "root", 0)),
         )
         self.chronicle = Chronicle("n2", self.folder, print, lambda *_: None, lambda: self.ledger)
 
@@ -36,7 +37,7 @@ class Owner:
         self.ledger = replace(
             before,
             groups={"web": GroupEntry(state, "n2", 1)},
-            upkeep={name: one for name, one in before.upkeep.items() if name not in resumed},
+            maintenance={name: one for name, one in before.maintenance.items() if name not in resumed},
         )
         self.chronicle.follow(before, self.ledger, True, {}, lambda node: 0.0)
 
@@ -48,7 +49,7 @@ class Owner:
         ]
 
 
-@pytest.mark.parametrize("suspended", [CLUSTER, key("web"), key("web.zone"), key("web.page")])
+@pytest.mark.parametrize("suspended", [CLUSTER, record_key("web"), record_key("web.zone"), record_key("web.page")])
 def test_what_is_ill_while_suspended_is_an_incident_from_the_end_of_that(tmp_path: Path, suspended: str) -> None:
     owner = Owner(tmp_path, suspended)
     owner.finds_ill("monitor page: refused")
@@ -61,24 +62,24 @@ def test_what_is_ill_while_suspended_is_an_incident_from_the_end_of_that(tmp_pat
 
 
 def test_what_serves_again_in_time_is_no_incident(tmp_path: Path) -> None:
-    owner = Owner(tmp_path, key("web"))
+    owner = Owner(tmp_path, record_key("web"))
     owner.finds_ill()
     owner.says("STARTED-AGAIN", "zone: SMF starts it again")
     owner.says("RESOURCE-WELL", "zone of group web serves again on n2")
-    owner.learns(key("web"))
+    owner.learns(record_key("web"))
     assert owner.ill() == []
 
 
 def test_what_was_stopped_meanwhile_is_ill_no_more(tmp_path: Path) -> None:
-    owner = Owner(tmp_path, key("web"))
+    owner = Owner(tmp_path, record_key("web"))
     owner.finds_ill()
     owner.learns(state="offline")
-    owner.learns(key("web"))
+    owner.learns(record_key("web"))
     assert owner.ill() == []
 
 
 def test_the_suspension_of_something_else_hides_nothing(tmp_path: Path) -> None:
-    owner = Owner(tmp_path, key("db"), key("web.ip"), key(node="n2"))
+    owner = Owner(tmp_path, record_key("db"), record_key("web.ip"), record_key(node="n2"))
     owner.finds_ill()
     owner.says("STARTED-AGAIN", "zone: SMF starts it again")
     assert owner.ill() == [

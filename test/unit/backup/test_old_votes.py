@@ -53,7 +53,7 @@ def test_an_old_ledger_is_cleared_unless_it_is_written_to(cleanup, tmp_path, kin
     node.exchange(block(1, ledger=False))
     assert survey(cleanup, holder).stale == []
     node.exchange(block(2))
-    old_life = node.life
+    old_life = node.store_id
     stale = survey(cleanup, holder).stale
     assert [one.ledger.version for one in stale] == [7]
     before = votes.snapshot(stale)
@@ -62,7 +62,7 @@ def test_an_old_ledger_is_cleared_unless_it_is_written_to(cleanup, tmp_path, kin
     with pytest.raises(SundogError, match="is in use"):
         votes.require_unchanged(stale, before)
     stale[0].clear()
-    assert node.exchange(None) == () and node.life != old_life
+    assert node.exchange(None) == () and node.store_id != old_life
 
 
 def test_a_witness_keeps_votes_that_were_written_after_the_last_look(cleanup, tmp_path):

@@ -12,7 +12,7 @@ import pytest
 from sundog.control.asker import current_user_label
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.requests import EndMaintenance
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.daemon import ends
 from sundog.errors import NotPermitted
 from unit.cli.test_commands import Sundog, coordinator, sundog  # noqa: F401  (fixtures)
@@ -107,12 +107,12 @@ def test_the_leader_ends_what_is_over_by_its_clock_and_nothing_else() -> None:
 
     now = int(time.time())
     entries = {
-        "node n1": Upkeep("a", "b", 1, now - 1),
-        "group web": Upkeep("a", "b", 1, now - 2),
-        "": Upkeep("a", "b", 1, now + 99),
-        "node n2": Upkeep("a", "b", 1),
+        "node n1": MaintenanceRecord("a", "b", 1, now - 1),
+        "group web": MaintenanceRecord("a", "b", 1, now - 2),
+        "": MaintenanceRecord("a", "b", 1, now + 99),
+        "node n2": MaintenanceRecord("a", "b", 1),
     }
-    node = SimpleNamespace(ledger=Ledger(upkeep=entries), leader="n2")
+    node = SimpleNamespace(ledger=Ledger(maintenance=entries), leader="n2")
     daemon: Any = SimpleNamespace(name="n1", node=node, request=request, begin=asyncio.run)
 
     async def check_strays(group: str) -> str:

@@ -86,7 +86,7 @@ def test_the_status_of_its_host_tells_until_it_is_frozen(monitor, coordinator, s
     assert ADVICE in out and out.count("never passed") == 1
     coordinator.status["maintenance"] = [
         {
-            "what": upkeep.subject(upkeep.key("web.page")),
+            "what": upkeep.describe_subject(upkeep.record_key("web.page")),
             "done": "suspended",
             "until": None,
             "since": 0,

@@ -10,17 +10,17 @@ from unit.coordinator import group, status
 @pytest.mark.parametrize(
     ("what", "key"),
     [
-        ("the cluster", upkeep.key()),
-        ("node n1", upkeep.key(node="n1")),
-        ("group web", upkeep.key("web")),
-        ("web.data", upkeep.key("web.data")),
-        ("monitor disk", upkeep.key(".disk")),
-        ("node.data", upkeep.key("node.data")),
+        ("the cluster", upkeep.record_key()),
+        ("node n1", upkeep.record_key(node="n1")),
+        ("group web", upkeep.record_key("web")),
+        ("web.data", upkeep.record_key("web.data")),
+        ("monitor disk", upkeep.record_key(".disk")),
+        ("node.data", upkeep.record_key("node.data")),
     ],
 )
 def test_maintenance_gets_its_scope(what, key):
     (row,) = add_missing_fields({"status": {"maintenance": [{"what": what}]}})["status"]["maintenance"]
-    assert row["scope"] == upkeep.scope(key)
+    assert row["scope"] == upkeep.parse_key(key)
 
 
 def test_a_field_that_is_there_is_not_derived_from_text():

@@ -4,8 +4,8 @@ from typing import TypeVar
 
 from sundog.config.model import Cluster, Group, NodeSpec, Resource, Timing
 from sundog.core.ledger import effects, events
-from sundog.core.ledger.effects import Effect, Stored
-from sundog.core.ledger.events import Boot, Heard
+from sundog.core.ledger.effects import Effect, VoteState
+from sundog.core.ledger.events import Boot, FrameReceived
 from sundog.core.node import Node
 
 NODES = ("n1", "n2", "n3")
@@ -41,7 +41,7 @@ class Cell:
     def boot(self, name: str) -> None:
         self.runs[name] += 1
         boot = Boot(f"boot-{name}", self.runs[name], f"host-{name}")
-        self.nodes[name] = Node(self.cluster, name, boot, Stored(life=f"{name}.1"))
+        self.nodes[name] = Node(self.cluster, name, boot, VoteState(store_id=f"{name}.1"))
         self.happen(name, events.Adopted({}))
 
     def restart_daemon(self, name: str, found: dict[str, str]) -> None:
@@ -57,7 +57,7 @@ class Cell:
         wanted = self.nodes[name].step(self.now, event)
         self.done[name] += wanted
         for one in of(effects.Send, wanted):
-            self.happen(one.to, Heard("lan", name, f"boot-{name}", self.runs[name], one.body))
+            self.happen(one.to, FrameReceived("lan", name, f"boot-{name}", self.runs[name], one.body))
         return wanted
 
     def run(self, for_s: float) -> "Cell":

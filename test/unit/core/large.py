@@ -56,10 +56,10 @@ def empty(large):
 def running(large):
     """Return a ledger with all groups online, a GUID for each pool, and as many mirror records as fit."""
     draw = Random(3)
-    ledger = with_mirrors(forecast.settled(large, empty(large)))
+    ledger = with_mirrors(forecast.stable_ledger(large, empty(large)))
     return ledger.with_groups(
         {
-            name: replace(entry, epoch=draw.randint(1, 40), known={f"pool {name}": str(draw.getrandbits(64))})
+            name: replace(entry, epoch=draw.randint(1, 40), identities={f"pool {name}": str(draw.getrandbits(64))})
             for name, entry in ledger.groups.items()
         }
     )
@@ -67,7 +67,7 @@ def running(large):
 
 def with_mirrors(ledger):
     draw = Random(4)
-    names = list(ledger.groups)[: mirrors.most_devices(ledger) // 2]
+    names = list(ledger.groups)[: mirrors.max_devices(ledger) // 2]
     records = {name: PoolDevices((join_tags(draw.getrandbits(64) for _ in range(2)),)) for name in names}
     return ledger.with_groups(
         {name: replace(ledger.groups[name], devices={f"pool {name}": record}) for name, record in records.items()}
@@ -78,7 +78,7 @@ def without(ledger, hosts):
     """Return the ledger at the moment when these nodes are declared lost."""
     return ledger.with_groups(
         {
-            name: moves.free(entry, Cause(NODE_SILENT, entry.owner, detail="2 s"))
+            name: moves.release_from_owner(entry, Cause(NODE_SILENT, entry.owner, detail="2 s"))
             for name, entry in ledger.groups.items()
             if entry.owner in hosts
         }

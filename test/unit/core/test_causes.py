@@ -60,12 +60,12 @@ def test_the_reason_of_a_drain_does_not_make_a_group_unhealthy(cell, ledger_form
     if ledger_format == formats.THIRD:
         assert cell.entry().cause.detail == f"{reason} (ann on n1)"
     else:
-        assert "; stays: " not in cell.entry().why  # an earlier version would read this as a failed health check
+        assert "; stays: " not in cell.entry().reason  # an earlier version would read this as a failed health check
 
 
 @pytest.mark.parametrize("output", LOOKALIKES)
 def test_the_output_of_a_probe_does_not_follow_a_group_to_its_next_node(cell, output):
-    cell.happen("n1", events.ResourceIll("web", "ip0", failed_check(output, MOVE)))
+    cell.happen("n1", events.ResourceUnhealthy("web", "ip0", failed_check(output, MOVE)))
     cell.run(3.0)
     entry = cell.entry()
     assert (entry.state, entry.owner, entry.is_unhealthy) == ("online", "n2", False)
@@ -82,16 +82,16 @@ def test_the_settings_of_a_monitor_count_only_for_what_it_has_found(ledger_forma
     web = replace(cluster.groups["web"], monitors=(Monitor("page", "http", (), "ip0", steps=Steps(moves=0)),))
     monkeypatch.setattr(test_upkeep.Site, "cluster", replace(cluster, groups={**cluster.groups, "web": web}))
     cell = test_upkeep.site()
-    cell.happen("n1", events.ResourceIll("web", "ip0", failed_check(output, MOVE), monitor))
+    cell.happen("n1", events.ResourceUnhealthy("web", "ip0", failed_check(output, MOVE), monitor))
     cell.run(3.0)
     entry = cell.entry()
     assert (entry.owner, entry.cause.monitor, entry.is_unhealthy) == (owner, monitor, bool(monitor))
 
 
 def test_an_unhealthy_group_is_not_said_to_serve_again_when_it_waits_for_a_fence():
-    unhealthy = GroupEntry("online", "n1", 1).because(Cause(codes.UNHEALTHY, "n1", resource="db", detail="refused"))
-    waiting = unhealthy.because(Cause(codes.WAITS_FOR_FENCE, "n1"))
-    (line,) = told.lines(Ledger(groups={"web": unhealthy}), Ledger(groups={"web": waiting}))
+    unhealthy = GroupEntry("online", "n1", 1).with_causes(Cause(codes.UNHEALTHY, "n1", resource="db", detail="refused"))
+    waiting = unhealthy.with_causes(Cause(codes.WAITS_FOR_FENCE, "n1"))
+    (line,) = told.describe_changes(Ledger(groups={"web": unhealthy}), Ledger(groups={"web": waiting}))
     assert (line.code, line.fields) == ("WAITS-FOR-FENCE", {"cause": {"code": "waits-for-fence", "node": "n1"}})
 
 
@@ -128,31 +128,31 @@ def test_every_code_has_a_frozen_text_a_sentence_and_a_row_in_the_manual():
     ],
 )
 def test_foreign_text_that_an_earlier_version_has_stored_is_not_misread(text, owner, code):
-    assert GroupEntry("online", owner, why=text).cause.code == code
+    assert GroupEntry("online", owner, reason=text).cause.code == code
 
 
 def test_format_3_stores_the_cause_and_earlier_formats_the_frozen_text_whatever_the_wording(monkeypatch):
     monkeypatch.setattr(sentences, "TEMPLATES", dict.fromkeys(CODES, "reworded {finding}"))
     finding = Cause(codes.RESOURCE_FAILED, resource="db", monitor="page", detail="status 503")
-    entry = recovery.failed(GroupEntry(), "n1", finding).because(finding.recoded(codes.FAILED, "n1"))
+    entry = recovery.add_failure(GroupEntry(), "n1", finding).with_causes(finding.with_code(codes.FAILED, "n1"))
     report = GroupReport("web", 1, "online", stored_finding=finding).with_sentence()
     for value in (entry, report):
         assert b"reworded" not in pack(value)
         assert unpack(type(value), pack(value)) == value
-    assert entry.why == entry.failures[0].reason == report.reason == "reworded db: monitor page: status 503"
+    assert entry.reason == entry.failures[0].reason == report.reason == "reworded db: monitor page: status 503"
     old = entry.reduced(formats.SECOND)
-    assert (old.why, old.causes) == ("failed on n1: db: monitor page: status 503", entry.causes)
+    assert (old.reason, old.causes) == ("failed on n1: db: monitor page: status 503", entry.causes)
     for one in (old.failures[0], report.reduced(formats.SECOND)):
         assert (one.reason, one.finding) == ("db: monitor page: status 503", finding)
 
 
 def test_a_code_of_a_later_version_is_shown_with_its_detail():
-    assert GroupEntry().because(Cause("moon-phase", detail="full")).why == "moon-phase: full"
+    assert GroupEntry().with_causes(Cause("moon-phase", detail="full")).reason == "moon-phase: full"
 
 
 def test_long_details_are_cut_at_a_word_and_each_keeps_its_remedy():
     words = " ".join(f"word{number}" for number in range(99))
-    entry = GroupEntry().because(
+    entry = GroupEntry().with_causes(
         Cause(codes.NODE_OFF, "n1", detail=f"{words}; check the device"),
         Cause(codes.CANNOT_START, "n2", detail=f"{words}; run 'zpool import'"),
     )

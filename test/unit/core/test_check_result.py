@@ -22,7 +22,7 @@ def test_good_result_has_only_the_keys_of_the_releases():
 def test_result_survives_the_control_socket(action):
     result = CheckResult(BAD, "no link", action, "slow", {"pool tank": "17"}, "key", True)
     request = json.loads(json.dumps(to_request(result, "web", 4, "db", 1.23456)))
-    assert from_request(request) == result and from_request(request).cure is MOVE
+    assert from_request(request) == result and from_request(request).action is MOVE
     assert request["failing_s"] == 1.235
 
 
@@ -42,6 +42,6 @@ def test_recovery_action_behaves_as_its_string(text):
         assert render(action) == render(text)
     assert action == text and json.dumps({action: 1}) == json.dumps({text: 1})
     assert pickle.loads(pickle.dumps(action)) is action
-    assert codec.pack(GroupReport("web", 1, "online", cure=action)) == codec.pack(
-        GroupReport("web", 1, "online", cure=text)
+    assert codec.pack(GroupReport("web", 1, "online", action=action)) == codec.pack(
+        GroupReport("web", 1, "online", action=text)
     )

@@ -10,11 +10,11 @@ from sundog.config.model import Cluster, FenceLevel, Group, NodeSpec, PingArbite
 from sundog.core.cause.codes import OTHER, RESOURCE_FAILED, Cause
 from sundog.core.group import moves, permits, placement, recovery
 from sundog.core.lead import fork, plan, requests
-from sundog.core.lead.draft import View
-from sundog.core.lead.proofs import Proofs
+from sundog.core.lead.draft import LeaderView
+from sundog.core.lead.proofs import FenceTracker
 from sundog.core.ledger import incarnation as runs
 from sundog.core.ledger import lease
-from sundog.core.ledger.effects import Journal, Leave, Send
+from sundog.core.ledger.effects import ExitMisconfigured, JournalMessage, Send
 from sundog.core.ledger.frames import GroupReport, Heartbeat, Refused
 from sundog.core.ledger.ledger import (
     OFFLINE,
@@ -32,15 +32,15 @@ from sundog.core.ledger.requests import LeaderRequest
 from sundog.core.member import join, takeover
 from sundog.core.member.membership import Membership
 from sundog.core.vote import authority, voters
-from sundog.core.vote.electorate import Present
+from sundog.core.vote.electorate import VoterPresence
 
 DIED = Cause(RESOURCE_FAILED, detail="died")
 SILENT = Cause(OTHER, detail="n1 was silent")
 NODES = ("n1", "n2", "n3")
 WEB = Group("web", NODES, (Resource("ip", "floating-ip", (), ()),))
 TIMING = Timing(2.0)
-FIRST = runs.following(0, booted=True)  # incarnations of two boots
-SECOND = runs.following(FIRST, booted=True)
+FIRST = runs.next_incarnation(0, booted=True)  # incarnations of two boots
+SECOND = runs.next_incarnation(FIRST, booted=True)
 names = st.sampled_from(NODES)
 
 
@@ -52,20 +52,22 @@ def ledger(entry: GroupEntry) -> Ledger:
 
 
 @st.composite
-def situations(draw: st.DrawFn) -> tuple[placement.Nodes, GroupEntry]:
+def situations(draw: st.DrawFn) -> tuple[placement.NodeConditions, GroupEntry]:
     down = dict.fromkeys(draw(st.sets(names)), "down")
     unfit = {node: {"web": "no pool"} for node in draw(st.sets(names))}
     failures = tuple(Failure(node, 1, "died") for node in draw(st.sets(names)))
     target = draw(st.none() | names)
-    return placement.Nodes(down, unfit, draw(st.booleans())), GroupEntry(
+    return placement.NodeConditions(down, unfit, draw(st.booleans())), GroupEntry(
         epoch=draw(st.integers(0, 2)), target=target, failures=failures
     )
 
 
 @given(situations())
-def test_a_group_goes_only_where_nothing_speaks_against_it(situation: tuple[placement.Nodes, GroupEntry]) -> None:
+def test_a_group_goes_only_where_nothing_speaks_against_it(
+    situation: tuple[placement.NodeConditions, GroupEntry],
+) -> None:
     nodes, entry = situation
-    found = placement.place(WEB, nodes, ledger(entry))
+    found = placement.place_group(WEB, nodes, ledger(entry))
     if found.node is not None:
         assert placement.objection(WEB, found.node, nodes, ledger(entry)) is None
 
@@ -73,19 +75,21 @@ def test_a_group_goes_only_where_nothing_speaks_against_it(situation: tuple[plac
 def test_a_group_without_a_fit_standby_is_told_with_the_reason_of_each_other_node() -> None:
     runs = ledger(GroupEntry(state=ONLINE, owner="n1", epoch=1))
     unfit = {"n3": {"web": "no pool tank"}}
-    assert placement.alone([WEB], placement.Nodes({"n2": "it is away"}, unfit), runs) == {
+    assert placement.groups_without_standby([WEB], placement.NodeConditions({"n2": "it is away"}, unfit), runs) == {
         "web": "n2: it is away; n3: no pool tank"
     }
-    assert placement.alone([WEB], placement.Nodes({}, unfit), runs) == {}
-    assert placement.alone([replace(WEB, nodes=("n1",))], placement.Nodes(), runs) == {}, (
+    assert placement.groups_without_standby([WEB], placement.NodeConditions({}, unfit), runs) == {}
+    assert placement.groups_without_standby([replace(WEB, nodes=("n1",))], placement.NodeConditions(), runs) == {}, (
         "a group with one node has no standby to report"
     )
 
 
 @given(situations())
-def test_every_candidate_has_a_verdict_and_at_most_one_is_chosen(situation: tuple[placement.Nodes, GroupEntry]) -> None:
+def test_every_candidate_has_a_verdict_and_at_most_one_is_chosen(
+    situation: tuple[placement.NodeConditions, GroupEntry],
+) -> None:
     nodes, entry = situation
-    found = placement.place(WEB, nodes, ledger(entry))
+    found = placement.place_group(WEB, nodes, ledger(entry))
     assert tuple(one.node for one in found.candidates) == NODES and all(one.verdict for one in found.candidates)
     assert [one.node for one in found.candidates if one.verdict == "chosen"] == ([found.node] if found.node else [])
 
@@ -100,40 +104,44 @@ def test_every_candidate_has_a_verdict_and_at_most_one_is_chosen(situation: tupl
     ],
 )
 def test_beside_a_group_that_runs_no_other_node_is_called_chosen(entry: GroupEntry, verdicts: list[str]) -> None:
-    found = placement.place(WEB, placement.Nodes({"n3": "down"}), ledger(entry))
-    assert [one.verdict for one in placement.as_it_is(found.candidates, entry)] == verdicts
+    found = placement.place_group(WEB, placement.NodeConditions({"n3": "down"}), ledger(entry))
+    assert [one.verdict for one in placement.with_current_owner(found.candidates, entry)] == verdicts
 
 
 @given(situations())
-def test_a_group_that_has_run_before_waits_for_nobody(situation: tuple[placement.Nodes, GroupEntry]) -> None:
+def test_a_group_that_has_run_before_waits_for_nobody(situation: tuple[placement.NodeConditions, GroupEntry]) -> None:
     nodes, entry = situation
-    found = placement.place(WEB, nodes, ledger(replace(entry, epoch=1)))
+    found = placement.place_group(WEB, nodes, ledger(replace(entry, epoch=1)))
     fits = [node for node in NODES if placement.objection(WEB, node, nodes, ledger(entry)) is None]
     assert (found.node is None) == (not fits)
 
 
 def test_a_new_cluster_waits_for_the_preferred_node_and_no_longer_than_it_must() -> None:
     down = {"n1": "it is not in the cluster now"}
-    assert placement.place(WEB, placement.Nodes(down, {}, awaited=True), ledger(GroupEntry())).node is None
-    assert placement.place(WEB, placement.Nodes(down, {}, awaited=False), ledger(GroupEntry())).node == "n2"
+    assert (
+        placement.place_group(WEB, placement.NodeConditions(down, {}, awaited=True), ledger(GroupEntry())).node is None
+    )
+    assert (
+        placement.place_group(WEB, placement.NodeConditions(down, {}, awaited=False), ledger(GroupEntry())).node == "n2"
+    )
 
 
 @given(st.lists(names, max_size=8))
 def test_a_failure_speaks_against_its_node_until_it_is_cleared(failed: list[str]) -> None:
     entry = GroupEntry()
     for node in failed:
-        entry = recovery.failed(entry, node, DIED)
+        entry = recovery.add_failure(entry, node, DIED)
     for node in NODES:
-        assert (recovery.objection("web", node, entry) is not None) == (node in failed)
-        assert recovery.objection("web", node, recovery.cleared(entry, node)) is None
+        assert (recovery.failure_objection("web", node, entry) is not None) == (node in failed)
+        assert recovery.failure_objection("web", node, recovery.clear_failures(entry, node)) is None
     assert sum(one.count for one in entry.failures) == len(failed)
-    assert recovery.cleared(entry).failures == ()
+    assert recovery.clear_failures(entry).failures == ()
 
 
 def test_the_last_failures_of_a_group_keep_their_reasons_cut_to_size() -> None:
     entry = GroupEntry()
     for node in ("n1", "n2", "n1", "n3"):
-        entry = recovery.failed(entry, node, replace(DIED, detail=f"{node} died" + " again" * 100))
+        entry = recovery.add_failure(entry, node, replace(DIED, detail=f"{node} died" + " again" * 100))
     assert [(one.node, one.count, one.reason[:7]) for one in entry.failures] == [
         ("n2", 1, ""),
         ("n1", 2, "n1 died"),
@@ -141,25 +149,26 @@ def test_the_last_failures_of_a_group_keep_their_reasons_cut_to_size() -> None:
     ]
     assert 80 < len(entry.failures[-1].reason) <= 100
     assert (
-        recovery.objection("web", "n2", entry) == "failed here once; to clear the failure, run 'sundog group clear web'"
+        recovery.failure_objection("web", "n2", entry)
+        == "failed here once; to clear the failure, run 'sundog group clear web'"
     )
 
 
 def test_a_long_reason_of_a_failure_is_cut_at_a_word_and_keeps_its_remedy() -> None:
     what = "pool shopmail is on no device that this host sees" + ", nor anywhere else" * 9
     remedy = "; compare 'zpool import' here with a host that sees it, or ask the storage administrator"
-    reason = recovery.failed(GroupEntry(), "n1", replace(DIED, detail=what + remedy)).failures[0].reason
+    reason = recovery.add_failure(GroupEntry(), "n1", replace(DIED, detail=what + remedy)).failures[0].reason
     assert reason.startswith("pool shopmail is on no device") and reason.endswith(remedy)
     assert len(reason) < len(what)
     assert set(reason.replace(";", "").split()) <= {*what.split(), *remedy.split(), "..."}
 
 
 def test_a_failure_is_forgotten_after_the_window_and_not_before() -> None:
-    entry = recovery.failed(GroupEntry(), "n1", DIED)
-    learned: recovery.Learned = {}
-    assert recovery.forget(100.0, "web", entry, learned, 60.0) is entry
-    assert recovery.forget(159.9, "web", entry, learned, 60.0) is entry
-    assert recovery.forget(160.0, "web", entry, learned, 60.0).failures == ()
+    entry = recovery.add_failure(GroupEntry(), "n1", DIED)
+    learned: recovery.FailureTimes = {}
+    assert recovery.expire_failures(100.0, "web", entry, learned, 60.0) is entry
+    assert recovery.expire_failures(159.9, "web", entry, learned, 60.0) is entry
+    assert recovery.expire_failures(160.0, "web", entry, learned, 60.0).failures == ()
 
 
 # ---- leases, authority, failover
@@ -171,31 +180,31 @@ def test_no_lease_outlives_the_instant_at_which_a_later_leader_may_take_over(
 ) -> None:
     came_at = sent_at + delay
     probed_at = sent_at + delay + later
-    until = lease.until(sent_at, TIMING.timeout_s, TIMING.guard_s)
+    until = lease.expires_at(sent_at, TIMING.timeout_s, TIMING.guard_s)
     # A later leader learns of this one's last acknowledged probe.
     assert (
-        not lease.is_due(came_at, probed_at)
-        or until <= takeover.due(float("-inf"), probed_at, TIMING.timeout_s) - TIMING.guard_s + 1e-6
+        not lease.may_grant(came_at, probed_at)
+        or until <= takeover.leases_expire_at(float("-inf"), probed_at, TIMING.timeout_s) - TIMING.guard_s + 1e-6
     )
-    assert until <= takeover.due(came_at, float("-inf"), TIMING.timeout_s) - TIMING.guard_s + 1e-6
+    assert until <= takeover.leases_expire_at(came_at, float("-inf"), TIMING.timeout_s) - TIMING.guard_s + 1e-6
 
 
 def test_a_silent_node_is_taken_over_at_the_timeout_and_not_before() -> None:
-    assert takeover.objection(11.999, 10.0, 5.0, 2.0) is not None
-    assert takeover.objection(12.0, 10.0, 5.0, 2.0) is None
-    assert takeover.objection(12.0, float("-inf"), 10.5, 2.0) is not None
+    assert takeover.check_leases_expired(11.999, 10.0, 5.0, 2.0) is not None
+    assert takeover.check_leases_expired(12.0, 10.0, 5.0, 2.0) is None
+    assert takeover.check_leases_expired(12.0, float("-inf"), 10.5, 2.0) is not None
 
 
 def test_a_holder_that_has_promised_is_free_for_others_when_the_promise_is_over() -> None:
-    assert authority.refuses_for(10.5, False, 10.0, 0.8) == pytest.approx(0.3)
-    assert authority.refuses_for(10.8, False, 10.0, 0.8) == pytest.approx(0.0)
-    assert authority.refuses_for(10.5, True, 10.0, 0.8) == 0.0
+    assert authority.refusal_remaining_s(10.5, False, 10.0, 0.8) == pytest.approx(0.3)
+    assert authority.refusal_remaining_s(10.8, False, 10.0, 0.8) == pytest.approx(0.0)
+    assert authority.refusal_remaining_s(10.5, True, 10.0, 0.8) == 0.0
 
 
 def test_a_deadline_stands_while_something_is_active_and_falls_with_it() -> None:
-    assert lease.deadline(True, 5.0, 4.0) == 5.0
-    assert lease.deadline(True, None, 4.0) == 4.0
-    assert lease.deadline(False, 5.0, 4.0) is None
+    assert lease.failfast_deadline(True, 5.0, 4.0) == 5.0
+    assert lease.failfast_deadline(True, None, 4.0) == 4.0
+    assert lease.failfast_deadline(False, 5.0, 4.0) is None
 
 
 # ---- permits
@@ -205,7 +214,7 @@ OWNED = GroupEntry(STARTING, "n1", 3, "b1")
 
 
 def test_the_owner_of_the_epoch_with_a_lease_gets_the_permit() -> None:
-    assert permits.objection(9.9, "n1", "b1", OWNED, 10.0, False) is None
+    assert permits.permit_refusal(9.9, "n1", "b1", OWNED, 10.0, False) is None
 
 
 @pytest.mark.parametrize(
@@ -223,7 +232,7 @@ def test_the_owner_of_the_epoch_with_a_lease_gets_the_permit() -> None:
 def test_anything_less_gets_none_and_hears_why(
     node: str, boot_id: str, entry: GroupEntry, lease_until: float, stopping: bool
 ) -> None:
-    assert permits.objection(9.9, node, boot_id, entry, lease_until, stopping)
+    assert permits.permit_refusal(9.9, node, boot_id, entry, lease_until, stopping)
 
 
 # ---- moves
@@ -240,7 +249,7 @@ def test_a_report_frees_a_group_only_when_its_owner_has_stopped_this_epoch(
     state: str, force: bool, epoch: int, reported: str, current: bool
 ) -> None:
     entry = GroupEntry(state, "n1", 3, "b1", force)
-    after = moves.after_report(entry, GroupReport("web", epoch, reported, "why"), current)
+    after = moves.apply_report(entry, GroupReport("web", epoch, reported, "why"), current)
     assert (after.state == OFFLINE) == (reported == "stopped" and epoch == 3)
     assert (after.owner, after.epoch) == ("n1", 3)
     ledger(entry).with_group("web", after)  # raises on an illegal change
@@ -250,9 +259,9 @@ def test_a_report_frees_a_group_only_when_its_owner_has_stopped_this_epoch(
     ("entry", "said"),
     [
         (OWNED, "n1 was silent"),
-        (replace(OWNED, state=STOPPING, wanted=OFFLINE, why="its final action"), "its final action; n1 was silent"),
+        (replace(OWNED, state=STOPPING, wanted=OFFLINE, reason="its final action"), "its final action; n1 was silent"),
         (
-            replace(OWNED, state=STOP_FAILED, wanted=OFFLINE, why="it does not stop"),
+            replace(OWNED, state=STOP_FAILED, wanted=OFFLINE, reason="it does not stop"),
             "an operator took it offline; n1 was silent",
         ),
         (
@@ -262,21 +271,21 @@ def test_a_report_frees_a_group_only_when_its_owner_has_stopped_this_epoch(
     ],
 )
 def test_a_group_that_was_to_stop_says_so_when_its_owner_is_gone(entry: GroupEntry, said: str) -> None:
-    assert moves.free(entry, SILENT).why == said
+    assert moves.release_from_owner(entry, SILENT).reason == said
 
 
 def test_force_outlasts_a_start_that_failed_and_ends_when_the_group_is_online() -> None:
-    starting = moves.start(moves.free(OWNED, SILENT), "n2", "b1", (SILENT,), ())
-    failed = moves.after_report(starting, GroupReport("web", 4, "stopped", "no"), True)
+    starting = moves.begin_start(moves.release_from_owner(OWNED, SILENT), "n2", "b1", (SILENT,), ())
+    failed = moves.apply_report(starting, GroupReport("web", 4, "stopped", "no"), True)
     assert failed.state == OFFLINE and failed.force and [one.node for one in failed.failures] == ["n2"]
-    assert not moves.after_report(starting, GroupReport("web", 4, "online"), True).force
+    assert not moves.apply_report(starting, GroupReport("web", 4, "online"), True).force
 
 
 def test_a_stop_tried_again_is_not_ended_by_the_report_of_the_first() -> None:
     again = GroupEntry(STOPPING, "n1", 3, "b1")
     report = GroupReport("web", 3, "stop-failed", "busy")
-    assert moves.after_report(again, report, current=False) is again
-    assert moves.after_report(again, report, current=True).state == STOP_FAILED
+    assert moves.apply_report(again, report, current=False) is again
+    assert moves.apply_report(again, report, current=True).state == STOP_FAILED
 
 
 # ---- requests
@@ -287,14 +296,18 @@ def ask(op: str, node: str = "") -> LeaderRequest:
 
 
 def test_a_move_names_its_target_and_begins_with_the_stop() -> None:
-    outcome = requests.carry_out(ask("move"), ledger(replace(OWNED, state=ONLINE)), WEB, placement.Nodes())
+    outcome = requests.handle_group_request(
+        ask("move"), ledger(replace(OWNED, state=ONLINE)), WEB, placement.NodeConditions()
+    )
     entry = outcome.ledger.groups["web"]
     assert outcome.ok and (entry.state, entry.target) == (STOPPING, "n2")
 
 
 def test_a_move_to_a_node_that_is_down_is_refused_with_the_reason_and_changes_nothing() -> None:
     before = ledger(replace(OWNED, state=ONLINE))
-    outcome = requests.carry_out(ask("move", "n3"), before, WEB, placement.Nodes({"n3": "the leader does not hear it"}))
+    outcome = requests.handle_group_request(
+        ask("move", "n3"), before, WEB, placement.NodeConditions({"n3": "the leader does not hear it"})
+    )
     assert not outcome.ok and outcome.ledger is before and "does not hear" in outcome.text and outcome.remedy
 
 
@@ -308,8 +321,8 @@ def test_any_request_in_any_state_makes_a_legal_change_and_asking_again_changes_
     state: str, op: str, node: str, failed: bool
 ) -> None:
     entry = GroupEntry(state, "n1", 3, "b1", failures=(Failure("n2", 1, "died"),) if failed else ())
-    once = requests.carry_out(ask(op, node), ledger(entry), WEB, placement.Nodes({"n3": "down"}))
-    twice = requests.carry_out(ask(op, node), once.ledger, WEB, placement.Nodes({"n3": "down"}))
+    once = requests.handle_group_request(ask(op, node), ledger(entry), WEB, placement.NodeConditions({"n3": "down"}))
+    twice = requests.handle_group_request(ask(op, node), once.ledger, WEB, placement.NodeConditions({"n3": "down"}))
     assert once.text and (once.ok or (once.ledger.groups["web"] == entry and once.remedy))
     assert op == "clear" or twice.ledger == once.ledger
 
@@ -322,17 +335,17 @@ def heard(
 ) -> Membership:
     """Return a membership in which n1's boot b1 was last heard at 10 s, and `boot_id` sends heartbeats from `at` on."""
     peers = Membership(NODES, TIMING.timeout_s)
-    peers.heard(10.0, "lan", "n1", "b1")
-    peers.heard(at, "lan", "n1", boot_id)
-    peers.heard(max(at, until), "lan", "n1", boot_id)
-    peers.beat("n1", boot_id, incarnation, Heartbeat(1, at, 1, hostid, groups))
+    peers.record_frame(10.0, "lan", "n1", "b1")
+    peers.record_frame(at, "lan", "n1", boot_id)
+    peers.record_frame(max(at, until), "lan", "n1", boot_id)
+    peers.record_heartbeat("n1", boot_id, incarnation, Heartbeat(1, at, 1, hostid, groups))
     return peers
 
 
-def verdict(now: float, peers: Membership) -> join.Verdict:
+def verdict(now: float, peers: Membership) -> join.JoinDecision:
     beat = peers.peers["n1"].beat
     assert beat is not None
-    return join.verdict(now, "n1", beat, ledger(GroupEntry()), peers, TIMING)
+    return join.decide_join(now, "n1", beat, ledger(GroupEntry()), peers, TIMING)
 
 
 def test_a_clean_reboot_joins_as_soon_as_the_old_boot_is_silent() -> None:
@@ -358,11 +371,11 @@ def test_another_hostid_under_a_members_name_proves_nothing_about_the_member() -
 
 def test_a_namesake_is_refused_for_good_once_both_have_spoken_for_the_timeout() -> None:
     peers = heard(10.3, "b2", until=12.0)
-    peers.heard(12.4, "lan", "n1", "b1")
+    peers.record_frame(12.4, "lan", "n1", "b1")
     assert verdict(12.4, peers) == join.WAIT, "after a silence of one timeout, this is a single late frame"
     peers = heard(10.3, "b2", until=12.0)
     for at in (11.5, 12.4):
-        peers.heard(at, "lan", "n1", "b1")
+        peers.record_frame(at, "lan", "n1", "b1")
     refusal = verdict(12.4, peers)
     assert isinstance(refusal, Refused) and refusal.fatal and refusal.boot_id == "b2"
 
@@ -370,30 +383,30 @@ def test_a_namesake_is_refused_for_good_once_both_have_spoken_for_the_timeout() 
 def test_two_hosts_of_one_hostid_are_never_both_members() -> None:
     peers = heard(20.0, "b2", hostid="hn2")
     assert verdict(20.0, peers) == join.WAIT, "n2 is silent: it may be this host under its old name"
-    peers.heard(19.8, "lan", "n2", ledger(GroupEntry()).members["n2"].boot_id)
+    peers.record_frame(19.8, "lan", "n2", ledger(GroupEntry()).members["n2"].boot_id)
     refusal = verdict(20.0, peers)
     assert isinstance(refusal, Refused) and refusal.fatal and "n2" in refusal.reason
 
 
 @pytest.mark.parametrize(
     ("me", "elected_at", "said"),
-    [("n1", 10.0, [Journal, Leave]), ("n1", 19.9, []), ("n3", 10.0, [Send]), ("n3", 19.9, [])],
+    [("n1", 10.0, [JournalMessage, ExitMisconfigured]), ("n1", 19.9, []), ("n3", 10.0, [Send]), ("n3", 19.9, [])],
 )
 def test_who_is_refused_for_good_is_told_when_those_who_vote_are_in_and_a_leader_leaves(
     me: str, elected_at: float, said: list[type]
 ) -> None:
     peers = heard(20.0, "b2", hostid="hn2")
-    peers.heard(20.0, "lan", "n2", "b1")
+    peers.record_frame(20.0, "lan", "n2", "b1")
     cluster = Cluster("shop", "key", {node: NodeSpec(node, ()) for node in NODES}, {}, {}, TIMING)
-    view = View(20.0, me, cluster, peers, elected_at, elected_at, Proofs(), fork.NO_FORK)
-    draft = plan.make(view, replace(ledger(GroupEntry()), config_version=1), {}, {}, Present())
-    assert [type(one) for one in draft.said if not isinstance(one, Journal) or one.code == "REFUSED"] == said
+    view = LeaderView(20.0, me, cluster, peers, elected_at, elected_at, FenceTracker(), fork.NO_SPLIT_BRAIN)
+    draft = plan.make_plan(view, replace(ledger(GroupEntry()), config_version=1), {}, {}, VoterPresence())
+    assert [type(one) for one in draft.effects if not isinstance(one, JournalMessage) or one.code == "REFUSED"] == said
 
 
 def test_a_pulse_on_a_disk_keeps_a_node_its_groups_but_says_nothing_of_its_boot() -> None:
     peers = heard(10.3, "b2")
-    peers.pulse(12.9, "disk1", "n1")
-    assert peers.heard_at("n1", "b1") == 12.9 and peers.spoke_at("n1", "b1") == 10.0
+    peers.record_disk_heartbeat(12.9, "disk1", "n1")
+    assert peers.heard_at("n1", "b1") == 12.9 and peers.last_frame_at("n1", "b1") == 10.0
     assert verdict(12.9, peers) is None
 
 
@@ -415,7 +428,7 @@ def test_a_node_that_was_taken_out_of_the_configuration_proves_nothing_of_anothe
     )
     before = replace(
         ledger(GroupEntry(epoch=1)),
-        alone="n1",
+        chosen_alone_by="n1",
         config_version=1,
         voters={"n1": "1", "n2": "1", voters.ARBITER: voters.PING},
     )
@@ -424,10 +437,10 @@ def test_a_node_that_was_taken_out_of_the_configuration_proves_nothing_of_anothe
     if not removed:
         before = replace(before, members={node: before.members[node] for node in NODES[:2]})
     peers = Membership(NODES[:2], TIMING.timeout_s)
-    peers.heard(20.0, "self", "n1", "b1")
-    peers.beat("n1", "b1", FIRST, Heartbeat(1, 20.0, 1, "hn1"))
-    view = View(20.0, "n1", cluster, peers, 10.0, 10.0, Proofs(), fork.View(absent=True))
-    entry = plan.make(view, before, {}, {}, Present()).ledger.groups["web"]
+    peers.record_frame(20.0, "self", "n1", "b1")
+    peers.record_heartbeat("n1", "b1", FIRST, Heartbeat(1, 20.0, 1, "hn1"))
+    view = LeaderView(20.0, "n1", cluster, peers, 10.0, 10.0, FenceTracker(), fork.SplitBrainView(absent=True))
+    entry = plan.make_plan(view, before, {}, {}, VoterPresence()).ledger.groups["web"]
     assert (entry.state, entry.owner, entry.force) == (STARTING, "n1", False)
 
 

@@ -2,14 +2,14 @@
 
 import pytest
 
-from sundog.core.lead.requests import answered
+from sundog.core.lead.requests import answer_query
 from sundog.core.ledger import formats
 from sundog.core.ledger.findings import Findings
 from sundog.core.ledger.frames import Told
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.request_codec import parse_command
 from sundog.core.ledger.requests import RequestEnvelope
-from sundog.core.member.open_requests import Asking
+from sundog.core.member.open_requests import OpenRequests
 from sundog.link.codec import pack_body, unpack_body
 
 
@@ -29,10 +29,10 @@ from sundog.link.codec import pack_body, unpack_body
 )
 def test_an_answer_arrives_whole_and_is_text_only_in_the_first_format(version, question, found, text):
     request = parse_command(question)
-    asking = Asking("n2", "1")
-    ask = asking.requested(0.0, RequestEnvelope("n2:1", request))
-    outcome = answered(request, Ledger(format=version), found)
+    asking = OpenRequests("n2", "1")
+    ask = asking.add(0.0, RequestEnvelope("n2:1", request))
+    outcome = answer_query(request, Ledger(format=version), found)
     assert (outcome.text, outcome.findings) == ((text, None) if version == formats.FIRST else ("", found))
-    [answer] = asking.told(unpack_body(pack_body(Told(ask.ask, True, outcome.text, "", outcome.findings))))
+    [answer] = asking.handle_reply(unpack_body(pack_body(Told(ask.ask, True, outcome.text, "", outcome.findings))))
     assert answer.findings == found
     assert list(answer.findings.verdicts) == list(found.verdicts)

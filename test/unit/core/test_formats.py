@@ -9,7 +9,7 @@ import pytest
 
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.ledger import effects, events, formats
-from sundog.core.ledger.effects import Effect, Stored
+from sundog.core.ledger.effects import Effect, VoteState
 from sundog.core.ledger.frames import Block, Blocks, GroupReport, Heartbeat, LedgerIs
 from sundog.core.ledger.ledger import STARTING, Failure, GroupEntry, Ledger, Member
 from sundog.core.ledger.request_codec import parse_command
@@ -24,11 +24,18 @@ LEDGER = Ledger(
     {"n1": Member("b1", 100, "h1"), "n2": Member("b2", 100, "h2", False)},
     {
         "web": GroupEntry(
-            STARTING, "n1", 3, "b1", True, "n2 is off", failures=(Failure("n2", 1, "ip: down"),), holds=("pool tank",)
+            STARTING,
+            "n1",
+            3,
+            "b1",
+            True,
+            "n2 is off",
+            failures=(Failure("n2", 1, "ip: down"),),
+            exclusive_resources=("pool tank",),
         )
     },
     {"n1": "a", "n2": "b"},
-    carried_out=("n1:5",),
+    recent_requests=("n1:5",),
 )
 BLOCK = Block("n1", BALLOT, BALLOT, LEDGER, 7, 12, 7, True, 12, 2.0, 2.0)
 BEAT = Heartbeat(
@@ -61,7 +68,7 @@ OLD_BEAT = (
         (BEAT, OLD_BEAT),
         (LedgerIs(LEDGER, BALLOT), f'j["LedgerIs",[{OLD_LEDGER},[4,"n1/a"]]]'),
         (
-            Blocks(3, True, (BLOCK,), leader_age_s=0.5, life="b"),
+            Blocks(3, True, (BLOCK,), leader_age_s=0.5, store_id="b"),
             f'j["Blocks",[3,true,[{OLD_BLOCK}],false,0.0,0.5,"b"]]',
         ),
     ],
@@ -73,15 +80,15 @@ def test_both_versions_say_the_same_with_the_same_bytes(body: Any, old: str) -> 
 
 def test_a_vote_file_of_the_first_release_is_read_whole_and_written_as_it_was() -> None:
     old = f'j[{{"n1":{OLD_BLOCK}}},[4,"n1/a"],{OLD_LEDGER},"a",100,""]'.encode()
-    stored = Stored({"n1": BLOCK}, BALLOT, LEDGER, "a", 100)
-    assert unpack(Stored, old) == stored and pack(stored) == old
+    stored = VoteState({"n1": BLOCK}, BALLOT, LEDGER, "a", 100)
+    assert unpack(VoteState, old) == stored and pack(stored) == old
 
 
 def test_what_was_added_travels_when_it_says_something_and_no_further_than_it_is_known() -> None:
-    entry = GroupEntry(known={"pool tank": "1234"})
+    entry = GroupEntry(identities={"pool tank": "1234"})
     ledger = Ledger(groups={"web": entry}, format=formats.SECOND)
-    assert unpack(Ledger, pack(ledger)) == ledger == ledger.allowed()
-    assert replace(ledger, format=formats.FIRST).allowed() == Ledger(groups={"web": GroupEntry()})
+    assert unpack(Ledger, pack(ledger)) == ledger == ledger.reduced_to_format()
+    assert replace(ledger, format=formats.FIRST).reduced_to_format() == Ledger(groups={"web": GroupEntry()})
     with pytest.raises(FrameError):
         unpack(Ledger, pack(ledger)[:-1] + b",0]")
 
@@ -93,7 +100,9 @@ def test_a_failure_has_no_more_than_the_format_in_use_allows() -> None:
         (formats.FIRST, Failure("n2", 1, "ip: down")),
         (formats.SECOND, Failure("n2", 1, "ip: down", True)),
     ):
-        assert Ledger(groups={"web": entry}, format=known).allowed().groups == {"web": GroupEntry(failures=(failure,))}
+        assert Ledger(groups={"web": entry}, format=known).reduced_to_format().groups == {
+            "web": GroupEntry(failures=(failure,))
+        }
 
 
 @pytest.mark.parametrize(
@@ -103,13 +112,13 @@ def test_a_failure_has_no_more_than_the_format_in_use_allows() -> None:
 def test_a_node_shows_what_it_knows_in_words_that_an_earlier_version_passes_over(
     said: Mapping[str, str], known: int
 ) -> None:
-    assert formats.shown(said) == known
+    assert formats.advertised_format(said) == known
 
 
 def is_of_the_first(value: Any) -> bool:
     """Return whether the first release can read the value."""
     if is_dataclass(value):
-        return formats.reduced(value, formats.FIRST) is value and all(
+        return formats.reduce_to_format(value, formats.FIRST) is value and all(
             is_of_the_first(getattr(value, field.name)) for field in fields(value)
         )
     if isinstance(value, Mapping):
@@ -125,8 +134,8 @@ class Upgrade(Cell):
         super().__init__()
 
     def happen(self, name: str, event: events.Event) -> list[Effect]:
-        if isinstance(event, events.Heard) and isinstance(event.body, Heartbeat) and event.sender in self.old:
-            event = event._replace(body=replace(event.body, unfit={}))
+        if isinstance(event, events.FrameReceived) and isinstance(event.body, Heartbeat) and event.sender in self.old:
+            event = event._replace(body=replace(event.body, not_ready={}))
         return super().happen(name, event)
 
 
@@ -144,7 +153,9 @@ def test_a_node_that_is_away_may_be_of_the_first_release() -> None:
     cell = Upgrade("n3").settled()
     del cell.nodes["n3"]
     assert {node.ledger.format for node in cell.run(70.0).nodes.values()} == {formats.FIRST}
-    told = [one for name in cell.nodes for one in of(effects.Journal, cell.done[name]) if one.code == "FORMAT-WAITS"]
+    told = [
+        one for name in cell.nodes for one in of(effects.JournalMessage, cell.done[name]) if one.code == "FORMAT-WAITS"
+    ]
     assert [one.text.partition(":")[0] for one in told] == ["n3"]
 
 
@@ -155,6 +166,6 @@ def test_a_host_that_comes_back_with_the_first_release_is_told_why_it_is_not_adm
     cell.run(3.0).old.add("n3")
     cell.done["n3"].clear()
     cell.boot("n3")
-    told = [one.text for one in of(effects.Journal, cell.run(3.0).done["n3"]) if one.code == "REFUSED"]
+    told = [one.text for one in of(effects.JournalMessage, cell.run(3.0).done["n3"]) if one.code == "REFUSED"]
     assert "earlier version" in told[0] and "install" in told[0]
     assert not cell.nodes["n1"].ledger.members["n3"].joined

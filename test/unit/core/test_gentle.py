@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from sundog.config.model import Group
-from sundog.core.lead.holdups import Holdups
+from sundog.core.lead.holdups import GroupBackoff
 from sundog.core.ledger import effects, events
-from sundog.core.ledger.effects import Deactivate, Journal
+from sundog.core.ledger.effects import Deactivate, JournalMessage
 from sundog.core.ledger.events import Deactivated, Requested
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.ledger.request_codec import parse_command
@@ -34,7 +34,7 @@ class Site(Cell):
 
     def stops(self, name: str = "n1") -> list[bool]:
         """Return, for each stop on the node, whether it was graceful."""
-        return [one.gentle for one in of(Deactivate, self.done[name])]
+        return [one.graceful for one in of(Deactivate, self.done[name])]
 
     def ends(self, ok: bool = False, kept: bool = False, reason: str = ANN) -> "Site":
         self.happen("n1", Deactivated("web", 1, ok, "" if ok else reason, kept))
@@ -48,7 +48,7 @@ def test_a_group_that_somebody_uses_goes_on_and_its_reason_names_him(op: str) ->
     assert site.stops() == [True] and site.web.state == "stopping"
     site.ends(kept=True)
     assert (site.web.state, site.web.wanted, site.web.owner, site.web.epoch) == ("online", "online", "n1", 1)
-    assert site.web.why == f"stop aborted: {ANN}" and not site.web.gentle
+    assert site.web.reason == f"stop aborted: {ANN}" and not site.web.graceful
     assert site.run(2.0).stops() == [True]  # the stop is not retried automatically
     site.asks(op).ends(ok=True)
     assert site.stops() == [True, True] and site.web.state == ("starting" if op == "move" else "offline")
@@ -74,12 +74,12 @@ def test_svcadm_disable_of_a_group_costs_no_host_that_somebody_works_on() -> Non
     site.happen("n1", events.OperatorDisabled("web"))
     assert site.run(0.5).stops() == [True]
     site.ends(kept=True)
-    assert (site.web.state, site.web.wanted) == ("online", "online") and ANN in site.web.why
+    assert (site.web.state, site.web.wanted) == ("online", "online") and ANN in site.web.reason
 
 
 @pytest.mark.parametrize("op", ["leave", "leave-gently"])
 def test_a_group_whose_coordinator_ends_is_moved_by_no_operator(op: str) -> None:
-    assert Site().asks(op).web.why == "coordinator shutdown on n1"
+    assert Site().asks(op).web.reason == "coordinator shutdown on n1"
 
 
 @pytest.mark.parametrize("op", ["move-anyway", "offline-anyway"])
@@ -93,7 +93,7 @@ def test_who_insists_has_it_stopped_all_the_same(op: str) -> None:
 def test_what_has_stopped_may_start_again_while_a_gentle_stop_lasts_and_not_while_another_does() -> None:
     for op, allowed in (("move", True), ("move-anyway", False)):
         site = Site().asks(op)
-        answer = of(effects.AnswerPermit, site.happen("n1", events.PermitAsked(1, "web", "ip")))[0]
+        answer = of(effects.AnswerPermit, site.happen("n1", events.PermitRequested(1, "web", "ip")))[0]
         assert (answer.permit is not None) == allowed
 
 
@@ -107,8 +107,8 @@ def test_a_daemon_that_starts_in_the_middle_stops_as_gently() -> None:
 
 def test_a_gentle_stop_that_fails_ends_like_any_other() -> None:
     site = Site().asks("move").ends(reason="the pool is suspended")
-    assert site.web.state == "stop-failed" and not site.web.gentle
-    assert "SELF-FENCING" in {one.code for one in of(Journal, site.done["n1"])}
+    assert site.web.state == "stop-failed" and not site.web.graceful
+    assert "SELF-FENCING" in {one.code for one in of(JournalMessage, site.done["n1"])}
 
 
 def test_a_failback_that_was_held_up_is_not_tried_again_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -124,7 +124,7 @@ def test_a_failback_that_was_held_up_is_not_tried_again_at_once(monkeypatch: pyt
     assert site.stops() == [True]
     site.happen("n1", Deactivated("web", 2, False, ANN, True))
     site.run(30.0)
-    assert site.stops() == [True] and site.web.owner == "n1" and ANN in site.web.why
+    assert site.stops() == [True] and site.web.owner == "n1" and ANN in site.web.reason
 
 
 @pytest.mark.parametrize("op", ["move", "online"])
@@ -147,10 +147,12 @@ def test_what_an_operator_puts_elsewhere_goes_home_when_that_node_has_been_away(
 
 
 def test_pauses_grow_while_a_group_is_held_up_each_time() -> None:
-    holdups = Holdups()
-    holdups.note(0.0, ["web"])
-    assert holdups.waits(599.0, "web") and not holdups.waits(600.0, "web") and not holdups.waits(0.0, "db")
-    holdups.note(700.0, ["web"])
-    assert holdups.waits(1899.0, "web") and not holdups.waits(1900.0, "web")
-    holdups.note(9000.0, ["web"])
-    assert not holdups.waits(9600.0, "web")
+    holdups = GroupBackoff()
+    holdups.record_attempt(0.0, ["web"])
+    assert (
+        holdups.is_waiting(599.0, "web") and not holdups.is_waiting(600.0, "web") and not holdups.is_waiting(0.0, "db")
+    )
+    holdups.record_attempt(700.0, ["web"])
+    assert holdups.is_waiting(1899.0, "web") and not holdups.is_waiting(1900.0, "web")
+    holdups.record_attempt(9000.0, ["web"])
+    assert not holdups.is_waiting(9600.0, "web")

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from sundog.config.model import Monitor, Steps, Watch
 from sundog.core.ledger.check_result import GOOD, CheckResult, failed_check
-from sundog.core.ledger.effects import Journal
+from sundog.core.ledger.effects import JournalMessage
 from sundog.core.ledger.events import Tick
 from sundog.core.recovery.budget import RestartBudget
 from sundog.core.recovery.host import HostChecked, HostMonitorsConfigured, HostRecovery, HostScriptEnded, RunHostScript
@@ -65,6 +65,6 @@ def test_removal_of_a_failed_monitor_ends_its_failure():
     recovery = after_first_script()
     recovery.step(2.0, HostMonitorsConfigured(()), {})
     (entry,) = recovery.step(2.0, HostChecked({}), {})
-    assert isinstance(entry, Journal) and entry.code == "HOST-MONITOR-GOOD"
+    assert isinstance(entry, JournalMessage) and entry.code == "HOST-MONITOR-GOOD"
     assert entry.fields == finding_fields(entry.cause.detail, monitor="disk")
     assert recovery.failed_monitors == ()

@@ -6,8 +6,8 @@ from typing import Mapping
 from sundog.config.fields import PoolName, ZoneName
 from sundog.config.model import Group, Resource
 from sundog.core.group import holdings
-from sundog.core.ledger.effects import Activate, AnswerRequest, Deactivate, Journal
-from sundog.core.ledger.events import Activated, Deactivated, Identified, Requested
+from sundog.core.ledger.effects import Activate, AnswerRequest, Deactivate, JournalMessage
+from sundog.core.ledger.events import Activated, Deactivated, IdentitiesFound, Requested
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.request_codec import parse_command
 from unit.core.core_cell import CLUSTER, NODES, Cell, of
@@ -20,7 +20,7 @@ class Site(Cell):
     cluster = replace(CLUSTER, groups={"web": WEB})
 
     def known(self) -> Mapping[str, str]:
-        return self.nodes["n2"].known("web")
+        return self.nodes["n2"].resource_identities("web")
 
     def asks(self, op: str) -> str:
         self.done["n3"].clear()
@@ -31,28 +31,28 @@ class Site(Cell):
 
 def test_what_a_group_has_is_in_the_ledger_after_its_first_start_and_in_every_permit() -> None:
     site = Site().run(3.0)
-    assert of(Activate, site.done["n1"])[0].permit.known == {}
-    site.happen("n1", Identified("web", {**TANK, "pool of others": "2"}))
+    assert of(Activate, site.done["n1"])[0].permit.identities == {}
+    site.happen("n1", IdentitiesFound("web", {**TANK, "pool of others": "2"}))
     site.happen("n1", Activated("web", 1, True))
     assert site.run(0.5).known() == TANK
-    assert not any(one.known for one in site.nodes["n1"]._agent.said(site.nodes["n1"].ledger))
+    assert not any(one.identities for one in site.nodes["n1"]._agent.reports_to_send(site.nodes["n1"].ledger))
     site.asks("move")
     site.happen("n1", Deactivated("web", 1, True))
-    assert of(Activate, site.run(0.5).done["n2"])[0].permit.known == TANK
+    assert of(Activate, site.run(0.5).done["n2"])[0].permit.identities == TANK
 
 
 def test_a_pool_that_gets_another_guid_while_it_is_online_is_known_by_that() -> None:
     site = Site().settled()
-    site.happen("n1", Identified("web", TANK))
-    site.run(0.5).happen("n1", Identified("web", {"pool tank": "2222"}))
+    site.happen("n1", IdentitiesFound("web", TANK))
+    site.run(0.5).happen("n1", IdentitiesFound("web", {"pool tank": "2222"}))
     assert site.run(0.5).known() == {"pool tank": "2222"}
-    told = next(one.text for one in of(Journal, site.done["n1"]) if one.code == "POOL-REGUID")
+    told = next(one.text for one in of(JournalMessage, site.done["n1"]) if one.code == "POOL-REGUID")
     assert told.startswith("pool tank of group web has a new GUID, 2222 instead of 1111")
 
 
 def test_another_pool_of_that_name_counts_once_an_operator_accepts_it() -> None:
     site = Site().settled()
-    site.happen("n1", Identified("web", TANK))
+    site.happen("n1", IdentitiesFound("web", TANK))
     assert site.run(0.5).asks("accept") == "group web now accepts the resource identities found on n1"
     assert site.known() == TANK
     site.asks("offline")
@@ -66,15 +66,15 @@ def test_what_a_zone_needs_of_a_host_is_known_as_it_was_told_last() -> None:
     zone = Group("web", NODES, (Resource("zone", "zone", (), (ZoneName("web1"),)),))
     site = type("Zoned", (Site,), {"cluster": replace(CLUSTER, groups={"web": zone})})().settled()
     for release in ("11.4.42", "11.4.57 /export/x"):
-        site.happen("n1", Identified("web", {"zone web1": release}))
+        site.happen("n1", IdentitiesFound("web", {"zone web1": release}))
         assert site.run(0.5).known() == {"zone web1": release}
 
 
 def test_where_a_program_is_that_a_group_runs_is_known_as_it_was_told_last() -> None:
     site = Site().settled()
-    site.happen("n1", Identified("web", TANK))
+    site.happen("n1", IdentitiesFound("web", TANK))
     for place in ("host", "pool"):
-        site.happen("n1", Identified("web", {"program /opt/shop/run": place}))
+        site.happen("n1", IdentitiesFound("web", {"program /opt/shop/run": place}))
         assert site.run(0.5).known() == {**TANK, "program /opt/shop/run": place}
     site.asks("offline")
     site.happen("n1", Deactivated("web", 1, True))
@@ -87,9 +87,9 @@ def test_a_pool_that_goes_to_another_group_is_known_there() -> None:
     before = Ledger(
         config_digest=cluster.digest,
         groups={
-            "old": GroupEntry(epoch=3, holds=("pool tank",), known=TANK, changed=True),
+            "old": GroupEntry(epoch=3, exclusive_resources=("pool tank",), identities=TANK, changed=True),
             "web": GroupEntry(changed=True),
         },
     )
-    after = holdings.followed(cluster, before, True).groups
-    assert (after["old"].known, after["web"].known) == ({}, TANK)
+    after = holdings.follow_configuration(cluster, before, True).groups
+    assert (after["old"].identities, after["web"].identities) == ({}, TANK)

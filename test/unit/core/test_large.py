@@ -23,7 +23,7 @@ def after_loss():
     lost = dict.fromkeys(large.HOSTS[:15], "it is not in the cluster now")
     ledger = large.running(cluster)
     assert {entry.state for entry in ledger.groups.values()} == {"online"}
-    return cluster, forecast.settled(cluster, large.without(ledger, lost), lost)
+    return cluster, forecast.stable_ledger(cluster, large.without(ledger, lost), lost)
 
 
 @pytest.mark.parametrize(
@@ -39,7 +39,7 @@ def test_it_fits_after_every_group_has_failed_once_and_15_hosts_are_lost(after_l
     ledger = replace(
         ledger,
         groups={
-            name: recovery.failed(
+            name: recovery.add_failure(
                 entry, entry.owner, Cause(RESOURCE_FAILED, resource="data", detail=detail.format(name))
             )
             for name, entry in ledger.groups.items()
@@ -56,14 +56,14 @@ def test_it_fits_after_every_group_has_failed_once_and_15_hosts_are_lost(after_l
                         entry.failures[0],
                         cause=causes.PREFLIGHT,
                         config_version=12,
-                        definition=repairs.definition(cluster, cluster.groups[name], "data"),
+                        definition=repairs.definition_checksum(cluster, cluster.groups[name], "data"),
                     ),
                 ),
             )
             for name, entry in ledger.groups.items()
         },
     )
-    ledger = recovery.within_room(ledger)
+    ledger = recovery.trim_details(ledger)
     failures = [entry.failures[0] for entry in ledger.groups.values()]
     assert {one.resource for one in failures} == {"data"}
     assert sum(one.finding.detail != "…" for one in failures) > 100

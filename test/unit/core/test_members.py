@@ -6,13 +6,13 @@ import pytest
 
 from sundog.config.model import NodeSpec
 from sundog.core.lead import plan
-from sundog.core.lead.draft import View
+from sundog.core.lead.draft import LeaderView
 from sundog.core.ledger import formats
 from sundog.core.ledger.frames import GroupReport, Heartbeat, Told
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.ledger.requests import ApplyConfiguration, RequestEnvelope
 from sundog.core.member.membership import Membership
-from sundog.core.vote.electorate import Present
+from sundog.core.vote.electorate import VoterPresence
 from unit.core.core_cell import CLUSTER, NODES
 
 LIVES = {"n1": "a", "n2": "a"}
@@ -40,11 +40,13 @@ def told(
     for node in NODES:
         if node != away:
             reports = (GroupReport("web", 3, state),) if node == "n3" else ()
-            peers.heard(19.9, "lan", node, "b1")
-            peers.beat(node, "b1", 4096, Heartbeat(1, 19.9, 1, f"h{node}", reports, formats.SHOWN, CLUSTER.digest))
+            peers.record_frame(19.9, "lan", node, "b1")
+            peers.record_heartbeat(
+                node, "b1", 4096, Heartbeat(1, 19.9, 1, f"h{node}", reports, formats.SHOWN, CLUSTER.digest)
+            )
     cluster = replace(CLUSTER, nodes={node: NodeSpec(node, (), int(node in LIVES)) for node in nodes})
-    view = View(now, "n1", cluster, peers, 10.0, 10.0)
-    return plan.make(view, ledger, {ask.id: ("n1", ask)}, {}, Present(answering=LIVES)).answers[0][1]
+    view = LeaderView(now, "n1", cluster, peers, 10.0, 10.0)
+    return plan.make_plan(view, ledger, {ask.id: ("n1", ask)}, {}, VoterPresence(answering=LIVES)).replies[0][1]
 
 
 def asks(*nodes: str, names: tuple[str, ...] = ("n1", "n2")) -> RequestEnvelope:

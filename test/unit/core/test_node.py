@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 from sundog.config.model import DiskHolder, NodeSpec
 from sundog.core.ledger import effects, events, frames
-from sundog.core.ledger.effects import Stored
-from sundog.core.ledger.events import Boot, Heard
+from sundog.core.ledger.effects import VoteState
+from sundog.core.ledger.events import Boot, FrameReceived
 from sundog.core.ledger.frames import Heartbeat
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.ledger.request_codec import parse_command
@@ -34,11 +34,11 @@ def test_the_deadline_is_set_before_the_start_is_ordered_and_what_is_stored_come
 
 def test_a_permit_is_given_to_the_owner_alone_and_ends_with_the_lease() -> None:
     cell = Cell().settled()
-    given = of(effects.AnswerPermit, cell.happen("n1", events.PermitAsked(1, "web", "ip")))
-    refused = of(effects.AnswerPermit, cell.happen("n2", events.PermitAsked(1, "web", "ip")))
+    given = of(effects.AnswerPermit, cell.happen("n1", events.PermitRequested(1, "web", "ip")))
+    refused = of(effects.AnswerPermit, cell.happen("n2", events.PermitRequested(1, "web", "ip")))
     assert given[0].permit is not None and refused[0].permit is None and "n1" in refused[0].refusal
     alone = cell.nodes.pop("n1")
-    asleep = alone.step(cell.now + 2.0, events.PermitAsked(2, "web", "ip"))
+    asleep = alone.step(cell.now + 2.0, events.PermitRequested(2, "web", "ip"))
     assert of(effects.AnswerPermit, asleep)[0].permit is None
 
 
@@ -46,15 +46,15 @@ def test_a_method_that_asks_a_daemon_just_started_is_answered_when_the_first_lea
     cell = Cell().settled()
     cell.restart_daemon("n1", {"web": "partial"})
     cell.done["n1"].clear()
-    assert not of(effects.AnswerPermit, cell.happen("n1", events.PermitAsked(1, "web", "ip")))
+    assert not of(effects.AnswerPermit, cell.happen("n1", events.PermitRequested(1, "web", "ip")))
     answered = of(effects.AnswerPermit, cell.run(1.0).done["n1"])
-    assert [one.ask for one in answered if one.permit is not None] == [1]
+    assert [one.request_id for one in answered if one.permit is not None] == [1]
 
 
 def test_a_method_is_refused_when_no_lease_comes() -> None:
     cell = Cell().settled()
     cell.restart_daemon("n1", {"web": "partial"})
-    cell.happen("n1", events.PermitAsked(1, "web", "ip"))
+    cell.happen("n1", events.PermitRequested(1, "web", "ip"))
     cell.nodes = {"n1": cell.nodes["n1"]}
     cell.done["n1"].clear()
     assert not of(effects.AnswerPermit, cell.run(1.5).done["n1"])
@@ -90,8 +90,8 @@ def test_the_dead_owners_group_starts_elsewhere_by_force_with_what_proves_it() -
     del cell.nodes["n1"]
     cell.run(3.0)
     started = of(effects.Activate, cell.done["n2"])
-    assert started and started[-1].permit.force and "no heartbeat from n1" in started[-1].permit.why
-    assert "NODE-DOWN" in {one.code for name in NODES for one in of(effects.Journal, cell.done[name])}
+    assert started and started[-1].permit.force and "no heartbeat from n1" in started[-1].permit.reason
+    assert "NODE-DOWN" in {one.code for name in NODES for one in of(effects.JournalMessage, cell.done[name])}
 
 
 def test_explain_gives_every_node_a_verdict_on_a_leader_and_on_a_follower() -> None:
@@ -104,7 +104,7 @@ def test_explain_gives_every_node_a_verdict_on_a_leader_and_on_a_follower() -> N
 def test_a_frame_from_an_unknown_node_is_counted_and_dropped() -> None:
     cell = Cell()
     asked = frames.Ask("n9:1", "offline", "web")
-    assert not of(effects.Send, cell.nodes["n1"].step(0.01, Heard("lan", "n9", "b", 1, asked)))
+    assert not of(effects.Send, cell.nodes["n1"].step(0.01, FrameReceived("lan", "n9", "b", 1, asked)))
     assert cell.nodes["n1"].counters == {"unknown sender": 1}
     assert cell.nodes["n1"].leader is None
 
@@ -180,7 +180,7 @@ def test_nothing_that_a_peer_says_makes_the_machine_raise(said: list[tuple[str, 
     cell = Cell().run(1.5)
     for sender, boot_id, body in said:
         for name, node in cell.nodes.items():
-            node.step(cell.now, Heard("lan", sender, boot_id or f"boot-{sender}", 1, body))
+            node.step(cell.now, FrameReceived("lan", sender, boot_id or f"boot-{sender}", 1, body))
             assert node.wake_at(cell.now) <= cell.now + CLUSTER.timing.beat_s + 1e-9, name
         cell.now += 0.1
 
@@ -193,10 +193,10 @@ def test_nothing_that_a_peer_says_makes_the_machine_raise(said: list[tuple[str, 
         events.GroupFailed("odd", "x", "y"),
         events.OperatorDisabled("odd"),
         events.OperatorEnabled("odd"),
-        events.DiskAnswered("odd", 1, ()),
+        events.DiskReplied("odd", 1, ()),
         events.FenceDone("n2", "b", False, "no"),
-        events.Preflight({"odd": "x"}),
-        events.PermitAsked(1, "odd", "x"),
+        events.PreflightChecked({"odd": "x"}),
+        events.PermitRequested(1, "odd", "x"),
         events.Requested("n1:9", parse_command("odd", "odd")),
     ],
 )
@@ -210,14 +210,14 @@ def test_an_event_about_something_unknown_is_taken_calmly(event: events.Event) -
 def test_the_copy_of_a_frame_over_another_link_only_shows_that_the_link_carries() -> None:
     cell = Cell().run(3.01)
     assert cell.nodes["n1"].wake_at(cell.now) > cell.now
-    assert cell.happen("n1", Heard("other", "n2", "boot-n2", 1, None)) == []
-    assert cell.nodes["n1"].heard("n2")["other"] == cell.now
+    assert cell.happen("n1", FrameReceived("other", "n2", "boot-n2", 1, None)) == []
+    assert cell.nodes["n1"].last_heard_by_link("n2")["other"] == cell.now
 
 
 def test_the_copy_of_a_frame_does_not_hold_up_what_is_due() -> None:
     cell = Cell().run(3.0)
     cell.now = cell.nodes["n2"].wake_at(cell.now)
-    assert of(effects.Send, cell.happen("n2", Heard("other", "n1", "boot-n1", 1, None)))
+    assert of(effects.Send, cell.happen("n2", FrameReceived("other", "n1", "boot-n1", 1, None)))
 
 
 @pytest.mark.parametrize(
@@ -232,7 +232,7 @@ def test_without_a_leader_a_node_beats_to_those_who_may_lead_three_at_a_time(
     voting: int, count: int, holders: dict[str, DiskHolder], told: set[str]
 ) -> None:
     nodes = {f"n{number}": NodeSpec(f"n{number}", (), int(number <= voting)) for number in range(1, count + 1)}
-    node = Node(replace(CLUSTER, nodes=nodes, holders=holders), f"n{count}", Boot("boot", 1, "host"), Stored())
+    node = Node(replace(CLUSTER, nodes=nodes, holders=holders), f"n{count}", Boot("boot", 1, "host"), VoteState())
     node.step(0.0, events.Tick())  # the first round sends two heartbeats, because its report is new
     turns: list[list[str]] = []
     now = node.wake_at(0.0)
@@ -246,9 +246,9 @@ def test_without_a_leader_a_node_beats_to_those_who_may_lead_three_at_a_time(
 def stands_after_s(name: str, voting: int, count: int) -> float:
     """Return the seconds from the expiry of a leaderless node's own promise until it stands for election."""
     nodes = {f"n{number}": NodeSpec(f"n{number}", (), int(number <= voting)) for number in range(1, count + 1)}
-    node = Node(replace(CLUSTER, nodes=nodes), name, Boot("boot", 1, "host"), Stored(life="x"))
+    node = Node(replace(CLUSTER, nodes=nodes), name, Boot("boot", 1, "host"), VoteState(store_id="x"))
     now = 0.0
-    other = Heard("lan", next(one for one in nodes if one != name), "its boot", 1, None)
+    other = FrameReceived("lan", next(one for one in nodes if one != name), "its boot", 1, None)
     while not any(isinstance(one.body, frames.Write) for one in of(effects.Send, node.step(now, other))):
         now = node.wake_at(now)
     return now - CLUSTER.timing.promise_s
@@ -261,9 +261,9 @@ def test_nodes_stand_one_after_the_other_and_those_without_a_vote_once_leases_ar
 
 def test_a_boot_that_another_has_replaced_is_known_by_the_ledger_that_was_stored_too() -> None:
     before = Ledger(version=1, members={"n3": Member("first", 1, "host-n3")})
-    node = Node(CLUSTER, "n1", Boot("boot-n1", 2, "host-n1"), Stored(ledger=before, life="n1.1"))
+    node = Node(CLUSTER, "n1", Boot("boot-n1", 2, "host-n1"), VoteState(ledger=before, store_id="n1.1"))
     after = replace(before, version=2, members={"n3": Member("second", 2, "host-n3")})
-    node.step(0.0, Heard("lan", "n2", "boot-n2", 1, frames.LedgerIs(after, (1, "n2"))))
+    node.step(0.0, FrameReceived("lan", "n2", "boot-n2", 1, frames.LedgerIs(after, (1, "n2"))))
     assert node.ledger == after
     assert node._peers.is_replaced("n3", "first") and not node._peers.is_replaced("n3", "second")
 
@@ -273,8 +273,11 @@ def test_a_node_without_a_vote_that_led_last_waits_its_turn_after_a_restart_too(
     """Otherwise it would compete with the first candidate that it hears, and neither would be elected in time."""
     ballot = (5, "n3/n3.1")
     ledger = Ledger(version=7, voters={"n1": "n1.1", "n2": "n2.1"})
-    stored = Stored(
-        life="n3.1", highest=ballot, ledger=ledger, blocks={"n3": frames.Block("n3", ballot, ballot, ledger, 7)}
+    stored = VoteState(
+        store_id="n3.1",
+        highest_ballot=ballot,
+        ledger=ledger,
+        blocks={"n3": frames.Block("n3", ballot, ballot, ledger, 7)},
     )
     cluster = replace(CLUSTER, nodes={**CLUSTER.nodes, "n3": NodeSpec("n3", (), votes=0)})
     node = Node(cluster, "n3", Boot("boot-n3", 2, "host-n3"), stored)
@@ -282,7 +285,7 @@ def test_a_node_without_a_vote_that_led_last_waits_its_turn_after_a_restart_too(
     asked_at = []
     for tick in range(1, 160):
         now = tick / 20
-        heard = node.step(now, Heard("lan", "n1", "boot-n1", 1, None)) if now > alone_s else []
+        heard = node.step(now, FrameReceived("lan", "n1", "boot-n1", 1, None)) if now > alone_s else []
         if any(isinstance(one.body, frames.Write) for one in of(effects.Send, heard + node.step(now, events.Tick()))):
             asked_at.append(now)
     assert alone_s + 2.0 < asked_at[0] < alone_s + 2.3

@@ -8,13 +8,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sundog.config.model import Cluster, DiskHolder, NodeSpec, Timing
-from sundog.core.ledger.effects import Effect, Send, Stored, WriteDisk
-from sundog.core.ledger.events import Boot, DiskAnswered
+from sundog.core.ledger.effects import Effect, Send, VoteState, WriteDisk
+from sundog.core.ledger.events import Boot, DiskReplied
 from sundog.core.ledger.frames import Block, Blocks, Write
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
-from sundog.core.vote.holder import Holder
-from sundog.core.vote.paxos import WRITING, merged
+from sundog.core.vote.holder import Acceptor
+from sundog.core.vote.paxos import WRITING, merge_blocks
 from sundog.core.vote.voting import Voting
 
 TIMING = Timing(2.0)
@@ -39,7 +39,7 @@ class Voters:
         )
         self.now = 0.0
         self.out: dict[str, list[Effect]] = {name: [] for name in names}
-        self.stored = {name: Stored(life=f"{name}.1") for name in names}
+        self.stored = {name: VoteState(store_id=f"{name}.1") for name in names}
         self.lives = {name: f"{name}.1" for name in (*names, *self.cluster.holders)}
         self.voting = {name: self.started(name, 1) for name in names}
         self.slots: dict[str, dict[str, Block]] = {name: {} for name in self.cluster.holders}
@@ -70,12 +70,12 @@ class Voters:
             known = self.chosen.setdefault(voting.chosen.version, voting.chosen)
             assert known == voting.chosen, f"version {known.version} was chosen twice"
             if known.version > voting.roll.ledger.version:
-                voting.roll.learned(known)
+                voting.roll.learn_ledger(known)
             voting.chosen = None
         self.stored[name] = replace(
-            self.stored[name], blocks=voting.blocks, highest=voting.highest, ledger=voting.roll.ledger
+            self.stored[name], blocks=voting.blocks, highest_ballot=voting.highest, ledger=voting.roll.ledger
         )
-        leaders = [one for one, other in self.voting.items() if other.leading(self.now)]
+        leaders = [one for one, other in self.voting.items() if other.is_leading(self.now)]
         assert len(leaders) <= 1, f"{leaders} lead at once"
         self.under_way += [(name, effect) for effect in self.out[name]]
         self.out[name].clear()
@@ -83,15 +83,15 @@ class Voters:
     def beat(self, name: str) -> None:
         """Run one heartbeat interval. The node hears all other nodes, whatever happens to its writes."""
         for other in self.voting:
-            self.voting[name]._peers.heard(self.now, "lan", other, f"boot-{other}")
-        self.voting[name].check(self.now)
-        self.voting[name].beat(self.now)
+            self.voting[name]._peers.record_frame(self.now, "lan", other, f"boot-{other}")
+        self.voting[name].check_timers(self.now)
+        self.voting[name].run_interval(self.now)
         self.after(name)
 
     def propose(self, name: str) -> None:
         """Propose a new ledger if the node believes that it is the leader. No two proposals are equal."""
         voting = self.voting[name]
-        if voting.leading(self.now) and not voting.writer.busy:
+        if voting.is_leading(self.now) and not voting.writer.is_busy:
             self.proposals += 1
             own = voting.writer.own.ledger
             assert own is not None
@@ -128,7 +128,7 @@ class Voters:
         if name in self.slots:
             self.slots[name] = {}
         else:
-            self.stored[name] = Stored(life=self.lives[name])
+            self.stored[name] = VoteState(store_id=self.lives[name])
             self.crash(name)
 
     def crash(self, name: str) -> None:
@@ -148,27 +148,27 @@ class Voters:
             sender, effect = next(
                 one
                 for one in self.under_way
-                if one[0] == sender and isinstance(one[1], WriteDisk) and one[1].holder == effect.holder
+                if one[0] == sender and isinstance(one[1], WriteDisk) and one[1].device == effect.device
             )
         if not keep or isinstance(effect, WriteDisk):
             self.under_way.remove((sender, effect))
         if lose:
             return
         if isinstance(effect, WriteDisk):
-            slots = self.slots[effect.holder]
+            slots = self.slots[effect.device]
             if effect.block is not None:
-                slots[sender] = merged(slots.get(sender), effect.block)
+                slots[sender] = merge_blocks(slots.get(sender), effect.block)
             blocks = tuple(slots.values())
-            self.voting[sender].disk_answered(
-                self.now, DiskAnswered(effect.holder, effect.request, blocks, life=self.lives[effect.holder])
+            self.voting[sender].handle_device_reply(
+                self.now, DiskReplied(effect.device, effect.request, blocks, store_id=self.lives[effect.device])
             )
             self.after(sender)
         elif isinstance(effect, Send):
             voting = self.voting[effect.to]
             if isinstance(effect.body, Write):
-                voting.write(self.now, sender, f"boot-{sender}", effect.body)
+                voting.handle_write(self.now, sender, f"boot-{sender}", effect.body)
             elif isinstance(effect.body, Blocks):
-                voting.answered(self.now, sender, effect.body)
+                voting.handle_reply(self.now, sender, effect.body)
             self.after(effect.to)
 
 
@@ -214,7 +214,7 @@ def test_a_node_that_has_forgotten_its_ballots_begins_none_of_them_again() -> No
     begun = []
     for life in ("n1.1", "n1.2+"):
         voters = Voters(3, 0)
-        voters.stored["n1"] = Stored(life=life)
+        voters.stored["n1"] = VoteState(store_id=life)
         voters.crash("n1")
         voters.now += 3.0
         voters.beat("n1")
@@ -230,7 +230,7 @@ def lead(voters: Voters) -> str:
             voters.beat(name)
         while voters.under_way:
             voters.deliver(0, False, False)
-        leaders = [name for name, voting in voters.voting.items() if voting.leading(voters.now)]
+        leaders = [name for name, voting in voters.voting.items() if voting.is_leading(voters.now)]
         if leaders:
             assert len(leaders) == 1
             return leaders[0]
@@ -247,14 +247,18 @@ def test_a_leader_that_begins_another_ballot_changes_nothing_until_it_knows_who_
     """The leader has lost n3 to a candidate. Counting only itself, it would name voters that never form a majority."""
     voters = Voters(3, 0)
     voting = voters.voting[lead(voters)]
-    voting._stand(voters.now)
+    voting._begin_ballot(voters.now)
     voters.after(voting.name)
     while voting.writer.phase != WRITING:
         voters.deliver(0, False, False)
-    assert voting.leading(voters.now) and set(voting.roll.answering(voters.now)) == {voting.name} and voting.writer.busy
+    assert (
+        voting.is_leading(voters.now)
+        and set(voting.roll.responding_voters(voters.now)) == {voting.name}
+        and voting.writer.is_busy
+    )
     while voters.under_way:
         voters.deliver(0, False, False)
-    assert len(voting.roll.answering(voters.now)) == 3 and not voting.writer.busy
+    assert len(voting.roll.responding_voters(voters.now)) == 3 and not voting.writer.is_busy
 
 
 def test_a_value_at_one_holder_only_may_be_dropped_or_kept_but_a_chosen_one_is_kept() -> None:
@@ -271,7 +275,7 @@ def test_a_value_at_one_holder_only_may_be_dropped_or_kept_but_a_chosen_one_is_k
 
 
 def test_a_holder_holds_to_its_leader_for_the_promise_and_then_is_free() -> None:
-    holder = Holder(0.0, {}, TIMING)
+    holder = Acceptor(0.0, {}, TIMING)
     leads = Block("n1", (1, "n1"), (1, "n1"), Ledger(), 0)
     begins = Block("n2", (2, "n2"))
     answer = holder.write(1.0, ("n1", "b"), 1, leads)
@@ -285,7 +289,7 @@ def test_a_holder_holds_to_its_leader_for_the_promise_and_then_is_free() -> None
 
 def test_a_holder_that_restarted_refuses_everybody_but_the_leader_it_had() -> None:
     leads = Block("n1", (1, "n1"), (1, "n1"), Ledger(), 0)
-    holder = Holder(5.0, {"n1": leads}, TIMING)
+    holder = Acceptor(5.0, {"n1": leads}, TIMING)
     refused = holder.write(5.1, ("n2", "b"), 1, Block("n2", (2, "n2")))
     goes_on = holder.write(5.1, ("n1", "b"), 1, replace(leads, ledger=None))
     assert refused is not None and not refused.accepted and refused.refused_for_s > 0
@@ -293,13 +297,13 @@ def test_a_holder_that_restarted_refuses_everybody_but_the_leader_it_had() -> No
 
 
 def test_a_holder_asks_for_the_ledger_that_a_write_left_out_and_it_has_not_got() -> None:
-    holder = Holder(0.0, {}, TIMING)
+    holder = Acceptor(0.0, {}, TIMING)
     answer = holder.write(1.0, ("n1", "b"), 1, Block("n1", (1, "n1"), (1, "n1"), None, 4))
     assert answer is not None and answer.need_ledger and not answer.accepted and not holder.blocks
 
 
 def test_an_overtaken_write_does_not_undo_the_later_one() -> None:
-    holder = Holder(0.0, {}, TIMING)
+    holder = Acceptor(0.0, {}, TIMING)
     newer = Block("n1", (1, "n1"), (1, "n1"), Ledger(2), 2)
     holder.write(1.0, ("n1", "b"), 2, newer)
     assert holder.write(1.1, ("n1", "b"), 1, replace(newer, ledger=Ledger(1), version=1)) is None
@@ -320,9 +324,9 @@ def test_a_holder_that_refused_before_it_gave_its_promise_is_none_that_a_majorit
         )
 
     voters.beat("n1")
-    candidate.answered(voters.now, "n2", Blocks(asked("n2"), False, (), refused_for_s=0.05, life="n2.1"))
+    candidate.handle_reply(voters.now, "n2", Blocks(asked("n2"), False, (), refused_for_s=0.05, store_id="n2.1"))
     voters.beat("n1")
     before = Block("n3", (1, "n3"), (1, "n3"), Ledger(1), 1)
-    candidate.answered(voters.now, "n2", Blocks(asked("n2"), True, (before,), leader_age_s=3.0, life="n2.1"))
-    candidate.answered(voters.now, "n3", Blocks(asked("n3"), False, (), refused_for_s=0.5, life="n3.1"))
+    candidate.handle_reply(voters.now, "n2", Blocks(asked("n2"), True, (before,), leader_age_s=3.0, store_id="n2.1"))
+    candidate.handle_reply(voters.now, "n3", Blocks(asked("n3"), False, (), refused_for_s=0.5, store_id="n3.1"))
     assert candidate.writer.phase == WRITING

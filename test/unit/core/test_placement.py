@@ -10,8 +10,8 @@ from simulation.drawn.placed import with_rules
 from sundog.config.model import Cluster, NodeSpec
 from sundog.core.cause.codes import NODE_SILENT, Cause
 from sundog.core.group import moves, placement
-from sundog.core.group.load import Load
-from sundog.core.group.objections import Nodes
+from sundog.core.group.load import LoadIndex
+from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOPPING, Ledger
 from sundog.core.place import balance, decide, forecast
 
@@ -39,14 +39,14 @@ def failures(draw):
         }
     cluster = with_rules(BARE, groups, {"cpu": chance.randint(3, 6), "seats": 5})
     assume(not any(set(one.rules.together) & set(one.rules.apart) for one in cluster.groups.values()))
-    ledger = forecast.settled(cluster)
+    ledger = forecast.stable_ledger(cluster)
     dead = dict.fromkeys(chance.sample(NODES, chance.randint(1, 2)), "dead")
     return (
         cluster,
         dead,
         ledger.with_groups(
             {
-                name: moves.free(entry, Cause(NODE_SILENT))
+                name: moves.release_from_owner(entry, Cause(NODE_SILENT))
                 for name, entry in ledger.groups.items()
                 if entry.state == ONLINE and entry.owner in dead
             }
@@ -70,9 +70,9 @@ def breaches(cluster, ledger):
 @given(failures())
 def test_no_node_is_over_capacity_and_no_relation_is_broken(failure):
     cluster, dead, ledger = failure
-    first = {name: one.entry for name, one in decide.decide(cluster, Nodes(dead), ledger, {}).items()}
+    first = {name: one.entry for name, one in decide.place_groups(cluster, NodeConditions(dead), ledger, {}).items()}
     assert not rules.wrong_starts(cluster, ledger, ledger.with_groups(first))
-    after = forecast.settled(cluster, ledger, dead)
+    after = forecast.stable_ledger(cluster, ledger, dead)
     assert not breaches(cluster, after) and not dead.keys() & hosts(after).values()
 
 
@@ -80,16 +80,16 @@ def test_no_node_is_over_capacity_and_no_relation_is_broken(failure):
 @given(failures())
 def test_placement_comes_to_rest_and_a_second_one_changes_nothing(failure):
     cluster, dead, ledger = failure
-    after = forecast.settled(cluster, ledger, dead)
+    after = forecast.stable_ledger(cluster, ledger, dead)
     assert all(entry.state in (ONLINE, OFFLINE) and not entry.waits_for for entry in after.groups.values())
-    assert forecast.settled(cluster, after, dead) == after
+    assert forecast.stable_ledger(cluster, after, dead) == after
 
 
 @law
 @given(failures())
 def test_a_group_stops_only_for_a_partner_or_a_higher_priority_that_waits_for_it(failure):
     cluster, dead, ledger = failure
-    decisions = decide.decide(cluster, Nodes(dead), ledger, {})
+    decisions = decide.place_groups(cluster, NodeConditions(dead), ledger, {})
     for name in decisions.keys() & hosts(ledger):
         own = cluster.groups[name].rules
         entry = decisions[name].entry
@@ -97,7 +97,7 @@ def test_a_group_stops_only_for_a_partner_or_a_higher_priority_that_waits_for_it
         assert any(
             name in decisions[other.name].entry.waits_for
             and (other.name in own.together or other.rules.priority > own.priority)
-            for other in decide.due(cluster, ledger)
+            for other in decide.groups_to_place(cluster, ledger)
         )
 
 
@@ -105,18 +105,18 @@ def test_a_group_stops_only_for_a_partner_or_a_higher_priority_that_waits_for_it
 @given(failures())
 def test_nodes_that_come_back_move_nothing_while_every_group_runs(failure):
     cluster, dead, ledger = failure
-    after = forecast.settled(cluster, ledger, dead)
+    after = forecast.stable_ledger(cluster, ledger, dead)
     after = after.with_groups({name: replace(entry, wanted=entry.state) for name, entry in after.groups.items()})
-    assert forecast.settled(cluster, after) == after
+    assert forecast.stable_ledger(cluster, after) == after
 
 
 @law
 @given(failures())
 def test_a_group_is_homeless_only_if_it_would_not_fit_without_all_lower_priorities(failure):
     cluster, dead, ledger = failure
-    after, reasons = forecast.played(cluster, Nodes(dead), ledger)
-    assert all(reasons[group.name] for group in decide.due(cluster, ledger))
-    for group in decide.due(cluster, after):
+    after, reasons = forecast.run_forecast(cluster, NodeConditions(dead), ledger)
+    assert all(reasons[group.name] for group in decide.groups_to_place(cluster, ledger))
+    for group in decide.groups_to_place(cluster, after):
         equals = replace(
             after,
             groups={
@@ -132,39 +132,44 @@ def test_a_group_is_homeless_only_if_it_would_not_fit_without_all_lower_prioriti
 @given(failures())
 def test_each_move_of_a_balance_keeps_the_rules_and_never_raises_the_peak(failure):
     cluster, dead, ledger = failure
-    ledger = forecast.settled(cluster, ledger, dead)
-    planned, after = balance.plan(cluster, Nodes(), ledger)
+    ledger = forecast.stable_ledger(cluster, ledger, dead)
+    planned, after = balance.plan_moves(cluster, NodeConditions(), ledger)
     for move in planned:
-        peak = max(Load(cluster).follow(ledger.groups).shares.values())
+        peak = max(LoadIndex(cluster).update(ledger.groups).shares.values())
         ledger = ledger.with_groups(
             {name: replace(ledger.groups[name], owner=move.target) for name in (move.group, *move.partners)}
         )
-        assert not breaches(cluster, ledger) and max(Load(cluster).follow(ledger.groups).shares.values()) <= peak
+        assert not breaches(cluster, ledger) and max(LoadIndex(cluster).update(ledger.groups).shares.values()) <= peak
     assert ledger == after and len({move.group for move in planned}) == len(planned)
 
 
 def test_five_groups_on_one_node_are_spread_with_the_fewest_moves():
     cluster = with_rules(BARE, dict.fromkeys("abcde", {}), {})
-    planned, after = balance.plan(cluster, Nodes({"n4": "drained"}), forecast.settled(cluster))
+    planned, after = balance.plan_moves(cluster, NodeConditions({"n4": "drained"}), forecast.stable_ledger(cluster))
     assert len(planned) == 3 and sorted(hosts(after).values()) == ["n1", "n1", "n2", "n2", "n3"]
-    assert balance.plan(cluster, Nodes({"n4": "drained"}), after)[0] == []
+    assert balance.plan_moves(cluster, NodeConditions({"n4": "drained"}), after)[0] == []
 
 
 def test_a_balance_mends_what_a_new_configuration_has_left_in_the_wrong_place():
-    ledger = forecast.settled(with_rules(BARE, dict.fromkeys("abcd", {"nodes": "any"}), {}))
+    ledger = forecast.stable_ledger(with_rules(BARE, dict.fromkeys("abcd", {"nodes": "any"}), {}))
     cluster = with_rules(BARE, {"a": {"nodes": ["n2"]}, "b": {}, "c": {"together": ["d"]}, "d": {}}, {})
-    assert breaches(cluster, ledger) and not breaches(cluster, balance.plan(cluster, Nodes(), ledger)[1])
+    assert breaches(cluster, ledger) and not breaches(cluster, balance.plan_moves(cluster, NodeConditions(), ledger)[1])
 
 
 def test_ready_avoids_a_node_with_faults_where_spread_takes_the_emptiest():
     for place, node in (("spread", "n2"), ("ready", "n3")):
         cluster = with_rules(BARE, {"a": {}, "b": {"place": place}}, {})
-        assert hosts(forecast.played(cluster, Nodes({}, {"n2": {"a": "no disks"}}), Ledger())[0])["b"] == node
+        assert (
+            hosts(forecast.run_forecast(cluster, NodeConditions({}, {"n2": {"a": "no disks"}}), Ledger())[0])["b"]
+            == node
+        )
 
 
 def test_a_group_that_could_displace_another_is_not_without_a_standby():
     cluster = with_rules(
         BARE, {"db": {"nodes": ["n1", "n2"], "priority": 1}, "test": {"nodes": ["n1", "n2"], "apart": ["db"]}}, {}
     )
-    alone = placement.alone(cluster.groups.values(), Nodes(load=Load(cluster)), forecast.settled(cluster))
+    alone = placement.groups_without_standby(
+        cluster.groups.values(), NodeConditions(load=LoadIndex(cluster)), forecast.stable_ledger(cluster)
+    )
     assert list(alone) == ["test"]

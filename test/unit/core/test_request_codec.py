@@ -6,15 +6,15 @@ import pytest
 
 from sundog.core.cause import codes
 from sundog.core.ledger import effects, request_codec, requests
-from sundog.core.ledger.events import Heard
+from sundog.core.ledger.events import FrameReceived
 from sundog.core.ledger.frames import Ask, Told
 from sundog.core.ledger.requests import RequestEnvelope
-from sundog.core.ledger.timeouts import Stretch
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.timeouts import TimeoutMultiplier
+from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.link.codec import pack_body, unpack_body
 from unit.core.core_cell import CLUSTER, Cell, of
 
-RECORD = Upkeep("patch", "ann", 10, 70, True)
+RECORD = MaintenanceRecord("patch", "ann", 10, 70, True)
 #: Recorded from the code before requests had classes. Nodes of different versions exchange these: never change one.
 WIRE = [
     (requests.OnlineGroup("web"), b'j["Ask",["n1:1","online","web","","",[],"old"]]'),
@@ -74,7 +74,7 @@ WIRE = [
         b'j["Ask",["n1:1","suspend","web","","",["patch","ann","10","70","fails-over"],"old"]]',
     ),
     (
-        requests.BeginMaintenance(Upkeep("patch", "ann", 10), node="n2"),
+        requests.BeginMaintenance(MaintenanceRecord("patch", "ann", 10), node="n2"),
         b'j["Ask",["n1:1","suspend","","n2","",["patch","ann","10","0",""],"old"]]',
     ),
     (
@@ -83,7 +83,7 @@ WIRE = [
     ),
     (requests.EndMaintenance(node="n2", expired_at=70), b'j["Ask",["n1:1","resume","","n2","70",[],"old"]]'),
     (
-        requests.StretchTimeouts(Stretch(2.5, "backup", "ann", 10, 70), "web"),
+        requests.StretchTimeouts(TimeoutMultiplier(2.5, "backup", "ann", 10, 70), "web"),
         b'j["Ask",["n1:1","stretch","web","","",["2.5","backup","ann","10","70"],"old"]]',
     ),
     (requests.ResetTimeouts(), b'j["Ask",["n1:1","unstretch","","","",[],"old"]]'),
@@ -112,9 +112,11 @@ def test_every_request_class_and_wire_name_is_recorded():
 
 def test_long_texts_are_shortened_on_the_same_side_as_in_earlier_versions():
     text = "word " * 40
-    stretch = request_codec.encode(RequestEnvelope("", requests.StretchTimeouts(Stretch(2.0, text, text, 1, 2))))
+    stretch = request_codec.encode(
+        RequestEnvelope("", requests.StretchTimeouts(TimeoutMultiplier(2.0, text, text, 1, 2)))
+    )
     assert len(stretch.voters[1]) <= 100 and len(stretch.voters[2]) <= 50
-    suspend = request_codec.encode(RequestEnvelope("", requests.BeginMaintenance(Upkeep(text, text, 1))))
+    suspend = request_codec.encode(RequestEnvelope("", requests.BeginMaintenance(MaintenanceRecord(text, text, 1))))
     assert suspend.voters[:2] == (text, text)
     record = request_codec.decode(suspend).request.record
     assert len(record.reason) <= 100 and len(record.by) <= 50
@@ -130,7 +132,7 @@ class Leader(Cell):
     def reply_to(self, op, **fields):
         ask = Ask(f"n2:{self.now}", op, base=CLUSTER.digest, **fields)
         boot = self.nodes["n2"].boot
-        self.happen("n1", Heard("lan", "n2", boot.boot_id, boot.incarnation, unpack_body(pack_body(ask))))
+        self.happen("n1", FrameReceived("lan", "n2", boot.boot_id, boot.incarnation, unpack_body(pack_body(ask))))
         sent = [one.body for one in of(effects.Send, self.run(0.1).done["n1"])]
         [reply] = [body for body in sent if isinstance(body, Told) and body.ask == ask.ask]
         return reply
@@ -187,7 +189,7 @@ def test_an_unreadable_expiry_ends_nothing(leader, expiry):
     assert leader.reply_to("stretch", group="web", voters=("2.0", "backup", "ann", "10", "70")).ok
     leader.reply_to("resume", digest=expiry)
     leader.reply_to("unstretch", group="web", digest=expiry)
-    assert leader.ledger.upkeep and leader.ledger.stretches
+    assert leader.ledger.maintenance and leader.ledger.stretches
 
 
 @pytest.mark.parametrize("junk", ["", ",", "n9,,web"])

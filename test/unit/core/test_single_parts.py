@@ -48,8 +48,8 @@ class Single(Site):
 def test_only_what_is_suspended_waits_for_its_recovery(part):
     cell = Shop().run(4.0)
     assert cell.ask(BeginMaintenance(PATCHING, part))[0] and not cell.ask(BeginMaintenance(PATCHING, "web.absent"))[0]
-    cell.happen("n1", events.ResourceIll("web", "db", failed_check("refused", "move"), "sql"))
-    cell.happen("n1", events.ResourceIll("web", "log", failed_check("gone", "restart")))
+    cell.happen("n1", events.ResourceUnhealthy("web", "db", failed_check("refused", "move"), "sql"))
+    cell.happen("n1", events.ResourceUnhealthy("web", "log", failed_check("gone", "restart")))
     cell.happen("n1", events.Restarted("web", cell.entry().epoch, "log", True))
     assert cell.run(3.0).owners == ["web online n1"]
     assert [one.resource for one in of(effects.Restart, cell.done["n1"])] == ["log"]
@@ -69,5 +69,5 @@ def test_a_single_host_outlives_a_long_stall_and_resets_only_as_its_final_action
     cell.happen("n1", events.ClockJumped(600))
     cell.run(4.0)
     assert {one.at for one in of(effects.SetDeadline, cell.done["n1"])} == {None, float("inf")} and not cell.stopped
-    cell.happen("n1", events.ResourceIll("web", "db", failed_check("hung", "restart")))
+    cell.happen("n1", events.ResourceUnhealthy("web", "db", failed_check("hung", "restart")))
     assert of(effects.SetDeadline, cell.run(1.0).done["n1"])[-1].at <= cell.now

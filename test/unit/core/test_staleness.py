@@ -5,15 +5,15 @@ from dataclasses import replace
 import pytest
 
 from sundog.core.group import holdings, mirrors, staleness
-from sundog.core.group.objections import Nodes
-from sundog.core.group.staleness import DeviceState, Label, Vdev
+from sundog.core.group.objections import NodeConditions
+from sundog.core.group.staleness import DeviceLabel, DeviceState, Vdev
 from sundog.core.lead import consent
 from sundog.core.ledger import devices, formats
 from sundog.core.ledger.devices import PoolDevices
 from sundog.core.ledger.frames import GroupReport
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.requests import AcceptDataLoss
-from sundog.core.member.membership import Beat
+from sundog.core.member.membership import LastHeartbeat
 from sundog.link.codec import pack, unpack
 from unit.core import large
 
@@ -26,7 +26,7 @@ SECOND = Vdev(7, (Vdev(C), Vdev(D)))
 
 
 def label(guid, tree=MIRROR, txg=10, vdev=0, history=0):
-    return Label(
+    return DeviceLabel(
         f"disk{guid % 10}",
         "tank",
         "1",
@@ -64,28 +64,28 @@ def guids(labels):
     ],
 )
 def test_current_devices_must_cover_the_vdev(tree, current, visible, stale):
-    assert guids(staleness.judge(tags(current), [label(guid, tree) for guid in visible]).stale) == stale
+    assert guids(staleness.judge_import(tags(current), [label(guid, tree) for guid in visible]).stale) == stale
 
 
 def test_each_top_level_vdev_is_judged_and_one_without_a_record_is_left_to_zfs():
     visible = [label(A), label(D, SECOND, vdev=1)]
-    verdict = staleness.judge(tags([A], [C]), visible)
-    assert guids(verdict.stale) == [D] and staleness.abandoned(verdict) == [C]
-    assert staleness.accepting(tags([A], [C]), verdict) == tags([A], [D])
-    assert staleness.judge(tags([A]), visible) == (tuple(visible), (), ())
+    verdict = staleness.judge_import(tags([A], [C]), visible)
+    assert guids(verdict.stale) == [D] and staleness.abandoned_guids(verdict) == [C]
+    assert staleness.tags_after_accepting(tags([A], [C]), verdict) == tags([A], [D])
+    assert staleness.judge_import(tags([A]), visible) == (tuple(visible), (), ())
 
 
 def test_the_last_device_of_a_mirror_is_current_under_its_new_guid_and_the_detached_one_is_kept_out():
     alone = label(9, Vdev(9))
     detached = label(B, txg=500, history=1)
-    assert staleness.judge(tags([A]), [alone, detached]) == ((alone,), (), ())
-    assert guids(staleness.judge(tags([9]), [detached]).stale) == [B]
+    assert staleness.judge_import(tags([A]), [alone, detached]) == ((alone,), (), ())
+    assert guids(staleness.judge_import(tags([9]), [detached]).stale) == [B]
 
 
 def test_a_member_that_zfs_would_prefer_is_refused_only_if_it_has_another_history():
-    assert guids(staleness.judge(tags([A]), [label(A), label(B, txg=12, history=1)]).diverged) == [B]
-    assert not staleness.judge(tags([A]), [label(A), label(B, txg=12)]).diverged
-    assert not staleness.judge(tags([A]), [label(A), label(B, txg=8, history=1)]).diverged
+    assert guids(staleness.judge_import(tags([A]), [label(A), label(B, txg=12, history=1)]).diverged) == [B]
+    assert not staleness.judge_import(tags([A]), [label(A), label(B, txg=12)]).diverged
+    assert not staleness.judge_import(tags([A]), [label(A), label(B, txg=8, history=1)]).diverged
 
 
 @pytest.mark.parametrize(
@@ -108,23 +108,23 @@ def test_the_owner_records_where_its_writes_are(previous, states, current):
 
 
 RECORD = PoolDevices(tags([A]), 1700000000)
-ENTRY = GroupEntry("online", "n1", 3, holds=("pool tank",), devices={"pool tank": RECORD})
+ENTRY = GroupEntry("online", "n1", 3, exclusive_resources=("pool tank",), devices={"pool tank": RECORD})
 
 
 def test_only_the_owner_of_this_epoch_is_believed_and_only_about_its_own_pools():
     new = {"pool tank": PoolDevices(tags([A, B])), "pool other": RECORD}
-    assert mirrors.recorded(ENTRY, GroupReport("db", 2, "online", devices=new), Ledger()) == ENTRY
-    assert mirrors.recorded(ENTRY, GroupReport("db", 3, "stopped", devices=new), Ledger()).devices == {
+    assert mirrors.record_devices(ENTRY, GroupReport("db", 2, "online", devices=new), Ledger()) == ENTRY
+    assert mirrors.record_devices(ENTRY, GroupReport("db", 3, "stopped", devices=new), Ledger()).devices == {
         "pool tank": new["pool tank"]
     }
 
 
 def test_a_full_ledger_takes_no_further_pool_but_keeps_its_records_up_to_date():
-    room = mirrors.most_devices(Ledger(groups={"big": GroupEntry()}))
+    room = mirrors.max_devices(Ledger(groups={"big": GroupEntry()}))
     full = Ledger(groups={"big": GroupEntry(devices={"pool big": PoolDevices(tags(range(room)))})})
     report = GroupReport("db", 3, "online", devices={"pool tank": PoolDevices(tags([B, C]))})
-    assert not mirrors.recorded(replace(ENTRY, devices={}), report, full).devices
-    assert mirrors.recorded(ENTRY, report, full).devices == report.devices
+    assert not mirrors.record_devices(replace(ENTRY, devices={}), report, full).devices
+    assert mirrors.record_devices(ENTRY, report, full).devices == report.devices
 
 
 def test_a_report_leaves_out_what_is_recorded_only_while_the_group_is_online():
@@ -136,7 +136,7 @@ def test_a_report_leaves_out_what_is_recorded_only_while_the_group_is_online():
 
 def test_the_record_travels_in_format_3_only():
     assert unpack(GroupEntry, pack(ENTRY)) == ENTRY
-    assert not Ledger(groups={"db": ENTRY}, format=formats.SECOND).allowed().groups["db"].devices
+    assert not Ledger(groups={"db": ENTRY}, format=formats.SECOND).reduced_to_format().groups["db"].devices
 
 
 def test_the_record_follows_a_pool_to_another_group():
@@ -145,9 +145,12 @@ def test_the_record_follows_a_pool_to_another_group():
     thing = f"pool {name}"
     ledger = Ledger(
         config_digest=cluster.digest,
-        groups={"old": GroupEntry(epoch=1, holds=(thing,), devices={thing: RECORD}), name: GroupEntry(changed=True)},
+        groups={
+            "old": GroupEntry(epoch=1, exclusive_resources=(thing,), devices={thing: RECORD}),
+            name: GroupEntry(changed=True),
+        },
     )
-    groups = holdings.followed(cluster, ledger, True).groups
+    groups = holdings.follow_configuration(cluster, ledger, True).groups
     assert (groups["old"].devices, groups[name].devices) == ({}, {thing: RECORD})
 
 
@@ -157,15 +160,24 @@ def test_the_last_record_and_the_guid_follow_a_pool_out_of_a_group_that_runs_on(
     giver, taker = list(cluster.groups.values())[:2]
     thing = f"pool {taker.name}"
     running = GroupEntry(
-        state="online", owner="n1", epoch=1, holds=(*giver.holds, thing), known={thing: "42"}, devices={thing: RECORD}
+        state="online",
+        owner="n1",
+        epoch=1,
+        exclusive_resources=(*giver.exclusive_resources, thing),
+        identities={thing: "42"},
+        devices={thing: RECORD},
     )
     waiting = GroupEntry(changed=True, **{name: {thing: value} for name, value in copied.items()})
     ledger = Ledger(config_digest=cluster.digest, groups={giver.name: running, taker.name: waiting})
-    beat = Beat("boot", 1, 1, ledger.version, "", {}, {}, cluster.digest, "", {})
-    ledger = ledger.with_group(giver.name, holdings.released(giver.name, beat, cluster, ledger))
-    groups = holdings.followed(cluster, ledger, True).groups
-    assert (groups[giver.name].holds, groups[giver.name].known, groups[giver.name].devices) == (giver.holds, {}, {})
-    assert (groups[taker.name].known, groups[taker.name].devices) == ({thing: "42"}, {thing: RECORD})
+    beat = LastHeartbeat("boot", 1, 1, ledger.version, "", {}, {}, cluster.digest, "", {})
+    ledger = ledger.with_group(giver.name, holdings.without_released(giver.name, beat, cluster, ledger))
+    groups = holdings.follow_configuration(cluster, ledger, True).groups
+    assert (groups[giver.name].exclusive_resources, groups[giver.name].identities, groups[giver.name].devices) == (
+        giver.exclusive_resources,
+        {},
+        {},
+    )
+    assert (groups[taker.name].identities, groups[taker.name].devices) == ({thing: "42"}, {thing: RECORD})
 
 
 def test_a_consent_is_bound_to_its_epoch_and_node_and_ends_when_the_group_is_taken_offline():
@@ -173,10 +185,12 @@ def test_a_consent_is_bound_to_its_epoch_and_node_and_ends_when_the_group_is_tak
     ledger = Ledger(groups={group.name: replace(ENTRY, state="offline")})
     ask = AcceptDataLoss(group.name, "n2", 3, {"pool tank": tags([B])})
     for refused in (
-        consent.carry_out(replace(ask, epoch=2), ledger, group, Nodes()),
-        consent.carry_out(ask, ledger, group, Nodes({"n2": "it is drained"})),
+        consent.accept_data_loss(replace(ask, epoch=2), ledger, group, NodeConditions()),
+        consent.accept_data_loss(ask, ledger, group, NodeConditions({"n2": "it is drained"})),
     ):
         assert not refused.ok and refused.ledger is ledger
-    entry = consent.carry_out(ask, ledger, group, Nodes()).ledger.groups[group.name]
-    assert devices.from_known(mirrors.known(entry), "pool tank") == PoolDevices(tags([A]), 0, tags([B]))
+    entry = consent.accept_data_loss(ask, ledger, group, NodeConditions()).ledger.groups[group.name]
+    assert devices.from_identities(mirrors.identities_with_devices(entry), "pool tank") == PoolDevices(
+        tags([A]), 0, tags([B])
+    )
     assert ledger.with_group(group.name, replace(entry, wanted="offline")).groups[group.name].devices == ENTRY.devices

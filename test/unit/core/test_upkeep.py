@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from sundog.config.model import Group, Resource
 from sundog.core.cause import codes
-from sundog.core.group.objections import Nodes
+from sundog.core.group.objections import NodeConditions
 from sundog.core.lead import upkeep
 from sundog.core.ledger import effects, events, formats
 from sundog.core.ledger.check_result import failed_check
@@ -12,12 +12,12 @@ from sundog.core.ledger.effects import Effect
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.request_codec import parse_command
 from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance, HandOverGroup, LeaderRequest, MoveGroup
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.kinds import MOVE, RESTART
 from sundog.link.codec import pack, unpack
 from unit.core.core_cell import CLUSTER, NODES, Cell, of
 
-PATCHING = Upkeep("patching", "ann on n1", 1000, 2000)
+PATCHING = MaintenanceRecord("patching", "ann on n1", 1000, 2000)
 
 
 def group(name: str, size: int) -> Group:
@@ -48,7 +48,7 @@ class Site(Cell):
         ask = f"n2:{self.count}"
         self.happen("n2", events.Requested(ask, request))
         self.run(0.5)
-        answer = next(one for one in of(effects.AnswerRequest, self.done["n2"]) if one.ask == ask)
+        answer = next(one for one in of(effects.AnswerRequest, self.done["n2"]) if one.request_id == ask)
         return answer.ok, answer.text
 
     def entry(self, group: str = "web") -> GroupEntry:
@@ -64,7 +64,7 @@ class Site(Cell):
         return self
 
     def codes(self) -> list[str]:
-        return [one.code for name in NODES for one in of(effects.Journal, self.done[name])]
+        return [one.code for name in NODES for one in of(effects.JournalMessage, self.done[name])]
 
 
 def site() -> Site:
@@ -80,7 +80,7 @@ def test_a_drained_node_is_emptied_the_largest_group_last_and_stays_so_until_it_
     cell.run(5.0)
     assert cell.owners == ["big online n2", "mid online n2", "web online n2"]
     assert cell.stopped == ["web", "mid", "big"]
-    assert cell.entry().why == "an operator drained n1: patching (ann on n1)"
+    assert cell.entry().reason == "an operator drained n1: patching (ann on n1)"
     assert cell.entry().cause.code in codes.PLANNED
     cell.dies("n1").boot("n1")
     cell.run(3.0)
@@ -94,7 +94,7 @@ def test_a_drained_node_is_emptied_the_largest_group_last_and_stays_so_until_it_
 def test_what_no_other_node_takes_goes_on_where_it_is_while_its_host_is_drained() -> None:
     cell = site()
     for name in ("n2", "n3"):
-        cell.happen(name, events.Preflight({"web": "no pool"}))
+        cell.happen(name, events.PreflightChecked({"web": "no pool"}))
     cell.ask(BeginMaintenance(PATCHING, node="n1"))
     cell.run(5.0)
     assert cell.owners == ["big online n2", "mid online n2", "web online n1"]
@@ -105,7 +105,7 @@ def test_a_suspended_group_whose_owner_dies_stays_down_says_so_and_starts_when_i
     assert cell.ask(BeginMaintenance(PATCHING, "web"))[0]
     cell.dies("n1")
     assert cell.owners == ["big online n2", "mid online n2", "web offline n1"]
-    assert cell.entry().why == "no node can run it: it is suspended: patching (ann on n1)"
+    assert cell.entry().reason == "no node can run it: it is suspended: patching (ann on n1)"
     assert cell.codes().count("SUSPENDED-DOWN") == 1
     cell.ask(EndMaintenance("web"))
     assert cell.run(1.0) and cell.entry().owner == "n2" and cell.entry().state == ONLINE
@@ -121,8 +121,8 @@ def test_with_fail_over_a_dead_owner_is_taken_over_all_the_same() -> None:
 def test_nothing_that_is_ill_restarts_or_moves_while_the_cluster_is_suspended() -> None:
     cell = site()
     cell.ask(BeginMaintenance(PATCHING))
-    cell.happen("n1", events.ResourceIll("web", "ip0", failed_check("no answer", RESTART)))
-    cell.happen("n1", events.ResourceIll("mid", "ip0", failed_check("no answer", MOVE)))
+    cell.happen("n1", events.ResourceUnhealthy("web", "ip0", failed_check("no answer", RESTART)))
+    cell.happen("n1", events.ResourceUnhealthy("mid", "ip0", failed_check("no answer", MOVE)))
     cell.run(5.0)
     assert "RESOURCE-ILL" in cell.codes() and "RESTARTING" not in cell.codes() and not cell.stopped
     cell.ask(EndMaintenance())
@@ -142,7 +142,7 @@ def test_nothing_is_suspended_in_the_middle_of_a_move() -> None:
     cell.happen("n1", events.Requested("n1:9", parse_command("move", "web", "n2")))
     moving = replace(cell.entry(), state="stopping", target="n2")
     ledger = cell.nodes["n2"].ledger.with_group("web", moving)
-    said = upkeep.carry_out(BeginMaintenance(PATCHING), cell.cluster, ledger, Nodes())
+    said = upkeep.begin_or_end(BeginMaintenance(PATCHING), cell.cluster, ledger, NodeConditions())
     assert not said.ok and said.text.startswith("web: starting or moving") and said.ledger is ledger
 
 
@@ -151,12 +151,12 @@ def test_the_end_of_one_suspension_does_not_end_the_next() -> None:
     cell.ask(BeginMaintenance(PATCHING))
     cell.ask(BeginMaintenance(replace(PATCHING, until=3000)))
     assert cell.ask(EndMaintenance(expired_at=2000)) == (True, "the cluster is not in maintenance")
-    assert cell.nodes["n2"].ledger.upkeep
+    assert cell.nodes["n2"].ledger.maintenance
     assert cell.ask(EndMaintenance(expired_at=3000)) == (True, "the cluster is in service again")
 
 
 def test_the_ledger_travels_with_it_and_no_host_of_the_first_release_is_asked_to_read_it() -> None:
-    ledger = Ledger(format=formats.SECOND, upkeep={"node n1": PATCHING})
+    ledger = Ledger(format=formats.SECOND, maintenance={"node n1": PATCHING})
     assert unpack(Ledger, pack(ledger)) == ledger
-    said = upkeep.carry_out(BeginMaintenance(PATCHING), CLUSTER, Ledger(), Nodes())
-    assert not said.ok and said.ledger.upkeep == {}
+    said = upkeep.begin_or_end(BeginMaintenance(PATCHING), CLUSTER, Ledger(), NodeConditions())
+    assert not said.ok and said.ledger.maintenance == {}

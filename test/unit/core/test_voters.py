@@ -10,42 +10,42 @@ from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.member import join
 from sundog.core.vote import electorate, voters
-from sundog.core.vote.electorate import Present
-from sundog.core.vote.paxos import merged, required
+from sundog.core.vote.electorate import VoterPresence
+from sundog.core.vote.paxos import merge_blocks, required_sets
 
 ABC = {"a": "1", "b": "1", "c": "1"}
 LEDGER = Ledger(4, 1, "d", voters=ABC)
 
 
-def step(ledger: Ledger, wanted: tuple[str, ...], **present: object) -> electorate.Step:
-    return electorate.step(ledger, wanted, Present(**present))  # type: ignore[arg-type]
+def step(ledger: Ledger, wanted: tuple[str, ...], **present: object) -> electorate.ReconfigurationStep:
+    return electorate.next_step(ledger, wanted, VoterPresence(**present))  # type: ignore[arg-type]
 
 
 def test_an_answer_of_another_life_is_no_vote() -> None:
-    assert voters.agree((ABC,), {"a": "1", "b": "1"})
-    assert not voters.agree((ABC,), {"a": "1", "b": "2"})
-    assert not voters.agree(({"a": "1", "b": ""},), {"a": "1", "b": ""})
+    assert voters.has_quorum((ABC,), {"a": "1", "b": "1"})
+    assert not voters.has_quorum((ABC,), {"a": "1", "b": "2"})
+    assert not voters.has_quorum(({"a": "1", "b": ""},), {"a": "1", "b": ""})
 
 
 def test_the_configurations_set_counts_any_life_but_one_that_took_the_place_of_another() -> None:
-    new = dict.fromkeys(ABC, voters.ANY)
-    assert voters.agree((new,), {"a": "7", "b": "8"})
-    assert not voters.agree((new,), {"a": "7", "b": "8+"})
+    new = dict.fromkeys(ABC, voters.ANY_STORE)
+    assert voters.has_quorum((new,), {"a": "7", "b": "8"})
+    assert not voters.has_quorum((new,), {"a": "7", "b": "8+"})
 
 
 def test_during_a_change_both_sets_must_have_a_majority() -> None:
-    sets = voters.in_force(replace(LEDGER, next_voters={"c": "1", "d": "1", "e": "1"}), {})
-    assert not voters.agree(sets, dict.fromkeys("ab", "1"))
-    assert not voters.agree(sets, dict.fromkeys("de", "1"))
-    assert voters.agree(sets, dict.fromkeys("acd", "1"))
+    sets = voters.active_sets(replace(LEDGER, next_voters={"c": "1", "d": "1", "e": "1"}), {})
+    assert not voters.has_quorum(sets, dict.fromkeys("ab", "1"))
+    assert not voters.has_quorum(sets, dict.fromkeys("de", "1"))
+    assert voters.has_quorum(sets, dict.fromkeys("acd", "1"))
 
 
 def test_a_candidate_needs_the_sets_of_the_newest_ledger_that_it_has_found() -> None:
     older = Block("n1", (3, "n1"), (1, "n1"), LEDGER, 4)
     newer = Block("n2", (2, "n2"), (2, "n2"), replace(LEDGER, voters={"d": "1"}), 4)
-    assert required((older,), {}) == (ABC,)
-    assert required((older, newer), {}) == ({"d": "1"},)
-    assert required((Block("n3", (9, "n3")),), {"x": voters.ANY}) == ({"x": voters.ANY},)
+    assert required_sets((older,), {}) == (ABC,)
+    assert required_sets((older, newer), {}) == ({"d": "1"},)
+    assert required_sets((Block("n3", (9, "n3")),), {"x": voters.ANY_STORE}) == ({"x": voters.ANY_STORE},)
 
 
 @given(
@@ -56,7 +56,7 @@ def test_what_is_reached_is_the_highest_that_a_majority_of_each_set_has(
     values: dict[str, int], sets: list[set[str]]
 ) -> None:
     answers = {name: ("1", value) for name, value in values.items()}
-    found = voters.reached([dict.fromkeys(one, "1") for one in sets], answers)
+    found = voters.majority_value([dict.fromkeys(one, "1") for one in sets], answers)
     least = [
         value
         for value in range(10)
@@ -107,33 +107,33 @@ def test_a_node_that_is_left_alone_does_not_count_on_a_partition_until_another_i
 
 
 def test_a_configuration_whose_holders_do_not_answer_is_refused_unless_they_are_new() -> None:
-    assert "silent: b" in (electorate.refusal(LEDGER, ("a", "b"), {"a": "1", "c": "1"}) or "")
-    assert electorate.refusal(LEDGER, ("a", "d", "e"), {"a": "1"}) is None
-    assert electorate.refusal(LEDGER, ("a", "b", "c"), {}) is None
+    assert "silent: b" in (electorate.check_configuration(LEDGER, ("a", "b"), {"a": "1", "c": "1"}) or "")
+    assert electorate.check_configuration(LEDGER, ("a", "d", "e"), {"a": "1"}) is None
+    assert electorate.check_configuration(LEDGER, ("a", "b", "c"), {}) is None
 
 
 def test_a_holder_keeps_the_newer_ledger_and_the_higher_ballot_of_a_writer() -> None:
     kept = Block("n1", (5, "n1"), (5, "n1"), LEDGER, 4, 10, timeout_s=6.0)
     blank = Block("n1", counter=11)
-    assert merged(kept, blank) == replace(kept, counter=11)
-    begun = merged(kept, Block("n1", (6, "n1")))
+    assert merge_blocks(kept, blank) == replace(kept, counter=11)
+    begun = merge_blocks(kept, Block("n1", (6, "n1")))
     assert (begun.mbal, begun.bal, begun.version, begun.ledger) == ((6, "n1"), (5, "n1"), 4, LEDGER)
-    assert merged(None, blank) is blank
+    assert merge_blocks(None, blank) is blank
 
 
 def test_another_boot_that_counts_no_further_than_the_admitted_one_is_put_back() -> None:
-    backed_up = incarnation.following(0, booted=True)
-    admitted = incarnation.following(backed_up, booted=False)
+    backed_up = incarnation.next_incarnation(0, booted=True)
+    admitted = incarnation.next_incarnation(backed_up, booted=False)
     ledger = LEDGER.with_member("n1", Member("boot2", admitted, "host"))
-    assert not join.is_restored("n1", "boot3", incarnation.following(admitted, booted=True), ledger)
-    put_back = incarnation.following(backed_up, booted=True)
+    assert not join.is_restored("n1", "boot3", incarnation.next_incarnation(admitted, booted=True), ledger)
+    put_back = incarnation.next_incarnation(backed_up, booted=True)
     for _ in range(9):  # however often its coordinator is restarted
         assert join.is_restored("n1", "boot3", put_back, ledger)
-        put_back = incarnation.following(put_back, booted=False)
+        put_back = incarnation.next_incarnation(put_back, booted=False)
     assert not join.is_restored("n1", "boot2", admitted, ledger) and not join.is_restored("n2", "boot", 1, ledger)
 
 
 def test_nodes_are_needed_where_passive_holders_are_no_majority_of_one_of_the_sets() -> None:
-    assert voters.needs(({"n1": "1", "d1": "1"},), ("n1",))
-    assert not voters.needs(({"n1": "1", "d1": "1", "d2": "1"},), ("n1",))
-    assert voters.needs(({"d1": "1"}, {"n1": "1", "n2": "1"}), ("n1", "n2"))
+    assert voters.is_any_required(({"n1": "1", "d1": "1"},), ("n1",))
+    assert not voters.is_any_required(({"n1": "1", "d1": "1", "d2": "1"},), ("n1",))
+    assert voters.is_any_required(({"d1": "1"}, {"n1": "1", "n2": "1"}), ("n1", "n2"))

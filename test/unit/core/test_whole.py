@@ -11,7 +11,7 @@ from unit.core.core_cell import CLUSTER, NODES, Cell, of
 
 
 def asked(op: str, ledger: Ledger) -> Ledger:
-    return whole.carry_out(parse_command(op), CLUSTER, ledger).ledger
+    return whole.stop_or_start(parse_command(op), CLUSTER, ledger).ledger
 
 
 def entry(cell: Cell, name: str = "n1", group: str = "web") -> GroupEntry:
@@ -49,5 +49,5 @@ def test_a_group_that_is_new_in_a_stopped_cluster_waits_with_the_others() -> Non
         CLUSTER,
         groups={"web": CLUSTER.groups["web"], "db": Group("db", NODES, (Resource("ip", "floating-ip", (), ()),))},
     )
-    assert whole.followed(new, ledger).groups["db"].wanted == whole.STOPPED
-    assert whole.followed(new, asked("start-cluster", ledger)).groups.keys() == {"web"}
+    assert whole.stop_new_groups(new, ledger).groups["db"].wanted == whole.STOPPED
+    assert whole.stop_new_groups(new, asked("start-cluster", ledger)).groups.keys() == {"web"}

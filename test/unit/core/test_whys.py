@@ -4,8 +4,8 @@ import pytest
 
 from sundog.core.cause import codes
 from sundog.core.ledger import whys
-from sundog.core.ledger.events import Activated, Deactivated, Preflight, Requested
-from sundog.core.ledger.ledger import GroupEntry, shortened
+from sundog.core.ledger.events import Activated, Deactivated, PreflightChecked, Requested
+from sundog.core.ledger.ledger import GroupEntry, truncate_reason
 from sundog.core.ledger.request_codec import parse_command
 from unit.core.core_cell import NODES, Cell
 
@@ -50,17 +50,17 @@ class Site(Cell):
 def test_every_state_has_its_own_reason(ops: tuple[str, ...], state: str, why: str) -> None:
     site = Site().settled()
     site.asks(*ops)
-    assert (site.web.state, site.web.why) == (state, why)
+    assert (site.web.state, site.web.reason) == (state, why)
 
 
 def test_what_kept_a_group_from_starting_is_forgotten_when_it_starts() -> None:
     site = Site().run(0.1)
     for name in NODES:
-        site.happen(name, Preflight({"web": "the pool's disks are not there"}))
-    assert site.run(4.0).web.why == "no node can run it: n1, n2, n3: the pool's disks are not there"
-    site.happen("n2", Preflight({}))
+        site.happen(name, PreflightChecked({"web": "the pool's disks are not there"}))
+    assert site.run(4.0).web.reason == "no node can run it: n1, n2, n3: the pool's disks are not there"
+    site.happen("n2", PreflightChecked({}))
     site.run(0.5).through()
-    assert (site.web.state, site.web.why) == ("online", "n2 can run it now")
+    assert (site.web.state, site.web.reason) == ("online", "n2 can run it now")
 
 
 @pytest.mark.parametrize(
@@ -77,9 +77,9 @@ def test_a_move_whose_target_becomes_unfit_during_the_stop_keeps_the_cause(op, u
     site.happen("n3", Requested("n3:1", parse_command(op, "web", "n2")))
     assert (site.run(0.5).web.state, site.web.target) == ("stopping", "n2")
     for name in unfit:
-        site.happen(name, Preflight({"web": "/tank is not empty"}))
+        site.happen(name, PreflightChecked({"web": "/tank is not empty"}))
     site.run(0.5).through()
-    assert (site.web.state, site.web.owner, site.web.why) == ("online", owner, why)
+    assert (site.web.state, site.web.owner, site.web.reason) == ("online", owner, why)
     assert site.web.cause.code not in codes.OPERATOR_PLACED
 
 
@@ -87,17 +87,19 @@ def test_a_move_that_the_operator_takes_back_is_not_called_a_move() -> None:
     site = Site().settled()
     site.happen("n3", Requested("n3:1", parse_command("move", "web", "n2")))
     site.run(0.5).asks("online n1")
-    assert (site.web.state, site.web.owner, site.web.why) == ("online", "n1", "started on n1 by an operator")
+    assert (site.web.state, site.web.owner, site.web.reason) == ("online", "n1", "started on n1 by an operator")
 
 
 def test_a_stop_that_has_worked_at_last_is_not_said_to_fail() -> None:
     cause = codes.Cause(codes.STOP_FAILED_RESET, "n1", detail="the pool is busy")
-    entry = GroupEntry("stop-failed", "n1").because(cause)
-    assert entry.why == "stop failed on n1, which resets itself: the pool is busy"
-    assert entry.because(*whys.after_stop(entry)).why == "stopped on n1 after a failed stop"
+    entry = GroupEntry("stop-failed", "n1").with_causes(cause)
+    assert entry.reason == "stop failed on n1, which resets itself: the pool is busy"
+    assert entry.with_causes(*whys.causes_after_stop(entry)).reason == "stopped on n1 after a failed stop"
 
 
 def test_a_long_reason_keeps_its_end_where_commands_say_what_is_wrong() -> None:
     text = "db: the command /opt/db/bin/start --with " + "x" * 400 + " ended with status 1: no space left on /var"
-    assert len(shortened(text)) <= 300
-    assert shortened(text).startswith("db: the command") and shortened(text).endswith("no space left on /var")
+    assert len(truncate_reason(text)) <= 300
+    assert truncate_reason(text).startswith("db: the command") and truncate_reason(text).endswith(
+        "no space left on /var"
+    )

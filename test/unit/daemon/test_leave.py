@@ -173,7 +173,7 @@ async def leaves(cluster: Three, node: Machine, by: str = "") -> None:
     assert not any(map(node.runs, _GROUPS)) and node.deadline.lease.at is None
     other = next(machine for machine in cluster.machines if machine.name == by or not by and machine is not node).run
     await cluster.until(lambda: not other.node.ledger.members[node.name].joined)
-    assert not other.node.ledger.held(node.name, node.run.boot.boot_id)
+    assert not other.node.ledger.groups_assigned_to(node.name, node.run.boot.boot_id)
 
 
 def test_a_node_whose_group_no_other_takes_stops_it_with_the_clusters_knowledge(

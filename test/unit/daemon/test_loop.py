@@ -40,8 +40,8 @@ def test_a_permit_is_asked_for_again_when_the_host_was_paused_while_failfast_ans
         return True
 
     def happen(event: events.Event) -> None:
-        if isinstance(event, events.PermitAsked):
-            permits.answered(AnswerPermit(event.ask, answers.pop(0), ""))
+        if isinstance(event, events.PermitRequested):
+            permits.answered(AnswerPermit(event.request_id, answers.pop(0), ""))
 
     stub: Any = SimpleNamespace(
         leaving=False,

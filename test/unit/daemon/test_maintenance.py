@@ -28,7 +28,7 @@ def test_a_node_is_drained_until_the_time_that_was_said_is_over(tmp_path: Any, m
         rows = (await cluster["n1"].ask(op="status"))["status"]["maintenance"]
         assert [(row["what"], row["done"], row["by"]) for row in rows] == [("node n1", "drained", "ann")]
         monkeypatch.setattr("sundog.daemon.ends.time", SimpleNamespace(time=lambda: time.time() + 300))
-        await cluster.until(lambda: not three.run.node.ledger.upkeep)
+        await cluster.until(lambda: not three.run.node.ledger.maintenance)
         assert cluster.owner() == "n2"
 
     play(tmp_path, 60, scene)
@@ -43,7 +43,7 @@ def test_a_coordinator_that_is_disabled_goes_on_for_a_suspended_group_that_is_to
         one = await settled(cluster, "n1")
         await cluster.until(lambda: cluster["n3"].run.node.ledger.format > 1)
         assert (await cluster["n3"].ask(op="maintain", request="suspend", for_s=300, fail_over=True, **WHY))["ok"]
-        await cluster.until(lambda: bool(one.run.node.ledger.upkeep))
+        await cluster.until(lambda: bool(one.run.node.ledger.maintenance))
         one.smf.disabled = [True]
         one.run._asked_to_end()
         await cluster.until(lambda: "END-WAITS" in {entry["code"] for entry in one.run.journal.last(100)})
@@ -69,7 +69,7 @@ def test_a_coordinator_that_has_not_yet_heard_of_a_suspension_does_not_stop_the_
         await leader.ask(op="request", request="move", group="web", node=owner.name)
         await cluster.until(
             lambda: (
-                cluster.entry(owner.name).is_with(owner.name, owner.run.boot.boot_id)
+                cluster.entry(owner.name).is_assigned_to(owner.name, owner.run.boot.boot_id)
                 and cluster.entry(owner.name).state == "online"
             )
         )
@@ -84,7 +84,7 @@ def test_a_coordinator_that_has_not_yet_heard_of_a_suspension_does_not_stop_the_
         # as if the wait for the owner had timed out
         monkeypatch.setattr("sundog.daemon.operations.suspending._BEATS", 0)
         assert (await leader.ask(op="maintain", request="suspend", for_s=300, **WHY))["ok"]
-        assert not owner.run.node.ledger.upkeep
+        assert not owner.run.node.ledger.maintenance
         delivers.set()
         owner.smf.disabled = [True]
         owner.run._asked_to_end()

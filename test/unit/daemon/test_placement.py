@@ -67,7 +67,7 @@ def test_a_group_goes_home_when_the_clock_reaches_its_window(tmp_path, monkeypat
         return time.gmtime(3600 * hours[-1])
 
     monkeypatch.setattr(windows, "time", SimpleNamespace(localtime=localtime))
-    monkeypatch.setattr(failback, "_HOME_AFTER", 0)
+    monkeypatch.setattr(failback, "_STABLE_TIMEOUTS", 0)
 
     async def scene(cluster):
         await applied(cluster, cluster.text() + "    failback: 02:00-04:00\n")

@@ -40,9 +40,9 @@ def test_the_vote_file_gives_back_the_ledger_and_goes_on_counting_starts(host: P
     stored = recall(store, str(var / "incarnation"), str(host / "incarnation"))
     ledger = stored.ledger
     group = stored.ledger.groups["tcp"]
-    assert (group.state, group.owner, group.epoch, group.known) == (STARTING, "n2", 4, {})
+    assert (group.state, group.owner, group.epoch, group.identities) == (STARTING, "n2", 4, {})
     assert set(ledger.members) == {"n1", "n2"} and set(ledger.voters) == {"disk1", "n1", "n2"}
-    assert ledger.voters["n1"] == stored.life and ledger.format == formats.FIRST and not stored.distrust
+    assert ledger.voters["n1"] == stored.store_id and ledger.format == formats.FIRST and not stored.distrust
     assert stored.incarnation > 4096
     store.save(stored)
     store.close()

@@ -8,7 +8,7 @@ import resource
 import pytest
 
 from sundog.core.ledger import incarnation
-from sundog.core.ledger.effects import Stored
+from sundog.core.ledger.effects import VoteState
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.boot import boot_id, recall, set_copy_aside
@@ -38,8 +38,8 @@ def full(*_):
     raise OSError(errno.ENOSPC, "No space left on device")
 
 
-def stored(number: int) -> Stored:
-    return Stored({"n1": Block("n1", (number, "n1"))}, (number, "n1"), Ledger(version=number))
+def stored(number: int) -> VoteState:
+    return VoteState({"n1": Block("n1", (number, "n1"))}, (number, "n1"), Ledger(version=number))
 
 
 @pytest.fixture
@@ -47,7 +47,7 @@ def path(tmp_path):
     return tmp_path / "ledger"
 
 
-def kept(path) -> Stored:
+def kept(path) -> VoteState:
     store = Store(str(path))
     try:
         return store.load()
@@ -64,7 +64,7 @@ def write(path, *numbers: int) -> None:
 
 
 def test_a_new_node_has_an_empty_record(path):
-    assert kept(path) == Stored()
+    assert kept(path) == VoteState()
 
 
 def test_the_last_record_saved_is_the_one_found(path):
@@ -139,7 +139,7 @@ class Host:
     def __init__(self, place):
         self.ledger, self.lasting, self.this_boot = (place / name for name in ("ledger", "incarnation", "run"))
 
-    def start(self) -> Stored:
+    def start(self) -> VoteState:
         store = Store(str(self.ledger))
         try:
             return recall(store, str(self.lasting), str(self.this_boot))
@@ -156,10 +156,10 @@ def test_each_start_has_a_higher_incarnation_and_the_same_life(host):
     starts = [host.start() for _ in range(3)]
     host.this_boot.unlink()  # as at a boot
     starts += [host.start() for _ in range(2)]
-    assert [incarnation.starts(one.incarnation) for one in starts] == [1, 2, 3, 4, 5]
-    assert [incarnation.born(one.incarnation) for one in starts] == [1, 1, 1, 4, 4]
+    assert [incarnation.total_starts(one.incarnation) for one in starts] == [1, 2, 3, 4, 5]
+    assert [incarnation.first_start_of_boot(one.incarnation) for one in starts] == [1, 1, 1, 4, 4]
     assert starts == sorted(starts, key=lambda one: one.incarnation)
-    assert len({one.life for one in starts}) == 1 and len(starts[0].life) == 16
+    assert len({one.store_id for one in starts}) == 1 and len(starts[0].store_id) == 16
     assert not starts[-1].distrust
 
 
@@ -167,8 +167,12 @@ def test_a_vote_file_that_was_lost_comes_back_with_another_life_that_says_so(hos
     first = host.start()
     host.ledger.unlink()
     second = host.start()
-    assert second.life != first.life and second.life.endswith("+") and incarnation.starts(second.incarnation) == 2
-    assert host.start().life == second.life
+    assert (
+        second.store_id != first.store_id
+        and second.store_id.endswith("+")
+        and incarnation.total_starts(second.incarnation) == 2
+    )
+    assert host.start().store_id == second.store_id
 
 
 def test_an_older_vote_file_is_not_trusted_however_often_it_is_started(host):

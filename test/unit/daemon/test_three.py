@@ -391,7 +391,9 @@ def test_a_daemon_that_dies_and_comes_back_adopts_what_runs(tmp_path):
         await cluster.until(lambda: cluster.entry("n1").state == "online")
         await cluster["n1"].kill()
         cluster["n1"].start()
-        await cluster.until(lambda: cluster["n2"].run.node.heard("n1") != {} and cluster["n1"].deadline.at is not None)
+        await cluster.until(
+            lambda: cluster["n2"].run.node.last_heard_by_link("n1") != {} and cluster["n1"].deadline.at is not None
+        )
         for machine in cluster.machines:
             await cluster.until(lambda machine=machine: cluster.entry(machine.name).owner == "n1")
         assert cluster.owner() == "n1"

@@ -72,7 +72,9 @@ def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_
         assert (await one.ask(op="apply", source=moved))["ok"]
         await cluster.until(lambda: one.run.daemon.cluster.timing.timeout_s == 3, WITHIN_S)
         three.start()
-        await cluster.until(lambda: all("other" in one.run.node.heard(peer) for peer in ("n2", "n3")), WITHIN_S)
+        await cluster.until(
+            lambda: all("other" in one.run.node.last_heard_by_link(peer) for peer in ("n2", "n3")), WITHIN_S
+        )
 
         # The second step leaves only the new link, over which the third must be fetched.
         last = re.sub(r"  private: .*\n|127.0.172.\d, ", "", moved)
@@ -103,7 +105,7 @@ def test_an_upgrade_waits_for_each_new_coordinator_and_stops_at_the_first_failur
         assert here.run.node.ledger.timeouts.lease_s == 10
         await cluster["n3"].kill()
         with monkeypatch.context() as patch:
-            patch.setitem(formats.SHOWN, formats.RELEASE, "9.9")
+            patch.setitem(formats.SHOWN, formats.RELEASE_KEY, "9.9")
             cluster["n3"].start()
             done = await upgrade
         reply = json.loads(done.stdout)

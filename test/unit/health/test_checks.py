@@ -6,7 +6,7 @@ import pytest
 
 from sundog.config.model import Cluster, Group, Monitor, Resource
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.upkeep import Upkeep, key
+from sundog.core.ledger.upkeep import MaintenanceRecord, record_key
 from sundog.health import checks, wire
 from sundog.health.evidence import FenceTest, NodeReport
 from sundog.health.problem import Problem
@@ -20,7 +20,7 @@ def row(state, **more):
 
 
 def paused(*names):
-    return Ledger(upkeep={key(name): Upkeep("upgrade", "ann", 1) for name in names})
+    return Ledger(maintenance={record_key(name): MaintenanceRecord("upgrade", "ann", 1) for name in names})
 
 
 @pytest.mark.parametrize(

@@ -116,7 +116,7 @@ class Cluster:
             self[name].learns(self.ledger, leaving if name == self.leader else ())
 
     def group(self, name, state, cause, leaving=(), members=None, **changes):
-        entry = replace(self.ledger.groups.get(name, GroupEntry()), state=state, **changes).because(cause)
+        entry = replace(self.ledger.groups.get(name, GroupEntry()), state=state, **changes).with_causes(cause)
         self.commit(leaving, groups={**self.ledger.groups, name: entry}, members=members or self.ledger.members)
 
     def start(self, name, node, cause, takes_s=1.0, **more):

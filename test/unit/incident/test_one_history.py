@@ -11,7 +11,7 @@ import pytest
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import Ledger, Member
-from sundog.core.ledger.upkeep import Upkeep, key
+from sundog.core.ledger.upkeep import MaintenanceRecord, record_key
 from sundog.daemon import history_store
 from sundog.incident import records
 from sundog.incident.outages import outages
@@ -20,7 +20,7 @@ from unit.incident.nodes import NAMES, Cluster, Node
 HANGS = Cause(codes.FAILOVER, "n2", resource="sql", monitor="query", detail="no answer")
 ASKED = Cause(codes.MOVE_REQUESTED, "n2")
 NO_NODE = Cause(codes.NO_NODE, detail="no disks")
-DRAINED = {key(node="n1"): Upkeep("patches", "root", 0)}
+DRAINED = {record_key(node="n1"): MaintenanceRecord("patches", "root", 0)}
 HOURS_S = 3 * 3600
 
 
@@ -100,9 +100,9 @@ def test_downtime_counts_from_the_last_good_result_whatever_the_clocks_show(clus
 
 
 def test_the_time_of_a_suspension_is_no_downtime(cluster):
-    cluster.commit(upkeep={key("db.query"): Upkeep("patches", "root", 0)})
+    cluster.commit(maintenance={record_key("db.query"): MaintenanceRecord("patches", "root", 0)})
     cluster.now += 500
-    cluster.commit(upkeep={})
+    cluster.commit(maintenance={})
     cluster.now += 2
     cluster["n1"].says("RESOURCE-ILL", "db", failing_s=400, resource="sql", monitor="query")
     cluster["n1"].says("RESOURCE-WELL", "db", resource="sql")
@@ -230,7 +230,7 @@ def test_a_first_start_that_was_reported_stays_an_incident_when_it_ends(cluster)
 
 
 def drain(cluster):
-    cluster.commit(upkeep=DRAINED)
+    cluster.commit(maintenance=DRAINED)
     cluster.move("db", "n2", Cause(codes.DRAINED, "n1", detail="x; stays: y"))
 
 
@@ -253,7 +253,7 @@ def test_a_planned_reboot_is_no_incident_and_a_power_cut_after_it_is_one(cluster
     assert cluster.incidents() == []
     assert cluster.incidents(planned=True)[-1]["headline"] == "n1 is shut down"
     cluster.bring_back("n1")
-    cluster.commit(upkeep={})
+    cluster.commit(maintenance={})
     cluster.move("db", "n1", Cause(codes.FAILBACK, "n1"))
     assert cluster.incidents() == []
     cluster.cut_power("n1", "n2")
@@ -293,7 +293,7 @@ def test_a_shutdown_without_quorum_is_no_incident_when_the_cluster_boots_again(c
 
 
 def test_a_drained_node_that_dies_with_a_group_is_an_incident(cluster):
-    cluster.commit(upkeep=DRAINED)
+    cluster.commit(maintenance=DRAINED)
     cluster.cut_power("n1", "n2")
     assert [one["headline"] for one in cluster.incidents(planned=True)] == ["db failed over to n2; n1 is lost"]
 

@@ -378,7 +378,7 @@ def test_a_partition_that_is_too_small_says_how_large_it_must_be(partition):
 
 def test_a_block_too_large_for_its_slot_is_refused(partition):
     noise = "".join(chr(0x4E00 + (n * 7919 + n * n) % 20000) for n in range(40_000))
-    huge = Block("n1", ledger=Ledger(groups={"web": GroupEntry(why=noise)}))
+    huge = Block("n1", ledger=Ledger(groups={"web": GroupEntry(reason=noise)}))
     with pytest.raises(DiskFailed, match="does not fit"):
         disk(partition).exchange(huge)
 
@@ -400,10 +400,10 @@ def test_a_hundred_groups_that_have_failed_on_all_of_32_nodes_fit_into_a_slot(pa
                 f"method of process {seeds.randrange(99999)} on {node} ended with status 1: "
                 f"cannot import 'tank{n}': one or more devices is unavailable"
             )
-            entry = recovery.failed(entry, node, Cause(RESOURCE_FAILED, resource="pool", detail=said))
+            entry = recovery.add_failure(entry, node, Cause(RESOURCE_FAILED, resource="pool", detail=said))
         ledger = ledger.with_group(group.name, entry)
-        why = placement.place(group, placement.Nodes(), ledger).reasons
-        ledger = ledger.with_group(group.name, replace(entry, owner=nodes[0]).because(Cause(NO_NODE, detail=why)))
+        why = placement.place_group(group, placement.NodeConditions(), ledger).reasons
+        ledger = ledger.with_group(group.name, replace(entry, owner=nodes[0]).with_causes(Cause(NO_NODE, detail=why)))
     whole = Block("n1", (9, "n1"), (9, "n1"), ledger, 9, 1)
     assert disk(partition).exchange(whole) == (whole,)
 

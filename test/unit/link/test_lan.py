@@ -15,7 +15,7 @@ from typing import Any, Callable, Iterator, NamedTuple
 import pytest
 
 from sundog.config.model import Cluster, LanLink, NodeSpec, Timing
-from sundog.core.ledger.events import Heard
+from sundog.core.ledger.events import FrameReceived
 from sundog.core.ledger.frames import Ask, Elected, Refused, Told
 from sundog.link.codec import pack_body
 from sundog.link.frame import NO_SESSION, Frame, cluster_id, seal, unseal
@@ -55,7 +55,7 @@ class Ear:
     """A node's links, with the events and journal entries that they produce."""
 
     def __init__(self, cluster: Cluster, name: str, boot: tuple[str, int] = ("boot", 1), key: bytes = KEY) -> None:
-        self.heard: "asyncio.Queue[Heard]" = asyncio.Queue()
+        self.heard: "asyncio.Queue[FrameReceived]" = asyncio.Queue()
         self.told: list[str] = []
         self.texts: list[str] = []
         self.lan = Lan(asyncio.get_running_loop(), cluster, name, boot, key, self.hears, self.tells)
@@ -64,7 +64,7 @@ class Ear:
         self.told.append(code)
         self.texts.append(text)
 
-    def hears(self, *events: Heard) -> None:
+    def hears(self, *events: FrameReceived) -> None:
         for event in events:
             self.heard.put_nowait(event)
 

@@ -27,7 +27,7 @@ def test_a_question_is_verified_by_its_own_good_result_or_by_the_coordinator():
     served.pass_s(10)
     failed_over.watch.verified = {"key"}
     assert [next_order(world).verified for world in (new, served, failed_over)] == [False, True, True]
-    assert told(served, "page").question == "key"
+    assert told(served, "page").definition_key == "key"
 
 
 def test_a_changed_monitor_is_unverified_until_its_first_good_result():

@@ -41,7 +41,7 @@ def tags(*guids):
 
 def permit(current, accepted=()):
     records = {"pool tank": PoolDevices(tags(*current), 0, tags(*accepted))}
-    return Permit(1, False, "", {"pool tank": str(POOL_GUID), **devices.as_known(records)})
+    return Permit(1, False, "", {"pool tank": str(POOL_GUID), **devices.to_identities(records)})
 
 
 def changes(script):

@@ -90,9 +90,9 @@ def has_maintenance_to_end(session: Session, group: str, node: str = "") -> bool
 
 def find_maintenance(status: Mapping[str, Any], group: str, node: str) -> Optional[Mapping[str, Any]]:
     """Return the maintenance record of the node, else of the group, else of the cluster."""
-    from sundog.core.ledger.upkeep import key, subject
+    from sundog.core.ledger.upkeep import describe_subject, record_key
 
-    target = subject(key(group, node))
+    target = describe_subject(record_key(group, node))
     return next(
         (entry for entry in status.get("maintenance") or () if entry["what"] == target and "factor" not in entry), None
     )

@@ -12,7 +12,7 @@ from typing import Any, Callable, Mapping, Optional
 
 from sundog.cli.parts.session import Session
 from sundog.cli.parts.stretch import find_multiplier, set_multiplier, timeouts_of
-from sundog.core.ledger.timeouts import MOST_STRETCH
+from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 from sundog.errors import SundogError
 from sundog.solaris.log import log
 from sundog.solaris.run import run
@@ -70,7 +70,7 @@ def _lengthen_leases(session: Session, status: Status) -> Optional[Stretch]:
     earlier = find_multiplier(status)
     if timeout_s >= LEASE_S or (earlier is not None and earlier["until"] > time.time() + MULTIPLIER_DURATION_S):
         return None
-    factor = min(math.ceil(LEASE_S / timeout_s), MOST_STRETCH)
+    factor = min(math.ceil(LEASE_S / timeout_s), MAX_MULTIPLIER)
     if earlier is not None:
         factor = max(factor, earlier["factor"])
     set_multiplier(session, factor, MULTIPLIER_DURATION_S, reason=f"package upgrade on {status['node']}")

@@ -6,9 +6,9 @@ from typing import Any, Mapping, Optional
 import click
 
 from sundog.cli.parts.session import Failed, Session, TimedOut
-from sundog.core.ledger.timeouts import MOST_STRETCH
+from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 
-FACTOR = click.FloatRange(1, MOST_STRETCH)
+FACTOR = click.FloatRange(1, MAX_MULTIPLIER)
 _ACTIVATION_TIMEOUT_S = 20.0
 _POLL_S = 0.05
 _RENEWED_AFTER = 0.3  # fraction of `timing.timeout`, in which every node sends three heartbeats

@@ -31,7 +31,7 @@ class Cause:
         }
         return {"code": self.code, **{name: value for name, value in fields.items() if value}}
 
-    def recoded(self, code: str, node: str = "") -> "Cause":
+    def with_code(self, code: str, node: str = "") -> "Cause":
         """Return a cause with another code and node, about the same resource, monitor and detail."""
         return replace(self, code=code, node=node)
 

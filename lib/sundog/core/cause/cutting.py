@@ -10,12 +10,12 @@ from typing import Sequence
 from sundog.core.cause.codes import Causes
 from sundog.text import shorten_message
 
-LONGEST = 300
-_SHORTEST_PART = 40
+MAX_REASON_LENGTH = 300
+_MIN_PART_LENGTH = 40
 _SEPARATOR = "; "
 
 
-def shortened(text: str, longest: int = LONGEST) -> str:
+def truncate_reason(text: str, longest: int = MAX_REASON_LENGTH) -> str:
     """Return at most `longest` characters.
 
     The middle is removed, because a message ends with the problem and the remedy.
@@ -23,35 +23,35 @@ def shortened(text: str, longest: int = LONGEST) -> str:
     return shorten_message(text, longest)
 
 
-def shortened_with_remedy(text: str, longest: int) -> str:
+def truncate_with_remedy(text: str, longest: int) -> str:
     """Truncate the problem and the remedy that follows it to `longest` characters each."""
     problem, separator, remedy = text.partition(_SEPARATOR)
-    return shortened(problem, longest) + separator + shortened(remedy, longest)
+    return truncate_reason(problem, longest) + separator + truncate_reason(remedy, longest)
 
 
-def joined(texts: Sequence[str]) -> str:
+def join_reasons(texts: Sequence[str]) -> str:
     """Join several reasons. Each is truncated separately, so that the end of one cannot be read as the end
     of another.
     """
-    return shortened(_SEPARATOR.join(_sharing_room(texts)))
+    return truncate_reason(_SEPARATOR.join(_share_length(texts)))
 
 
-def fitted(causes: Causes) -> Causes:
+def truncate_details(causes: Causes) -> Causes:
     """Return the causes with their details truncated to a combined length of one reason."""
-    if sum(len(cause.detail) for cause in causes) <= LONGEST:
+    if sum(len(cause.detail) for cause in causes) <= MAX_REASON_LENGTH:
         return causes
-    details = _sharing_room([cause.detail for cause in causes])
+    details = _share_length([cause.detail for cause in causes])
     return tuple(replace(cause, detail=detail) for cause, detail in zip(causes, details))
 
 
-def _sharing_room(texts: Sequence[str]) -> list[str]:
+def _share_length(texts: Sequence[str]) -> list[str]:
     """Divide the length limit among the texts. Short texts stay whole, and the long ones share the remainder."""
-    if len(_SEPARATOR.join(texts)) <= LONGEST:
+    if len(_SEPARATOR.join(texts)) <= MAX_REASON_LENGTH:
         return list(texts)
-    remaining = LONGEST + len(_SEPARATOR)
+    remaining = MAX_REASON_LENGTH + len(_SEPARATOR)
     truncated = {}
     for index, text in enumerate(sorted(texts, key=len)):
         share = remaining // (len(texts) - index) - len(_SEPARATOR)
-        truncated[text] = shortened(text, max(share, _SHORTEST_PART))
+        truncated[text] = truncate_reason(text, max(share, _MIN_PART_LENGTH))
         remaining -= len(truncated[text]) + len(_SEPARATOR)
     return [truncated[text] for text in texts]

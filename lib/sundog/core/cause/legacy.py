@@ -130,7 +130,7 @@ def causes_of(text: str, online_on: Optional[str] = None) -> Causes:
     unhealthy = _UNHEALTHY.fullmatch(text)
     if unhealthy is not None and online_on in (None, unhealthy[1]):
         return (
-            finding_of(unhealthy[2]).recoded(codes.UNHEALTHY, unhealthy[1]),
+            finding_of(unhealthy[2]).with_code(codes.UNHEALTHY, unhealthy[1]),
             Cause(codes.NO_FAILOVER, detail=unhealthy[3]),
         )
     causes: list[Cause] = []
@@ -148,7 +148,7 @@ def _first_cause(text: str) -> tuple[Cause, str]:
             fields = found.groupdict("")
             cause = Cause(code, fields.get("node", ""), fields.get("group", ""), detail=fields.get("detail", ""))
             if "finding" in fields:
-                cause = finding_of(fields["finding"]).recoded(code, cause.node)
+                cause = finding_of(fields["finding"]).with_code(code, cause.node)
             return cause, fields["rest"]
     return Cause(codes.OTHER, detail=text), ""
 

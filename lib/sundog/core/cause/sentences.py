@@ -65,21 +65,21 @@ TEMPLATES: Mapping[str, str] = {
 }
 
 
-def sentence(cause: Cause) -> str:
+def render_cause(cause: Cause) -> str:
     """Render one cause. An unknown code, which a later version may send, is shown as it is, with its detail."""
     note = f": {cause.detail}" if cause.detail else ""
     template = TEMPLATES.get(cause.code)
     if template is None:
         return f"{cause.code}{note}"
-    finding = f"{cause.resource}: {check_result(cause)}" if cause.resource else check_result(cause)
+    finding = f"{cause.resource}: {render_check_result(cause)}" if cause.resource else render_check_result(cause)
     return template.format(node=cause.node, group=cause.group, detail=cause.detail, note=note, finding=finding)
 
 
-def reason(causes: Causes) -> str:
+def render_reason(causes: Causes) -> str:
     """Render all causes of a group's state as one line."""
-    return "; ".join(sentence(cause) for cause in causes)
+    return "; ".join(render_cause(cause) for cause in causes)
 
 
-def check_result(cause: Cause) -> str:
+def render_check_result(cause: Cause) -> str:
     """Render the monitor and the detail of a cause, for a sentence that already names the resource."""
     return f"monitor {cause.monitor}: {cause.detail}" if cause.monitor else cause.detail

@@ -13,12 +13,12 @@ from typing import Optional, Sequence
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.group import objections, recovery
-from sundog.core.group.load import Load
-from sundog.core.group.objections import Nodes
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, Ledger
-from sundog.core.ledger.upkeep import suspended
+from sundog.core.group.load import LoadIndex
+from sundog.core.group.objections import NodeConditions
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
+from sundog.core.ledger.upkeep import find_suspension
 
-_BY_POLICY = {
+_POLICY_REASONS = {
     "order": "the first of its nodes that can take it",
     "spread": "the node with the least load",
     "ready": "the node with the fewest faults and starts",
@@ -26,80 +26,82 @@ _BY_POLICY = {
 
 
 @dataclass(frozen=True)
-class Choice:
+class NodeChoice:
     """The node chosen for a group, with the reason and the effects on other groups."""
 
     node: str
     reason: str
     partners: tuple[str, ...] = ()  # the affinity partners that also go to the node
-    victims: tuple[str, ...] = ()  # the groups that must leave the node first
+    displaced: tuple[str, ...] = ()  # the groups that must leave the node first
 
 
-def ranked(group: Group, nodes: Nodes, ledger: Ledger) -> Sequence[str]:
+def rank_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> Sequence[str]:
     """Return the group's nodes, best first according to its `place` policy. Ties keep the configured order."""
     if group.rules.place == "order" or nodes.load is None:
         return group.nodes
-    load = nodes.load.follow(ledger.groups)
+    load = nodes.load.update(ledger.groups)
     order = sorted(group.nodes, key=load.counts.__getitem__)
     if group.rules.uses:
         order.sort(key=load.shares.__getitem__)
     if group.rules.place == "ready":
-        faults = {node: len(not_ready.keys() & load.groups.keys()) for node, not_ready in nodes.unfit.items()}
+        faults = {node: len(not_ready.keys() & load.groups.keys()) for node, not_ready in nodes.not_ready.items()}
         order.sort(key=lambda node: (load.failures[node] + faults.get(node, 0), load.starting[node]))
     return order
 
 
-def choose(group: Group, nodes: Nodes, ledger: Ledger) -> Optional[Choice]:
+def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional[NodeChoice]:
     """Choose the target of a pending move if it can still run the group, or else the best node.
 
     Return None if no node can.
     """
-    entry = ledger.groups.get(group.name, NEW)
-    order = ranked(group, nodes, ledger)
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    order = rank_nodes(group, nodes, ledger)
     if entry.target is not None and entry.target in order:
         order = [entry.target, *order]
     if entry.state == OFFLINE and nodes.load is not None and not group.rules.is_independent:
-        chosen = _among_others(group, order, nodes, nodes.load.follow(ledger.groups), ledger)
+        chosen = _choose_with_constraints(group, order, nodes, nodes.load.update(ledger.groups), ledger)
     else:
         chosen = next(
             (
-                Choice(node, _BY_POLICY[group.rules.place])
+                NodeChoice(node, _POLICY_REASONS[group.rules.place])
                 for node in order
                 if objections.objection(group, node, nodes, ledger) is None
             ),
             None,
         )
-    if chosen is None and entry.state == OFFLINE and group.name not in nodes.held:
+    if chosen is None and entry.state == OFFLINE and group.name not in nodes.blocked_groups:
         # The node may have lacked the same prerequisite when the group last ran there. Only a start can show whether it
         # matters.
         return next(
             (
-                Choice(node, "the last node where it ran")
-                for node in recovery.last_resort(group, entry)
+                NodeChoice(node, "the last node where it ran")
+                for node in recovery.last_resort_nodes(group, entry)
                 if node not in nodes.down
-                and objections.active_outside(entry, node) is None
-                and objections.by_others(group, node, nodes, ledger) is None
+                and objections.stray_objection(entry, node) is None
+                and objections.constraint_objection(group, node, nodes, ledger) is None
             ),
             None,
         )
     return chosen
 
 
-def is_early(group: Group, chosen: Optional[Choice], nodes: Nodes, ledger: Ledger) -> bool:
+def should_wait_for_node(group: Group, chosen: Optional[NodeChoice], nodes: NodeConditions, ledger: Ledger) -> bool:
     """Return whether the group's first start should wait, because a better node may still join a new cluster."""
-    if not nodes.awaited or ledger.groups.get(group.name, NEW).epoch:
+    if not nodes.awaited or ledger.groups.get(group.name, NEW_ENTRY).epoch:
         return False
     better = group.nodes[: group.nodes.index(chosen.node)] if chosen and group.rules.place == "order" else group.nodes
     return any(node in nodes.down for node in better)
 
 
-def _among_others(group: Group, order: Sequence[str], nodes: Nodes, load: Load, ledger: Ledger) -> Optional[Choice]:
+def _choose_with_constraints(
+    group: Group, order: Sequence[str], nodes: NodeConditions, load: LoadIndex, ledger: Ledger
+) -> Optional[NodeChoice]:
     """Choose a node for an offline group that has ordering, affinity, anti-affinity or capacity constraints."""
-    if objections.lacking(group, ledger):
+    if objections.dependency_objection(group, ledger):
         return None
-    reason = _BY_POLICY[group.rules.place]
+    reason = _POLICY_REASONS[group.rules.place]
     if not group.rules.together:
-        return _fit([group], order, reason, nodes, load, ledger)
+        return _find_room([group], order, reason, nodes, load, ledger)
     placed = objections.placed_partners(group, load, ledger)
     if placed:
         owners = {load.entries[partner.name].owner for partner in placed}
@@ -113,29 +115,29 @@ def _among_others(group: Group, order: Sequence[str], nodes: Nodes, load: Load, 
             nodes = replace(
                 nodes, down={node: down_reason for node, down_reason in nodes.down.items() if node not in in_use}
             )
-        with_partners = _fit(
+        with_partners = _find_room(
             [group], [node for node in order if node in owners], f"together with {placed[0].name}", nodes, load, ledger
         )
-        if with_partners is not None or not _may_disturb(group, load):
+        if with_partners is not None or not _may_displace(group, load):
             return with_partners
-        return _fit([group, *placed], [node for node in order if node not in owners], reason, nodes, load, ledger)
+        return _find_room([group, *placed], [node for node in order if node not in owners], reason, nodes, load, ledger)
     partners = [load.groups[name] for name in group.rules.together if load.entries[name].wanted == ONLINE]
-    for_all = _fit([group, *partners], order, reason, nodes, load, ledger) if partners else None
-    return for_all or _fit([group], order, reason, nodes, load, ledger)
+    for_all = _find_room([group, *partners], order, reason, nodes, load, ledger) if partners else None
+    return for_all or _find_room([group], order, reason, nodes, load, ledger)
 
 
-def _may_disturb(group: Group, load: Load) -> bool:
+def _may_displace(group: Group, load: LoadIndex) -> bool:
     """Return whether running groups may be stopped for this one.
 
     They may not after a configuration change or repeated failures.
     """
     entry = load.entries[group.name]
-    return not entry.reconfigured and len(recovery.blamed(entry)) < 2
+    return not entry.reconfigured and len(recovery.counted_failures(entry)) < 2
 
 
-def _fit(
-    groups: list[Group], order: Sequence[str], reason: str, nodes: Nodes, load: Load, ledger: Ledger
-) -> Optional[Choice]:
+def _find_room(
+    groups: list[Group], order: Sequence[str], reason: str, nodes: NodeConditions, load: LoadIndex, ledger: Ledger
+) -> Optional[NodeChoice]:
     """Choose the first node with room for all the groups, or else the node where making room costs least."""
     group = groups[0]
     partners = tuple(partner.name for partner in groups[1:])
@@ -143,36 +145,38 @@ def _fit(
     for node in order:
         if (
             node in nodes.down
-            or objections.unable(group, node, nodes, ledger)
-            or (partners and objections.cannot_follow(groups[1:], node, nodes, ledger))
+            or objections.node_objection(group, node, nodes, ledger)
+            or (partners and objections.partner_objection(groups[1:], node, nodes, ledger))
         ):
             continue
         if load.objection(groups, node) is None:
-            return Choice(node, reason, partners)
+            return NodeChoice(node, reason, partners)
         full.append(node)
-    below = group.rules.priority if _may_disturb(group, load) else 0
+    below = group.rules.priority if _may_displace(group, load) else 0
     options = []
     for node in full:
-        may_stop = load.yielding(node, below)
-        if partners or ledger.upkeep:
-            may_stop = [name for name in may_stop if name not in partners and suspended(ledger.upkeep, name) is None]
-        displaced = load.victims(groups, node, may_stop) if may_stop else None
+        may_stop = load.displaceable_groups(node, below)
+        if partners or ledger.maintenance:
+            may_stop = [
+                name for name in may_stop if name not in partners and find_suspension(ledger.maintenance, name) is None
+            ]
+        displaced = load.groups_to_displace(groups, node, may_stop) if may_stop else None
         if displaced:
-            options.append(Choice(node, f"in place of {', '.join(displaced)}", partners, tuple(displaced)))
-            cost = _cost(options[-1], load)
+            options.append(NodeChoice(node, f"in place of {', '.join(displaced)}", partners, tuple(displaced)))
+            cost = _displacement_cost(options[-1], load)
             if not cost:
                 break
             # Another node can be cheaper only by displacing lower priorities, or fewer groups of this priority.
             below = cost[0] + (len(cost) > 1)
-    return min(options, key=lambda option: _cost(option, load)) if options else None
+    return min(options, key=lambda option: _displacement_cost(option, load)) if options else None
 
 
-def _cost(option: Choice, load: Load) -> list[int]:
+def _displacement_cost(option: NodeChoice, load: LoadIndex) -> list[int]:
     """Return the priorities of the displaced groups, highest first.
 
     Costs compare as lists, so the highest priority decides.
     """
     return sorted(
-        (load.groups[name].rules.priority for name in option.victims if not load.leaves(name, option.node)),
+        (load.groups[name].rules.priority for name in option.displaced if not load.is_leaving(name, option.node)),
         reverse=True,
     )

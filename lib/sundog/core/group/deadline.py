@@ -2,18 +2,20 @@
 
 from typing import Optional
 
-from sundog.core.group.agent import Agent
+from sundog.core.group.agent import GroupAgent
 from sundog.core.ledger.effects import Effect, SetDeadline
 
 
-class Standing:
+class FailfastDeadline:
     """Remembers the deadline that was last sent to failfast, and sends a new one when it changes."""
 
     def __init__(self) -> None:
         self.at: Optional[float] = None  # the deadline last sent to failfast; None if it is not armed
-        self._told = False
+        self._has_sent = False
 
-    def follow(self, now: float, agent: Agent, lease_until: Optional[float], detached: bool = False) -> list[Effect]:
+    def update(
+        self, now: float, agent: GroupAgent, lease_until: Optional[float], detached: bool = False
+    ) -> list[Effect]:
         """Extend or disarm the deadline to match the lease and the active groups.
 
         Return the effect if it has changed.
@@ -21,9 +23,9 @@ class Standing:
         at = None if detached and not agent.fenced else agent.deadline(now, lease_until, self.at)
         # A coordinator that has just started first learns which groups run, and then gets its lease. Until then,
         # failfast keeps the deadline that the previous run has set.
-        first = not self._told and agent.known and not agent.active and not agent.unsure
+        first = not self._has_sent and agent.has_adopted and not agent.active and not agent.unsure
         if at == self.at and not first:
             return []
         self.at = at
-        self._told = True
+        self._has_sent = True
         return [SetDeadline(at)]

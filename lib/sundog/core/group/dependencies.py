@@ -6,15 +6,15 @@ A dependency that is down or unhealthy explains the group's failures.
 from typing import Optional
 
 from sundog.config.model import Group
-from sundog.core.group.objections import is_lost
-from sundog.core.ledger.ledger import NEW, ONLINE, Ledger
+from sundog.core.group.objections import is_owner_lost
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, Ledger
 
 
 def first_down(group: Group, ledger: Ledger) -> Optional[str]:
     """Return the first dependency that is not online, or whose owner has left the cluster, or None."""
     for name in group.rules.after:
-        entry = ledger.groups.get(name, NEW)
-        if entry.state != ONLINE or is_lost(entry, ledger):
+        entry = ledger.groups.get(name, NEW_ENTRY)
+        if entry.state != ONLINE or is_owner_lost(entry, ledger):
             return name
     return None
 

@@ -11,48 +11,48 @@ from sundog.config.model import Group
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.group import recovery
-from sundog.core.group.load import Load
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STOP_FAILED, STOPPING, GroupEntry, Ledger
-from sundog.core.ledger.upkeep import suspended
+from sundog.core.group.load import LoadIndex
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.upkeep import find_suspension
 
 _NONE: Mapping[str, str] = {}
 
 
 @dataclass(frozen=True)
-class Nodes:
+class NodeConditions:
     """The state of the nodes, as placement sees it.
 
-    `awaited` means that a new cluster still waits for nodes to join.
+    `groups_to_wait_for` means that a new cluster still waits for nodes to join.
     """
 
     down: Mapping[str, str] = field(default_factory=dict)  # node -> the reason why it cannot run any group now
     # node -> group -> the reason why the node is not ready
-    unfit: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    not_ready: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     awaited: bool = False
-    held: Mapping[str, str] = field(default_factory=dict)  # group -> the reason why no node may run it now
-    load: Optional[Load] = None  # None: each group is placed without regard to the others
+    blocked_groups: Mapping[str, str] = field(default_factory=dict)  # group -> the reason why no node may run it now
+    load: Optional[LoadIndex] = None  # None: each group is placed without regard to the others
 
 
-def objection(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional[str]:
+def objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
     """Return the first reason why `node` cannot run the group, or None if it can."""
-    return unable(group, node, nodes, ledger) or by_others(group, node, nodes, ledger)
+    return node_objection(group, node, nodes, ledger) or constraint_objection(group, node, nodes, ledger)
 
 
-def unable(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional[str]:
+def node_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
     """Return a reason why the node cannot run the group that does not depend on where other groups run, or None."""
     if node not in group.nodes:
         return f"not among the nodes of {group.name}: {', '.join(group.nodes)}"
-    entry = ledger.groups.get(group.name, NEW)
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
     return (
-        (recovery.objection(group.name, node, entry) if entry.failures else None)
+        (recovery.failure_objection(group.name, node, entry) if entry.failures else None)
         or nodes.down.get(node)
-        or nodes.held.get(group.name)
-        or active_outside(entry, node)
-        or nodes.unfit.get(node, _NONE).get(group.name)
+        or nodes.blocked_groups.get(group.name)
+        or stray_objection(entry, node)
+        or nodes.not_ready.get(node, _NONE).get(group.name)
     )
 
 
-def active_outside(entry: GroupEntry, node: str) -> Optional[str]:
+def stray_objection(entry: GroupEntry, node: str) -> Optional[str]:
     """Return the stray that keeps the group off this node, or None (rule 14).
 
     Strays keep a group off every node, with two exceptions. An offline group may start on a node where it can adopt all
@@ -66,73 +66,81 @@ def active_outside(entry: GroupEntry, node: str) -> Optional[str]:
     return None
 
 
-def by_others(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional[str]:
+def constraint_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
     """Return the reason why ordering, affinity, anti-affinity or capacity rules out the node, or None.
 
     A running group takes its affinity partners along, so the node must be able to run them too.
     """
-    entry = ledger.groups.get(group.name, NEW)
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
     if nodes.load is None or group.rules.is_independent or (entry.state != OFFLINE and entry.owner == node):
         return None
-    load = nodes.load.follow(ledger.groups)
+    load = nodes.load.update(ledger.groups)
     if not group.rules.together:
-        return lacking(group, ledger) or load.objection((group,), node)
+        return dependency_objection(group, ledger) or load.objection((group,), node)
     partners = placed_partners(group, load, ledger)
     away = [partner for partner in partners if load.entries[partner.name].owner != node]
     if entry.state == OFFLINE:
         if partners and len(away) == len(partners):
             return f"it runs together with {away[0].name}, which is on {load.entries[away[0].name].owner}"
         away = []
-    return lacking(group, ledger) or cannot_follow(away, node, nodes, ledger) or load.objection([group, *away], node)
+    return (
+        dependency_objection(group, ledger)
+        or partner_objection(away, node, nodes, ledger)
+        or load.objection([group, *away], node)
+    )
 
 
-def placed_partners(group: Group, load: Load, ledger: Ledger) -> list[Group]:
+def placed_partners(group: Group, load: LoadIndex, ledger: Ledger) -> list[Group]:
     """Return the group's affinity partners (`together`) that are on a node and not about to leave it."""
     return [
         load.groups[name]
         for name in group.rules.together
-        if load.entries[name].state != OFFLINE and not _departs(load.entries[name], ledger)
+        if load.entries[name].state != OFFLINE and not _is_leaving_node(load.entries[name], ledger)
     ]
 
 
-def cannot_follow(partners: Sequence[Group], node: str, nodes: Nodes, ledger: Ledger) -> Optional[str]:
+def partner_objection(partners: Sequence[Group], node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
     """Return the reason why one of these affinity partners cannot move to the node, or None."""
     for partner in partners:
         reason = (
-            unable(partner, node, nodes, ledger)
-            or lacking(partner, ledger, partner.rules.together)
-            or ("it is suspended" if suspended(ledger.upkeep, partner.name) else None)
-            or ("its stop has failed" if ledger.groups.get(partner.name, NEW).state == STOP_FAILED else None)
+            node_objection(partner, node, nodes, ledger)
+            or dependency_objection(partner, ledger, partner.rules.together)
+            or ("it is suspended" if find_suspension(ledger.maintenance, partner.name) else None)
+            or ("its stop has failed" if ledger.groups.get(partner.name, NEW_ENTRY).state == STOP_FAILED else None)
         )
         if reason:
             return f"it runs together with {partner.name}: {reason}"
     return None
 
 
-def lacking(group: Group, ledger: Ledger, placed_with: Sequence[str] = ()) -> Optional[str]:
+def dependency_objection(group: Group, ledger: Ledger, placed_with: Sequence[str] = ()) -> Optional[str]:
     """Return a reason if the group can start nowhere because a dependency (`after`) is down and not about to start."""
     for name in group.rules.after:
-        entry = ledger.groups.get(name, NEW)
+        entry = ledger.groups.get(name, NEW_ENTRY)
         is_unplaced = entry.state == OFFLINE and name not in placed_with and entry.cause.code in codes.WITHOUT_NODE
         if is_unplaced or entry.wanted != ONLINE or entry.state == STOP_FAILED:
             return f"it starts after {name}, which is down"
     return None
 
 
-def awaited(group: Group, ledger: Ledger) -> list[str]:
+def groups_to_wait_for(group: Group, ledger: Ledger) -> list[str]:
     """Return the groups that must come online, or leave their node, before this one starts."""
     if not (group.rules.after or group.rules.together):
         return []
     entries = ledger.groups
     first = [
-        name for name in group.rules.after if entries.get(name, NEW).state != ONLINE or is_lost(entries[name], ledger)
+        name
+        for name in group.rules.after
+        if entries.get(name, NEW_ENTRY).state != ONLINE or is_owner_lost(entries[name], ledger)
     ]
     return first + [
-        name for name in group.rules.together if name not in first and _departs(entries.get(name, NEW), ledger)
+        name
+        for name in group.rules.together
+        if name not in first and _is_leaving_node(entries.get(name, NEW_ENTRY), ledger)
     ]
 
 
-def is_lost(entry: GroupEntry, ledger: Ledger) -> bool:
+def is_owner_lost(entry: GroupEntry, ledger: Ledger) -> bool:
     """Return whether the group's owner has left the cluster.
 
     The group stays assigned to it until that node is fenced.
@@ -146,18 +154,18 @@ def is_lost(entry: GroupEntry, ledger: Ledger) -> bool:
     )
 
 
-def _departs(entry: GroupEntry, ledger: Ledger) -> bool:
-    return entry.state == STOPPING or is_lost(entry, ledger)
+def _is_leaving_node(entry: GroupEntry, ledger: Ledger) -> bool:
+    return entry.state == STOPPING or is_owner_lost(entry, ledger)
 
 
-def misplaced(group: Group, load: Load) -> str:
+def violated_constraint(group: Group, load: LoadIndex) -> str:
     """Describe the constraint that a running group violates after a configuration change, or return an empty string."""
     entry = load.entries[group.name]
     node = entry.owner or ""
     if entry.state != ONLINE:
         return ""
     if node not in group.nodes:
-        return sentences.sentence(Cause(codes.NODE_REMOVED, node))
+        return sentences.render_cause(Cause(codes.NODE_REMOVED, node))
     if group.rules.is_independent:
         return ""
     for name in group.rules.together:
@@ -165,6 +173,6 @@ def misplaced(group: Group, load: Load) -> str:
             return f"it should run together with {name}, which is on {load.entries[name].owner}"
     if load.objection([group], node) is None:
         return ""
-    transient = [name for name in load.on[node] if load.entries[name].state in (OFFLINE, STOPPING)]
+    transient = [name for name in load.groups_on[node] if load.entries[name].state in (OFFLINE, STOPPING)]
     reason = load.objection([group], node, transient)
     return f"on {node} {reason}" if reason else ""

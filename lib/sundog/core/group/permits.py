@@ -3,17 +3,21 @@
 from typing import Callable, Optional
 
 from sundog.core.group import mirrors
-from sundog.core.ledger.effects import AnswerPermit, Effect, Journal, Permit
-from sundog.core.ledger.events import PermitAsked
+from sundog.core.ledger.effects import AnswerPermit, Effect, JournalMessage, Permit
+from sundog.core.ledger.events import PermitRequested
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 
 
-def objection(
+def permit_refusal(
     now: float, node: str, boot_id: str, entry: GroupEntry, lease_until: Optional[float], stopping: bool
 ) -> Optional[str]:
     """Return the reason why no start method of the group may act on this node, or None if they may (rule 7)."""
     # When a graceful stop is aborted, the stopped resources start again before the ledger records the abort.
-    if entry.owner != node or entry.state not in (STARTING, ONLINE) and not (entry.state == STOPPING and entry.gentle):
+    if (
+        entry.owner != node
+        or entry.state not in (STARTING, ONLINE)
+        and not (entry.state == STOPPING and entry.graceful)
+    ):
         where = f"it is {entry.state}" + (f" on {entry.owner}" if entry.owner and entry.state != "offline" else "")
         return f"the cluster has not assigned it to {node}: {where}"
     if entry.boot_id != boot_id:
@@ -25,11 +29,11 @@ def objection(
     return None
 
 
-def permit(group: str, node: str, entry: GroupEntry) -> Permit:
-    return Permit(group, node, entry.epoch, entry.force, entry.why, mirrors.known(entry))
+def make_permit(group: str, node: str, entry: GroupEntry) -> Permit:
+    return Permit(group, node, entry.epoch, entry.force, entry.reason, mirrors.identities_with_devices(entry))
 
 
-class Applicants:
+class PermitQueue:
     """The start methods that wait for a permit.
 
     A coordinator that has just started gets its first lease within moments, and svc.startd treats a refusal as final. A
@@ -40,37 +44,37 @@ class Applicants:
         self._node = node
         self._boot_id = boot_id
         self._patience_s = patience_s
-        self._asked: list[tuple[float, PermitAsked]] = []
+        self._pending: list[tuple[float, PermitRequested]] = []
 
-    def ask(self, now: float, event: PermitAsked) -> None:
-        self._asked.append((now + self._patience_s, event))
+    def add(self, now: float, event: PermitRequested) -> None:
+        self._pending.append((now + self._patience_s, event))
 
-    def answers(
+    def take_replies(
         self, now: float, ledger: Ledger, lease_until: Optional[float], stopping: Callable[[str], bool]
     ) -> list[Effect]:
         """Return the replies that are due now.
 
         `lease_until` is None if no lease has been granted for this ledger yet.
         """
-        pending = self._asked
-        self._asked = []
+        pending = self._pending
+        self._pending = []
         effects: list[Effect] = []
         for deadline, event in pending:
             entry = ledger.groups.get(event.group, GroupEntry())
             is_stopping = stopping(event.group)
-            refusal = objection(now, self._node, self._boot_id, entry, lease_until, is_stopping)
+            refusal = permit_refusal(now, self._node, self._boot_id, entry, lease_until, is_stopping)
             if refusal is None:
-                effects.append(AnswerPermit(event.ask, permit(event.group, self._node, entry)))
+                effects.append(AnswerPermit(event.request_id, make_permit(event.group, self._node, entry)))
             elif (
                 lease_until is None
                 and now < deadline
-                and objection(now, self._node, self._boot_id, entry, float("inf"), is_stopping) is None
+                and permit_refusal(now, self._node, self._boot_id, entry, float("inf"), is_stopping) is None
             ):
-                self._asked.append((deadline, event))
+                self._pending.append((deadline, event))
             else:
                 text = f"{event.group}.{event.resource} may not start on {self._node}: {refusal}"
                 effects += [
-                    AnswerPermit(event.ask, None, refusal),
-                    Journal("PERMIT-REFUSED", "warning", text, event.group, self._node),
+                    AnswerPermit(event.request_id, None, refusal),
+                    JournalMessage("PERMIT-REFUSED", "warning", text, event.group, self._node),
                 ]
         return effects

@@ -7,19 +7,19 @@ from dataclasses import dataclass, replace
 from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster, Group
-from sundog.core.cause.cutting import joined
+from sundog.core.cause.cutting import join_reasons
 from sundog.core.group import choice, objections, recovery
-from sundog.core.group.load import Load
-from sundog.core.group.objections import Nodes as Nodes
+from sundog.core.group.load import LoadIndex
+from sundog.core.group.objections import NodeConditions as NodeConditions
 from sundog.core.group.objections import objection as objection
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
-from sundog.core.ledger.upkeep import held
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
+from sundog.core.ledger.upkeep import find_failover_block
 
 #: The verdicts on nodes that could run a group. Nodes exchange them and programs compare them, so they never change.
 CHOSEN = "chosen"
 FITS = "fits"
 FITS_LATER = "fits, but a preferred node may join yet"
-FITTING = (CHOSEN, FITS, FITS_LATER)
+ELIGIBLE_VERDICTS = (CHOSEN, FITS, FITS_LATER)
 
 
 @dataclass(frozen=True)
@@ -47,10 +47,10 @@ class Placement:
         nodes: dict[str, list[str]] = {}
         for candidate in self.candidates:
             nodes.setdefault(candidate.verdict, []).append(candidate.node)
-        return joined([f"{', '.join(names)}: {verdict}" for verdict, names in nodes.items()])
+        return join_reasons([f"{', '.join(names)}: {verdict}" for verdict, names in nodes.items()])
 
 
-def as_it_is(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candidate]:
+def with_current_owner(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candidate]:
     """Adjust the verdicts to the group's state, so that "chosen" marks the node that has or will get it, not a better
     one.
     """
@@ -65,28 +65,32 @@ def as_it_is(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candida
     ]
 
 
-def nodes_by_ledger(cluster: Cluster, ledger: Ledger, not_ready: Mapping[str, Mapping[str, str]]) -> Nodes:
+def conditions_from_ledger(
+    cluster: Cluster, ledger: Ledger, not_ready: Mapping[str, Mapping[str, str]]
+) -> NodeConditions:
     """Return the node conditions as a non-leader sees them.
 
     It knows only the members, and its own preflight results.
     """
     joined = {name for name, member in ledger.members.items() if member.joined}
-    return Nodes(
+    return NodeConditions(
         {name: "it is not in the cluster now" for name in cluster.nodes if name not in joined},
         not_ready,
-        load=Load(cluster),
+        load=LoadIndex(cluster),
     )
 
 
-def place(group: Group, nodes: Nodes, ledger: Ledger) -> Placement:
+def place_group(group: Group, nodes: NodeConditions, ledger: Ledger) -> Placement:
     """Return the node that the group would get now, with a verdict on each of its nodes."""
-    chosen = choice.choose(group, nodes, ledger)
-    if choice.is_early(group, chosen, nodes, ledger):
-        return judged(group, None, nodes, ledger, FITS_LATER)
-    return judged(group, chosen.node if chosen else None, nodes, ledger)
+    chosen = choice.choose_node(group, nodes, ledger)
+    if choice.should_wait_for_node(group, chosen, nodes, ledger):
+        return evaluate_nodes(group, None, nodes, ledger, FITS_LATER)
+    return evaluate_nodes(group, chosen.node if chosen else None, nodes, ledger)
 
 
-def judged(group: Group, home: Optional[str], nodes: Nodes, ledger: Ledger, fits: str = FITS) -> Placement:
+def evaluate_nodes(
+    group: Group, home: Optional[str], nodes: NodeConditions, ledger: Ledger, fits: str = FITS
+) -> Placement:
     """Return the placement that chooses `home`, with a verdict on each of the group's other nodes."""
     return Placement(
         home,
@@ -97,17 +101,17 @@ def judged(group: Group, home: Optional[str], nodes: Nodes, ledger: Ledger, fits
     )
 
 
-def others(group: Group, nodes: Nodes, ledger: Ledger) -> list[str]:
+def other_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> list[str]:
     """Return the nodes to which a running group might move, best first."""
-    return [node for node in choice.ranked(group, nodes, ledger) if node != ledger.groups[group.name].owner]
+    return [node for node in choice.rank_nodes(group, nodes, ledger) if node != ledger.groups[group.name].owner]
 
 
-def alone(groups: Iterable[Group], nodes: Nodes, ledger: Ledger) -> dict[str, str]:
+def groups_without_standby(groups: Iterable[Group], nodes: NodeConditions, ledger: Ledger) -> dict[str, str]:
     """Return the running groups that no standby could take over now, each with the reasons."""
     reasons = {}
     for group in groups:
-        entry = ledger.groups.get(group.name, NEW)
-        if ledger.upkeep and held(ledger.upkeep, group.name) is not None:
+        entry = ledger.groups.get(group.name, NEW_ENTRY)
+        if ledger.maintenance and find_failover_block(ledger.maintenance, group.name) is not None:
             continue  # an operator has suspended failover, which the status already shows
         if entry.state not in (STARTING, ONLINE) or not all(
             node == entry.owner or objection(group, node, nodes, ledger) for node in group.nodes
@@ -120,43 +124,46 @@ def alone(groups: Iterable[Group], nodes: Nodes, ledger: Ledger) -> dict[str, st
     return reasons
 
 
-def _would_displace(group: Group, nodes: Nodes, ledger: Ledger) -> bool:
+def _would_displace(group: Group, nodes: NodeConditions, ledger: Ledger) -> bool:
     """Return whether the group would displace other groups if its owner failed."""
     without_owner = replace(nodes, down={**nodes.down, ledger.groups[group.name].owner or "": "dead"})
-    chosen = choice.choose(
+    chosen = choice.choose_node(
         group,
         without_owner,
         ledger.with_groups(
-            {name: replace(ledger.groups.get(name, NEW), state=OFFLINE) for name in (group.name, *group.rules.together)}
+            {
+                name: replace(ledger.groups.get(name, NEW_ENTRY), state=OFFLINE)
+                for name in (group.name, *group.rules.together)
+            }
         ),
     )
-    return chosen is not None and bool(chosen.victims)
+    return chosen is not None and bool(chosen.displaced)
 
 
-def once_more(group: Group, nodes: Nodes, ledger: Ledger) -> Optional[str]:
+def choose_retry_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
     """Choose a node to retry an unplaced group: the one with the oldest failure, among those ruled out only by that
     failure.
     """
-    entry = ledger.groups.get(group.name, NEW)
-    if objections.awaited(group, ledger):
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    if objections.groups_to_wait_for(group, ledger):
         return None
-    without_failures = ledger.with_group(group.name, recovery.cleared(entry))
+    without_failures = ledger.with_group(group.name, recovery.clear_failures(entry))
     return next(
         (failure.node for failure in entry.failures if objection(group, failure.node, nodes, without_failures) is None),
         None,
     )
 
 
-def smallest_first(groups: Iterable[Group], node: str, cluster: Cluster) -> list[Group]:
+def drain_order(groups: Iterable[Group], node: str, cluster: Cluster) -> list[Group]:
     """Sort groups for a drain, smallest first: by share of the node's capacity, then by number of resources, including
     partners.
     """
-    load = Load(cluster)
+    load = LoadIndex(cluster)
 
     def size(group: Group) -> tuple[float, int, str]:
         with_partners = [group, *(cluster.groups[name] for name in group.rules.together)]
         return (
-            load.share(node, load.using(node, with_partners)),
+            load.share(node, load.projected_usage(node, with_partners)),
             sum(len(member.resources) for member in with_partners),
             group.name,
         )

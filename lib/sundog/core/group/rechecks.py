@@ -3,13 +3,13 @@
 from typing import Mapping
 
 from sundog.config.model import Group, Resource
-from sundog.core.group.ills import needed
+from sundog.core.group.ills import transitive_dependencies
 from sundog.core.ledger import causes, formats
 from sundog.core.ledger.causes import Recheck
 from sundog.core.ledger.ledger import OFFLINE, Failure, Ledger
 
 
-def due(ledger: Ledger, node: str) -> dict[str, Failure]:
+def failures_to_recheck(ledger: Ledger, node: str) -> dict[str, Failure]:
     """Return the failures on `node` that a recheck could explain or clear, by group.
 
     The group must have left the node.
@@ -26,18 +26,18 @@ def due(ledger: Ledger, node: str) -> dict[str, Failure]:
     }
 
 
-def still_due(results: Mapping[str, Recheck], ledger: Ledger, node: str) -> dict[str, Recheck]:
+def current_results(results: Mapping[str, Recheck], ledger: Ledger, node: str) -> dict[str, Recheck]:
     """Return the recheck results that refer to failures which the ledger still has."""
-    failures = due(ledger, node) if results else {}
+    failures = failures_to_recheck(ledger, node) if results else {}
     return {
         name: result for name, result in results.items() if name in failures and failures[name].epoch == result.epoch
     }
 
 
-def covered(group: Group, resource: str) -> tuple[Resource, ...]:
+def resources_to_recheck(group: Group, resource: str) -> tuple[Resource, ...]:
     """Return the resource and its dependencies, or all resources of the group if it has none with that name."""
     failed = next((candidate for candidate in group.resources if candidate.name == resource), None)
     if failed is None:
         return group.resources
-    names = {failed.name, *needed(group, failed)}
+    names = {failed.name, *transitive_dependencies(group, failed)}
     return tuple(candidate for candidate in group.resources if candidate.name in names)

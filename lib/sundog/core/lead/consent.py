@@ -11,18 +11,20 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import placement, recovery
-from sundog.core.lead.requests import Outcome
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, Ledger
+from sundog.core.lead.requests import RequestOutcome
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.ledger.requests import AcceptDataLoss
 
 
-def carry_out(request: AcceptDataLoss, ledger: Ledger, group: Optional[Group], nodes: placement.Nodes) -> Outcome:
+def accept_data_loss(
+    request: AcceptDataLoss, ledger: Ledger, group: Optional[Group], nodes: placement.NodeConditions
+) -> RequestOutcome:
     """Record the consent and start the group on the requested node, or refuse."""
     if group is None:
-        return Outcome(ledger, False, f"there is no group {request.group}", "sundog status lists the groups")
-    entry = ledger.groups.get(request.group, NEW)
+        return RequestOutcome(ledger, False, f"there is no group {request.group}", "sundog status lists the groups")
+    entry = ledger.groups.get(request.group, NEW_ENTRY)
     if entry.state != OFFLINE or request.epoch != entry.epoch or not request.device_tags.keys() <= entry.devices.keys():
-        return Outcome(
+        return RequestOutcome(
             ledger,
             False,
             f"group {request.group} was started again while its devices were checked, so no loss was accepted",
@@ -32,20 +34,20 @@ def carry_out(request: AcceptDataLoss, ledger: Ledger, group: Optional[Group], n
         resource: replace(record, accepted=request.device_tags.get(resource, ()))
         for resource, record in entry.devices.items()
     }
-    wanted = replace(recovery.cleared(entry, request.node), devices=records, wanted=ONLINE, target=request.node)
-    accepted = ledger.with_group(request.group, wanted.because(Cause(codes.ONLINE_REQUESTED)))
+    wanted = replace(recovery.clear_failures(entry, request.node), devices=records, wanted=ONLINE, target=request.node)
+    accepted = ledger.with_group(request.group, wanted.with_causes(Cause(codes.ONLINE_REQUESTED)))
     objection = placement.objection(group, request.node, without_preflight(nodes, accepted), accepted)
     if objection is not None:
-        return Outcome(
+        return RequestOutcome(
             ledger,
             False,
             f"group {request.group} cannot start on {request.node}, so no loss was accepted: {objection}",
             f"sundog explain {request.group}",
         )
-    return Outcome(accepted, True, f"group {request.group} starts on {request.node}")
+    return RequestOutcome(accepted, True, f"group {request.group} starts on {request.node}")
 
 
-def without_preflight(nodes: placement.Nodes, ledger: Ledger) -> placement.Nodes:
+def without_preflight(nodes: placement.NodeConditions, ledger: Ledger) -> placement.NodeConditions:
     """Return `nodes` without the preflight failure of the node where a loss was accepted.
 
     That preflight has failed because of the same stale devices. The start itself finds any other problem, so no consent
@@ -60,8 +62,8 @@ def without_preflight(nodes: placement.Nodes, ledger: Ledger) -> placement.Nodes
         return nodes
     return replace(
         nodes,
-        unfit={
+        not_ready={
             node: {name: reason for name, reason in unfit.items() if (node, name) not in accepted}
-            for node, unfit in nodes.unfit.items()
+            for node, unfit in nodes.not_ready.items()
         },
     )

@@ -14,20 +14,20 @@ from typing import Optional, Sequence
 from sundog.core.cause import codes
 from sundog.core.group import placement
 from sundog.core.lead import requests, upkeep
-from sundog.core.lead.draft import Departure, Draft, View
-from sundog.core.lead.requests import Outcome
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, Ledger, shortened
+from sundog.core.lead.draft import Departure, LeaderView, PlanDraft
+from sundog.core.lead.requests import RequestOutcome
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, Ledger, truncate_reason
 from sundog.core.ledger.requests import ApplyConfiguration, PrepareRemoval
-from sundog.core.ledger.upkeep import suspended
+from sundog.core.ledger.upkeep import find_suspension
 from sundog.core.vote import electorate, voters
 
 #: Stands for the configuration without the nodes, whose digest is not known before it is applied.
 _PENDING_DIGEST = "pending"
 _EXPIRES_AFTER_S = 15.0
-_LEAVES = "it is being removed from the cluster"
+_REMOVAL_REASON = "it is being removed from the cluster"
 
 
-def current(view: View, ledger: Ledger) -> dict[str, Departure]:
+def current_departures(view: LeaderView, ledger: Ledger) -> dict[str, Departure]:
     """Return the departures that are still being requested, by node."""
     return {
         node: departure
@@ -36,32 +36,32 @@ def current(view: View, ledger: Ledger) -> dict[str, Departure]:
     }
 
 
-def away(view: View, ledger: Ledger) -> dict[str, str]:
+def unavailable_nodes(view: LeaderView, ledger: Ledger) -> dict[str, str]:
     """Return the departing nodes, each with the reason why placement must skip it."""
-    return dict.fromkeys(current(view, ledger), _LEAVES)
+    return dict.fromkeys(current_departures(view, ledger), _REMOVAL_REASON)
 
 
-def wanted_voters(view: View, ledger: Ledger) -> tuple[str, ...]:
+def wanted_voters(view: LeaderView, ledger: Ledger) -> tuple[str, ...]:
     """Return the voters of the configuration, without the departing nodes that are empty."""
-    empty = [node for node, departure in current(view, ledger).items() if departure.empty]
-    return tuple(name for name in voters.wanted(view.cluster) if name not in empty)
+    empty = [node for node, departure in current_departures(view, ledger).items() if departure.empty]
+    return tuple(name for name in voters.configured_names(view.cluster) if name not in empty)
 
 
-def cancel(nodes: tuple[str, ...], view: View) -> None:
+def cancel(nodes: tuple[str, ...], view: LeaderView) -> None:
     """Forget the departures of these nodes."""
     for node in nodes:
         view.departures.pop(node, None)
 
 
-def carry_out(
+def prepare_removal(
     request: PrepareRemoval,
     base_digest: str,
-    view: View,
-    draft: Draft,
-    nodes: placement.Nodes,
-    present: electorate.Present,
-    refused: Optional[Outcome],
-) -> Outcome:
+    view: LeaderView,
+    draft: PlanDraft,
+    nodes: placement.NodeConditions,
+    present: electorate.VoterPresence,
+    refused: Optional[RequestOutcome],
+) -> RequestOutcome:
     """Take the next step of a removal. The reply's text says what the nodes still have; it is empty when they can be
     removed.
 
@@ -69,11 +69,11 @@ def carry_out(
     """
     ledger = draft.ledger
     going = [node for node in request.leaving if node]
-    before = next((known for node, known in current(view, ledger).items() if node in going), None)
+    before = next((known for node, known in current_departures(view, ledger).items() if node in going), None)
     cancel(request.leaving, view)
     if not going:
-        return Outcome(ledger, True, "")
-    dead = unfenced(going, ledger)
+        return RequestOutcome(ledger, True, "")
+    dead = refuse_if_unfenced(going, ledger)
     if dead is not None:
         return dead
     held = [name for name, entry in ledger.groups.items() if entry.owner in going and entry.state != OFFLINE]
@@ -84,11 +84,11 @@ def carry_out(
         for name in groups
         if name in held or ledger.groups[name].wanted == ONLINE and ledger.groups[name].state != ONLINE
     ]
-    staying = replace(nodes, down={**nodes.down, **dict.fromkeys(going, _LEAVES)})
+    staying = replace(nodes, down={**nodes.down, **dict.fromkeys(going, _REMOVAL_REASON)})
     obstacle = (
         refused
-        or _vote_obstacle(request, base_digest, going, view, ledger, present)
-        or _group_obstacle(moving, view, staying, ledger)
+        or _check_votes(request, base_digest, going, view, ledger, present)
+        or _check_groups(moving, view, staying, ledger)
     )
     departure = Departure(ledger.config_version, view.now, groups)
     if obstacle is not None:
@@ -98,19 +98,19 @@ def carry_out(
         if view.now >= since + view.cluster.timing.timeout_s:
             return replace(obstacle, ledger=ledger)
         view.departures.update(dict.fromkeys(going, replace(departure, blocked_at=since)))
-        return Outcome(ledger, True, obstacle.text)
+        return RequestOutcome(ledger, True, obstacle.text)
     view.departures.update(dict.fromkeys(going, replace(departure, empty=not moving)))
     if moving:
         draft.vacated.update(going)
-        upkeep.try_soon(view, draft)
+        upkeep.shorten_removal_backoff(view, draft)
         entry = ledger.groups[moving[0]]
-        return Outcome(ledger, True, f"group {moving[0]} is {entry.state} on {entry.owner}: {entry.why}")
+        return RequestOutcome(ledger, True, f"group {moving[0]} is {entry.state} on {entry.owner}: {entry.reason}")
     voting = [node for node in going if node in ledger.voters or node in ledger.next_voters]
     waits = f": {present.waits}" if present.waits else ""
-    return Outcome(ledger, True, f"{', '.join(voting)} votes{waits}" if voting else "")
+    return RequestOutcome(ledger, True, f"{', '.join(voting)} votes{waits}" if voting else "")
 
 
-def unfenced(going: Sequence[str], ledger: Ledger) -> Optional[Outcome]:
+def refuse_if_unfenced(going: Sequence[str], ledger: Ledger) -> Optional[RequestOutcome]:
     """Return a refusal if one of the nodes is down and may still run groups, else None.
 
     Waiting would not resolve that.
@@ -120,16 +120,16 @@ def unfenced(going: Sequence[str], ledger: Ledger) -> Optional[Outcome]:
         groups = [name for name, entry in ledger.groups.items() if entry.owner == node and entry.state != OFFLINE]
         if member is None or not groups:
             continue
-        names = shortened(", ".join(groups))
+        names = truncate_reason(", ".join(groups))
         if ledger.is_detached(node, member.boot_id):
-            return Outcome(
+            return RequestOutcome(
                 ledger,
                 False,
                 f"group {names} may still run on {node}, whose coordinator is stopped",
                 f"start that coordinator; or switch {node} off and run 'sundog fence confirm {node}'",
             )
         if not member.joined and any(ledger.groups[name].cause.code == codes.WAITS_FOR_FENCE for name in groups):
-            return Outcome(
+            return RequestOutcome(
                 ledger,
                 False,
                 f"{node} is down but not fenced, and group {names} waits for that",
@@ -139,44 +139,46 @@ def unfenced(going: Sequence[str], ledger: Ledger) -> Optional[Outcome]:
     return None
 
 
-def _vote_obstacle(
+def _check_votes(
     request: PrepareRemoval,
     base_digest: str,
     going: Sequence[str],
-    view: View,
+    view: LeaderView,
     ledger: Ledger,
-    present: electorate.Present,
-) -> Optional[Outcome]:
+    present: electorate.VoterPresence,
+) -> Optional[RequestOutcome]:
     """Check the remaining voters, and the final request as it will be judged when the nodes are empty."""
-    left = tuple(name for name in voters.wanted(view.cluster) if name not in going)
-    reason = electorate.refusal(ledger, left, present.answering)
+    left = tuple(name for name in voters.configured_names(view.cluster) if name not in going)
+    reason = electorate.check_configuration(ledger, left, present.answering)
     if reason is not None:
-        return Outcome(
+        return RequestOutcome(
             ledger,
             False,
             f"without {', '.join(going)} the cluster would have no quorum: {reason}",
             "see 'sundog quorum status'; bring the silent voters back, or add others first",
         )
-    emptied = replace(ledger, groups={}, voters=electorate.without(ledger.voters, going), next_voters={})
+    emptied = replace(ledger, groups={}, voters=electorate.without_voters(ledger.voters, going), next_voters={})
     apply = ApplyConfiguration(_PENDING_DIGEST, nodes=request.remaining, voters=request.voters, changes_members=True)
     final = requests.apply_configuration(apply, base_digest, emptied, present)
     return None if final.ok else final
 
 
-def _group_obstacle(moving: list[str], view: View, staying: placement.Nodes, ledger: Ledger) -> Optional[Outcome]:
+def _check_groups(
+    moving: list[str], view: LeaderView, staying: placement.NodeConditions, ledger: Ledger
+) -> Optional[RequestOutcome]:
     """Return a refusal if one of the groups cannot move to a remaining node, else None."""
     for name in moving:
         entry = ledger.groups[name]
         group = view.cluster.groups.get(name)
         if entry.state == STOP_FAILED:
-            return Outcome(
+            return RequestOutcome(
                 ledger,
                 False,
-                f"group {name} failed to stop on {entry.owner}: {entry.why}",
+                f"group {name} failed to stop on {entry.owner}: {entry.reason}",
                 f"remove the cause, and run 'sundog group clear {name}'",
             )
-        if suspended(ledger.upkeep, name) is not None:
-            return Outcome(
+        if find_suspension(ledger.maintenance, name) is not None:
+            return RequestOutcome(
                 ledger,
                 False,
                 f"group {name} is suspended on {entry.owner}, and cannot move",
@@ -184,12 +186,12 @@ def _group_obstacle(moving: list[str], view: View, staying: placement.Nodes, led
             )
         if group is None or entry.wanted != ONLINE or entry.state != OFFLINE and entry.owner not in staying.down:
             continue
-        placed = placement.place(group, staying, ledger)
+        placed = placement.place_group(group, staying, ledger)
         if placed.node is None:
-            return Outcome(
+            return RequestOutcome(
                 ledger,
                 False,
-                shortened(f"no other node can run group {name}: {placed.reasons}"),
+                truncate_reason(f"no other node can run group {name}: {placed.reasons}"),
                 f"see 'sundog explain {name}', or run 'sundog group offline {name}'",
             )
     return None

@@ -11,22 +11,22 @@ from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import moves, placement
-from sundog.core.lead.draft import Draft, View
+from sundog.core.lead.draft import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, Member
 
-_HOME_AFTER = 10  # number of timeouts for which a preferred node must be up before a failback
+_STABLE_TIMEOUTS = 10  # number of timeouts for which a preferred node must be up before a failback
 
 
-def preferred(group: Group, owner: Optional[str]) -> tuple[str, ...]:
+def preferred_nodes(group: Group, owner: Optional[str]) -> tuple[str, ...]:
     """Return the nodes to which the group would fail back from `owner`."""
     return group.nodes[: group.nodes.index(owner)] if group.failback != "manual" and owner in group.nodes else ()
 
 
-def reconfigured(old: Cluster, ledger: Ledger) -> Ledger:
+def mark_reconfigured(old: Cluster, ledger: Ledger) -> Ledger:
     """Mark every group when a configuration is accepted, so that only failbacks that were already due take place."""
     return ledger.with_groups(
         {
-            name: replace(entry, reconfigured=True, homes=preferred(old.groups[name], entry.owner))
+            name: replace(entry, reconfigured=True, failback_nodes=preferred_nodes(old.groups[name], entry.owner))
             for name, entry in ledger.groups.items()
             if name in old.groups
             and not entry.reconfigured
@@ -35,18 +35,20 @@ def reconfigured(old: Cluster, ledger: Ledger) -> Ledger:
     )
 
 
-def send_home(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> None:
+def fail_back(view: LeaderView, draft: PlanDraft, group: Group, nodes: placement.NodeConditions) -> None:
     """Begin a failback if a preferred node is ready and this leader has heard it for long enough without a gap.
 
     A group that an operator or a new configuration has left on another node stays there until the preferred node has
     gone down and returned.
     """
     entry = draft.entry(group.name)
-    homes = preferred(group, entry.owner) if entry.state == ONLINE else ()
+    homes = preferred_nodes(group, entry.owner) if entry.state == ONLINE else ()
     if not homes:
         return
-    if (_is_chosen(entry) or entry.reconfigured) and view.chosen.get(group.name, (0, 0.0))[0] != entry.epoch:
-        view.chosen[group.name] = entry.epoch, view.now
+    if (_is_placed_by_operator(entry) or entry.reconfigured) and view.operator_placed.get(group.name, (0, 0.0))[
+        0
+    ] != entry.epoch:
+        view.operator_placed[group.name] = entry.epoch, view.now
     if group.failback != "automatic" and group.name not in draft.windows:
         return
     for node in homes:
@@ -54,19 +56,21 @@ def send_home(view: View, draft: Draft, group: Group, nodes: placement.Nodes) ->
         if (
             member is not None
             and not _is_freshly_repaired(view, group, entry, node)
-            and _left_at(view, group, entry, node) < _up_since(view, node, member) <= view.now - _home_after(view, node)
+            and _pinned_at(view, group, entry, node)
+            < _up_since(view, node, member)
+            <= view.now - _required_uptime_s(view, node)
             and placement.objection(group, node, nodes, draft.ledger) is None
         ):
-            draft.put(group.name, moves.stop(entry, Cause(codes.FAILBACK, node), node, True))
+            draft.put(group.name, moves.begin_stop(entry, Cause(codes.FAILBACK, node), node, True))
             return
 
 
-def _is_chosen(entry: GroupEntry) -> bool:
+def _is_placed_by_operator(entry: GroupEntry) -> bool:
     """Return whether the group is on the node where an operator put it."""
     return entry.cause.code in codes.OPERATOR_PLACED
 
 
-def _is_freshly_repaired(view: View, group: Group, entry: GroupEntry, node: str) -> bool:
+def _is_freshly_repaired(view: LeaderView, group: Group, entry: GroupEntry, node: str) -> bool:
     """Return whether the node's failure was cleared too recently.
 
     It must stay healthy as long as a node that has returned.
@@ -74,27 +78,31 @@ def _is_freshly_repaired(view: View, group: Group, entry: GroupEntry, node: str)
     return (
         node in entry.repairs
         and all(failure.node != node for failure in entry.failures)
-        and view.repaired.age_s(view.now, (group.name, node)) < _home_after(view, node)
+        and view.repaired.age_s(view.now, (group.name, node)) < _required_uptime_s(view, node)
     )
 
 
-def _left_at(view: View, group: Group, entry: GroupEntry, node: str) -> float:
+def _pinned_at(view: LeaderView, group: Group, entry: GroupEntry, node: str) -> float:
     """Return when the group was deliberately left on its node. The preferred node must have come up after that time."""
-    epoch, chosen_at = view.chosen.get(group.name, (0, 0.0))
-    return chosen_at if epoch == entry.epoch and (_is_chosen(entry) or node not in entry.homes) else float("-inf")
+    epoch, chosen_at = view.operator_placed.get(group.name, (0, 0.0))
+    return (
+        chosen_at
+        if epoch == entry.epoch and (_is_placed_by_operator(entry) or node not in entry.failback_nodes)
+        else float("-inf")
+    )
 
 
-def _home_after(view: View, node: str) -> float:
+def _required_uptime_s(view: LeaderView, node: str) -> float:
     """Return the seconds for which a node must be up.
 
     The time doubles with each return within `recovery.window` (rule 13).
     """
     window_s = view.cluster.recovery.window_s
-    again = max(0, view.peers.returns(node, view.now - window_s) - 1)
-    least_s = _HOME_AFTER * view.cluster.timing.timeout_s
+    again = max(0, view.peers.count_returns(node, view.now - window_s) - 1)
+    least_s = _STABLE_TIMEOUTS * view.cluster.timing.timeout_s
     return max(least_s, min(window_s, least_s * (1 << again)))
 
 
-def _up_since(view: View, node: str, member: Member) -> float:
-    since = view.elected_at if node == view.me else view.peers.since(node, member.boot_id)
+def _up_since(view: LeaderView, node: str, member: Member) -> float:
+    since = view.elected_at if node == view.me else view.peers.heard_since(node, member.boot_id)
     return max(since, view.elected_at)

@@ -20,37 +20,45 @@ from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.group import moves
 from sundog.core.lead import proofs as by_boot
-from sundog.core.lead.draft import Draft, View
-from sundog.core.lead.proofs import Proofs
-from sundog.core.ledger.effects import Fence, Journal
+from sundog.core.lead.draft import LeaderView, PlanDraft
+from sundog.core.lead.proofs import FenceTracker
+from sundog.core.ledger.effects import Fence, JournalMessage
 from sundog.core.ledger.events import FenceDone
 from sundog.core.ledger.frames import Refused
 from sundog.core.ledger.ledger import STOP_FAILED, Ledger, Member
 from sundog.core.member import join
-from sundog.core.member.membership import Beat
+from sundog.core.member.membership import LastHeartbeat
 
-_FORCED = "an operator confirmed it by forcing quorum"
+_FORCED_QUORUM_PROOF = "an operator confirmed it by forcing quorum"
 
 
-def line(event: FenceDone) -> Journal:
+def journal_entry(event: FenceDone) -> JournalMessage:
     """Return the journal entry for the result of a fence operation."""
-    outcome = f"{_end(event.barred)}: {event.reason}" if event.ok else f"could not be fenced: {event.reason}"
-    return Journal("FENCED" if event.ok else "FENCE-FAILED", "warning", f"{event.node} {outcome}", "", event.node)
+    outcome = (
+        f"{_describe_outcome(event.barred)}: {event.reason}" if event.ok else f"could not be fenced: {event.reason}"
+    )
+    return JournalMessage(
+        "FENCED" if event.ok else "FENCE-FAILED", "warning", f"{event.node} {outcome}", "", event.node
+    )
 
 
-def _end(barred: bool) -> str:
+def _describe_outcome(barred: bool) -> str:
     return "is fenced from its disks" if barred else "is off"
 
 
-def wanted(proofs: Proofs, node: str, boot_id: str, ledger: Ledger, cluster: Cluster) -> bool:
+def is_fence_wanted(proofs: FenceTracker, node: str, boot_id: str, ledger: Ledger, cluster: Cluster) -> bool:
     """Return whether a fence operation in progress is still needed."""
     member = ledger.members.get(node)
-    if member is None or member.boot_id != boot_id or proofs.over(node, boot_id):
+    if member is None or member.boot_id != boot_id or proofs.is_fenced(node, boot_id):
         return False
-    return not member.joined or by_boot.key(node, boot_id) in proofs.ordered or stop_failed(node, ledger, cluster)
+    return (
+        not member.joined
+        or by_boot.boot_key(node, boot_id) in proofs.ordered
+        or needs_fence_for_failed_stop(node, ledger, cluster)
+    )
 
 
-def required(node: str, cluster: Cluster) -> bool:
+def is_required(node: str, cluster: Cluster) -> bool:
     """Return whether a device must confirm that the node is off before its groups start elsewhere.
 
     A node that our configuration does not include yet is assumed to have a device, because the active configuration may
@@ -59,43 +67,44 @@ def required(node: str, cluster: Cluster) -> bool:
     return (node in cluster.fence or node not in cluster.nodes) and cluster.recovery.fencing == "required"
 
 
-def objection(node: str, boot_id: str, cluster: Cluster, proofs: Proofs) -> Optional[Cause]:
+def check_fenced(node: str, boot_id: str, cluster: Cluster, proofs: FenceTracker) -> Optional[Cause]:
     """Return why an evicted node's groups may not fail over yet, or None if its boot has ended or needs no proof (rule
     5).
 
-    Call this only for a node that has been silent for the timeout, and whose lease has expired (`takeover.objection`).
+    Call this only for a node that has been silent for the timeout, and whose lease has expired
+    (`takeover.check_leases_expired`).
     """
-    if not required(node, cluster) or proofs.over(node, boot_id):
+    if not is_required(node, cluster) or proofs.is_fenced(node, boot_id):
         return None
-    return Cause(codes.WAITS_FOR_FENCE, node, detail=proofs.course(node, boot_id).said)
+    return Cause(codes.WAITS_FOR_FENCE, node, detail=proofs.status_of(node, boot_id).reason)
 
 
-def runs_detached(node: str, boot_id: str, ledger: Ledger, proofs: Proofs) -> bool:
+def runs_detached(node: str, boot_id: str, ledger: Ledger, proofs: FenceTracker) -> bool:
     """Return whether groups may still run on this boot without a lease (rule 5).
 
     Disk fencing does not remove its IP addresses.
     """
-    status = proofs.course(node, boot_id)
-    return ledger.is_detached(node, boot_id) and (status.barred or not status.over)
+    status = proofs.status_of(node, boot_id)
+    return ledger.is_detached(node, boot_id) and (status.barred or not status.is_fenced)
 
 
-def stop_failed(node: str, ledger: Ledger, cluster: Cluster) -> bool:
+def needs_fence_for_failed_stop(node: str, ledger: Ledger, cluster: Cluster) -> bool:
     """Return whether a group has failed to stop on the node, and a fence device may be used to end it (rule 10)."""
     return (
         node in cluster.fence
-        and moves.fences(cluster.recovery.on_stop_failed)
+        and moves.should_self_fence(cluster.recovery.on_stop_failed)
         and any(entry.owner == node and entry.state == STOP_FAILED for entry in ledger.groups.values())
     )
 
 
-def verdict(view: View, ledger: Ledger, node: str, beat: Beat) -> join.Verdict:
-    """Decide on a join as far as fencing is concerned, with the results of `join.verdict`.
+def decide_join(view: LeaderView, ledger: Ledger, node: str, beat: LastHeartbeat) -> join.JoinDecision:
+    """Decide on a join as far as fencing is concerned, with the results of `join.decide_join`.
 
     A boot that counts as fenced is refused. A new boot waits while the previous one may still be running.
     """
-    if view.proofs.over(node, beat.boot_id):
+    if view.proofs.is_fenced(node, beat.boot_id):
         return Refused(
-            f"this boot of {node} counts as fenced: {view.proofs.course(node, beat.boot_id).said}",
+            f"this boot of {node} counts as fenced: {view.proofs.status_of(node, beat.boot_id).reason}",
             "reboot it: it joins with its next boot",
             False,
             beat.boot_id,
@@ -104,17 +113,17 @@ def verdict(view: View, ledger: Ledger, node: str, beat: Beat) -> join.Verdict:
     unfenced = (
         member is not None
         and not member.joined
-        and not _follows(node, member, beat, ledger)
+        and not _is_same_or_later_boot(node, member, beat, ledger)
         and (
-            objection(node, member.boot_id, view.cluster, view.proofs) is not None
+            check_fenced(node, member.boot_id, view.cluster, view.proofs) is not None
             or runs_detached(node, member.boot_id, ledger, view.proofs)
         )
-        and ledger.held(node, member.boot_id)
+        and ledger.groups_assigned_to(node, member.boot_id)
     )
     return join.WAIT if unfenced else None
 
 
-def _follows(node: str, member: Member, beat: Beat, ledger: Ledger) -> bool:
+def _is_same_or_later_boot(node: str, member: Member, beat: LastHeartbeat, ledger: Ledger) -> bool:
     """Return whether the heartbeat is from the member's host, in the same boot or a later one.
 
     A later boot proves that the member's boot has ended.
@@ -122,20 +131,22 @@ def _follows(node: str, member: Member, beat: Beat, ledger: Ledger) -> bool:
     return member.hostid == beat.hostid and not join.is_restored(node, beat.boot_id, beat.incarnation, ledger)
 
 
-def follow(view: View, draft: Draft) -> None:
+def plan_fencing(view: LeaderView, draft: PlanDraft) -> None:
     """Free the groups of boots that have ended, and request the fencing of boots that may still be running."""
     awaited = {entry.owner for entry in draft.ledger.groups.values() if entry.cause.code == codes.WAITS_FOR_FENCE}
     for node, member in draft.ledger.members.items():
-        if is_this(view, node, member):
+        if is_own_boot(view, node, member):
             continue
         if member.joined:
-            _of_living(view, draft, node, member, node in awaited)
+            _plan_for_member(view, draft, node, member, node in awaited)
         else:
-            forced = _FORCED if node in draft.ledger.written_off else None
-            _of_deposed(view, draft, node, member, draft.confirmed.get(by_boot.key(node, member.boot_id), forced))
+            forced = _FORCED_QUORUM_PROOF if node in draft.ledger.written_off else None
+            _plan_for_evicted(
+                view, draft, node, member, draft.confirmed.get(by_boot.boot_key(node, member.boot_id), forced)
+            )
 
 
-def is_this(view: View, node: str, member: Member) -> bool:
+def is_own_boot(view: LeaderView, node: str, member: Member) -> bool:
     """Return whether the member is the leader's current boot.
 
     An earlier boot of the same host is evicted like any other.
@@ -144,96 +155,100 @@ def is_this(view: View, node: str, member: Member) -> bool:
     return node == view.me and (own is None or own.boot_id == member.boot_id)
 
 
-def _of_living(view: View, draft: Draft, node: str, member: Member, awaited: bool) -> None:
+def _plan_for_member(view: LeaderView, draft: PlanDraft, node: str, member: Member, awaited: bool) -> None:
     """Fence a joined member if a stop has failed there or an operator has asked for it.
 
     `awaited` means that a group waits for this node to be fenced. Only then are all groups searched.
     """
-    refute(view, draft, node, member)
-    for group, entry in draft.ledger.held(node, member.boot_id).items() if awaited else ():
+    refute_wrong_device(view, draft, node, member)
+    for group, entry in draft.ledger.groups_assigned_to(node, member.boot_id).items() if awaited else ():
         if entry.cause.code == codes.WAITS_FOR_FENCE:
-            draft.put(group, entry.because(Cause(codes.NODE_RETURNED, node)))
-    if stop_failed(node, draft.ledger, view.cluster):
-        _want(view, draft, node, member, f"a group failed to stop on {node}")
-    elif by_boot.key(node, member.boot_id) in view.proofs.ordered:
-        _want(view, draft, node, member, "an operator asked for it")
+            draft.put(group, entry.with_causes(Cause(codes.NODE_RETURNED, node)))
+    if needs_fence_for_failed_stop(node, draft.ledger, view.cluster):
+        _request_fence(view, draft, node, member, f"a group failed to stop on {node}")
+    elif by_boot.boot_key(node, member.boot_id) in view.proofs.ordered:
+        _request_fence(view, draft, node, member, "an operator asked for it")
 
 
-def refute(view: View, draft: Draft, node: str, member: Member) -> None:
+def refute_wrong_device(view: LeaderView, draft: PlanDraft, node: str, member: Member) -> None:
     """Discard a device's confirmation if the node keeps sending frames, because the device must belong to
     another host.
     """
-    status = view.proofs.course(node, member.boot_id)
-    heard_at = view.peers.spoke_at(node, member.boot_id)
-    if status.over and not status.barred and heard_at > status.at + view.cluster.timing.timeout_s / 2:
-        text = f"{status.said}, but {node} is still sending heartbeats: check that this is {node}'s fence device"
-        draft.refuted[by_boot.key(node, member.boot_id)] = text
-        draft.said.append(Journal("FENCE-WRONG", "error", text, "", node))
+    status = view.proofs.status_of(node, member.boot_id)
+    heard_at = view.peers.last_frame_at(node, member.boot_id)
+    if status.is_fenced and not status.barred and heard_at > status.at + view.cluster.timing.timeout_s / 2:
+        text = f"{status.reason}, but {node} is still sending heartbeats: check that this is {node}'s fence device"
+        draft.refuted[by_boot.boot_key(node, member.boot_id)] = text
+        draft.effects.append(JournalMessage("FENCE-WRONG", "error", text, "", node))
 
 
-def _of_deposed(view: View, draft: Draft, node: str, member: Member, confirmation: Optional[str]) -> None:
+def _plan_for_evicted(
+    view: LeaderView, draft: PlanDraft, node: str, member: Member, confirmation: Optional[str]
+) -> None:
     """Free the boot's groups if it has ended, or record what they wait for.
 
     `confirmation` is an operator's confirmation that the node is off, if there is one.
     """
-    refute(view, draft, node, member)
-    status = view.proofs.course(node, member.boot_id)
+    refute_wrong_device(view, draft, node, member)
+    status = view.proofs.status_of(node, member.boot_id)
     timing = view.cluster.timing
-    if join.has_yet_to_say(view.now, node, draft.ledger, view.peers, timing):
+    if join.is_report_pending(view.now, node, draft.ledger, view.peers, timing):
         return  # a later boot may have reported the groups that it is stopping to another leader
     if (
         confirmation is None
-        and status.over
+        and status.is_fenced
         and not status.barred
-        and view.now < view.peers.spoke_at(node, member.boot_id) + timing.timeout_s / 2
+        and view.now < view.peers.last_frame_at(node, member.boot_id) + timing.timeout_s / 2
     ):
         return  # it was evicted because it does not receive; if it is really off, it falls silent now
-    owned = draft.ledger.held(node, member.boot_id)
-    stopping = join.stops(view.now, node, draft.ledger, view.peers, timing)
+    owned = draft.ledger.groups_assigned_to(node, member.boot_id)
+    stopping = join.groups_being_stopped(view.now, node, draft.ledger, view.peers, timing)
     if confirmation is None and runs_detached(node, member.boot_id, draft.ledger, view.proofs):
         owned = {}  # its silence frees no group, and is no reason to fence it
-    waits, ended = _end_of(view, draft.ledger, node, member, confirmation, bool(stopping))
+    waits, ended = _judge_boot_end(view, draft.ledger, node, member, confirmation, bool(stopping))
     for group, entry in owned.items():
         if group in stopping:
             continue  # a later boot reports the group as active
         if waits is not None:
-            draft.put(group, entry.because(waits))
-        elif view.earlier_leases_over(draft.ledger):  # until then, a later boot may have reported it to another leader
-            draft.put(group, moves.free(entry, ended))
-    ordered = by_boot.key(node, member.boot_id) in view.proofs.ordered
+            draft.put(group, entry.with_causes(waits))
+        elif view.have_earlier_leases_expired(
+            draft.ledger
+        ):  # until then, a later boot may have reported it to another leader
+            draft.put(group, moves.release_from_owner(entry, ended))
+    ordered = by_boot.boot_key(node, member.boot_id) in view.proofs.ordered
     if not stopping and (
-        ordered or (owned and node in view.cluster.fence and confirmation is None and not status.over)
+        ordered or (owned and node in view.cluster.fence and confirmation is None and not status.is_fenced)
     ):
-        _want(view, draft, node, member, sentences.sentence(_silent(view, draft.ledger, node)))
+        _request_fence(view, draft, node, member, sentences.render_cause(_silence_cause(view, draft.ledger, node)))
 
 
-def _end_of(
-    view: View, ledger: Ledger, node: str, member: Member, confirmation: Optional[str], is_stopping: bool
+def _judge_boot_end(
+    view: LeaderView, ledger: Ledger, node: str, member: Member, confirmation: Optional[str], is_stopping: bool
 ) -> tuple[Optional[Cause], Cause]:
     """Return the cause that the boot's groups wait for (or None), and the cause to record when they are freed.
 
     The last argument says that a later boot reports groups that it is stopping.
     """
-    status = view.proofs.course(node, member.boot_id)
+    status = view.proofs.status_of(node, member.boot_id)
     beat = view.peers.peers[node].beat if is_stopping else None
-    waits = None if confirmation is not None else objection(node, member.boot_id, view.cluster, view.proofs)
+    waits = None if confirmation is not None else check_fenced(node, member.boot_id, view.cluster, view.proofs)
     ended = codes.NODE_BARRED if status.barred else codes.NODE_OFF
-    if waits is not None and beat is not None and _follows(node, member, beat, ledger):
+    if waits is not None and beat is not None and _is_same_or_later_boot(node, member, beat, ledger):
         return None, Cause(ended, node, detail="it has booted again")
-    proof = confirmation or (status.said if status.over else "")
-    return waits, Cause(ended, node, detail=proof) if proof else _silent(view, ledger, node)
+    proof = confirmation or (status.reason if status.is_fenced else "")
+    return waits, Cause(ended, node, detail=proof) if proof else _silence_cause(view, ledger, node)
 
 
-def _silent(view: View, ledger: Ledger, node: str) -> Cause:
+def _silence_cause(view: LeaderView, ledger: Ledger, node: str) -> Cause:
     return Cause(codes.NODE_SILENT, node, detail=f"{ledger.wait_s(view.cluster.timing):g} s")
 
 
-def _want(view: View, draft: Draft, node: str, member: Member, reason: str) -> None:
+def _request_fence(view: LeaderView, draft: PlanDraft, node: str, member: Member, reason: str) -> None:
     """Add a fence operation to the draft, unless one is running, has succeeded, or is not due for a retry."""
-    status = view.proofs.course(node, member.boot_id)
+    status = view.proofs.status_of(node, member.boot_id)
     if node == view.me:
         return  # the device would end the leader's own boot, so an operator has to confirm the earlier one
-    if status.running or status.over or any(fence.node == node for fence in draft.fences):
+    if status.running or status.is_fenced or any(fence.node == node for fence in draft.fences):
         return
     if view.now < status.retry_at:
         draft.wake_at = min(draft.wake_at, status.retry_at)

@@ -14,15 +14,15 @@ from sundog.core.group import holdings
 from sundog.core.lead import whole
 from sundog.core.ledger import formats, generations
 from sundog.core.ledger.frames import Block
-from sundog.core.ledger.generations import Forced
+from sundog.core.ledger.generations import ForcedQuorum
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.ledger.timeouts import Timeouts
 from sundog.core.vote import paxos, voters
 
 #: Number of timeouts for which every survivor must have run without a leader.
-LISTEN = 2
+LISTEN_TIMEOUTS = 2
 #: The same if the responding voters are a majority, so that an election may still succeed.
-LISTEN_WITH_MAJORITY = 10
+LISTEN_TIMEOUTS_WITH_MAJORITY = 10
 
 HAS_QUORUM = "has-quorum"
 EARLIER_VERSION = "earlier-version"
@@ -52,7 +52,7 @@ class Survivor:
 
 
 @dataclass(frozen=True)
-class Objection:
+class ForceRefusal:
     """The reason why quorum cannot be forced. `node` is the node concerned, which `seen_by` hears on `link`."""
 
     cause: str
@@ -62,19 +62,19 @@ class Objection:
     seconds: float = 0.0  # time until the cause ends, if that is known
 
 
-def newest(survivors: Sequence[Survivor]) -> tuple[Ledger, str]:
+def newest_ledger(survivors: Sequence[Survivor]) -> tuple[Ledger, str]:
     """Return the ledger to continue from, and the survivor that has it (rule 16).
 
     A ledger that was only accepted counts too. It may have been chosen and acted on without any survivor learning that.
     """
-    informed = max(survivors, key=lambda survivor: _age(survivor.ledger))
-    block = paxos.newest(survivor.block for survivor in survivors if survivor.block is not None)
-    if block is None or block.ledger is None or _age(block.ledger) <= _age(informed.ledger):
+    informed = max(survivors, key=lambda survivor: _ledger_order(survivor.ledger))
+    block = paxos.newest_block(survivor.block for survivor in survivors if survivor.block is not None)
+    if block is None or block.ledger is None or _ledger_order(block.ledger) <= _ledger_order(informed.ledger):
         return informed.ledger, informed.node
     return block.ledger, next(survivor.node for survivor in survivors if survivor.block is block)
 
 
-def _age(ledger: Ledger) -> tuple[int, int]:
+def _ledger_order(ledger: Ledger) -> tuple[int, int]:
     return ledger.generation, ledger.version
 
 
@@ -83,46 +83,48 @@ def lost_nodes(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor]) 
     return tuple(sorted({*cluster.nodes, *ledger.members} - {survivor.node for survivor in survivors}))
 
 
-def objection(cluster: Cluster, survivors: Sequence[Survivor]) -> Optional[Objection]:
+def check_force(cluster: Cluster, survivors: Sequence[Survivor]) -> Optional[ForceRefusal]:
     """Return why these nodes may not continue without the others, or None if they may."""
     led = next((survivor for survivor in survivors if survivor.leader), None)
     if led is not None:
-        return Objection(HAS_QUORUM, led.leader, led.node)
-    ledger, _ = newest(survivors)
-    wait_s = _listens_for(cluster, ledger, survivors)
+        return ForceRefusal(HAS_QUORUM, led.leader, led.node)
+    ledger, _ = newest_ledger(survivors)
+    wait_s = _remaining_listen_s(cluster, ledger, survivors)
     if wait_s > 0:
-        return Objection(LISTENING, seconds=wait_s)
+        return ForceRefusal(LISTENING, seconds=wait_s)
     names = {survivor.node for survivor in survivors}
     for survivor in survivors:
         for node in sorted(survivor.heard.keys() - names):
-            return Objection(STILL_HEARD, node, survivor.node, survivor.heard[node])
+            return ForceRefusal(STILL_HEARD, node, survivor.node, survivor.heard[node])
     if ledger.version and ledger.format < formats.THIRD and lost_nodes(cluster, ledger, survivors):
         # A node of an earlier version cannot tell that its generation has ended, and would run groups alongside us.
-        return Objection(EARLIER_VERSION)
+        return ForceRefusal(EARLIER_VERSION)
     leased = max(survivors, key=lambda survivor: survivor.lease_s)
-    return Objection(HOLDS_LEASE, leased.node, seconds=leased.lease_s) if leased.lease_s > 0 else None
+    return ForceRefusal(HOLDS_LEASE, leased.node, seconds=leased.lease_s) if leased.lease_s > 0 else None
 
 
-def _listens_for(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor]) -> float:
+def _remaining_listen_s(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor]) -> float:
     """Return the seconds until the silence of the other nodes, and the lack of a leader, are conclusive."""
     answering = {voter: store_id for survivor in survivors for voter, store_id in survivor.answering.items()}
-    has_majority = voters.agree(voters.in_force(ledger, voters.configured(cluster)), answering)
-    times = LISTEN_WITH_MAJORITY if has_majority else LISTEN
+    has_majority = voters.has_quorum(voters.active_sets(ledger, voters.configured_set(cluster)), answering)
+    times = LISTEN_TIMEOUTS_WITH_MAJORITY if has_majority else LISTEN_TIMEOUTS
     return max(times * survivor.timeout_s - survivor.leaderless_s for survivor in survivors)
 
 
-def first_ledger(cluster: Cluster, survivors: Sequence[Survivor], now_us: int, by: str) -> Ledger:
+def build_first_ledger(cluster: Cluster, survivors: Sequence[Survivor], now_us: int, by: str) -> Ledger:
     """Return the first ledger of the new generation. `now_us` is the time of day, in microseconds since 1970."""
-    old, _ = newest(survivors)
+    old, _ = newest_ledger(survivors)
     by_name = {survivor.node: survivor for survivor in survivors}
     ledger = _with_forced_imports(cluster, _with_known_configuration(old, survivors), by_name)
     ended = {
-        node: _ended(member, node in by_name)
+        node: _evict_member(member, node in by_name)
         for node, member in old.members.items()
         if node not in by_name or by_name[node].boot_id != member.boot_id
     }
-    generation = generations.following(max(old.generation, *(survivor.generation for survivor in survivors)), now_us)
-    forced = Forced(
+    generation = generations.next_generation(
+        max(old.generation, *(survivor.generation for survivor in survivors)), now_us
+    )
+    forced = ForcedQuorum(
         generation,
         old.version + 1,
         now_us // 1_000_000,
@@ -138,15 +140,15 @@ def first_ledger(cluster: Cluster, survivors: Sequence[Survivor], now_us: int, b
         format=max(old.format, formats.THIRD),
         forced=forced,
         members={**old.members, **ended},
-        voters=_voters(cluster, ledger, survivors),
+        voters=_surviving_voters(cluster, ledger, survivors),
         next_voters={},
-        alone="",
+        chosen_alone_by="",
         distrusted={voter: store_id for voter, store_id in old.distrusted.items() if voter not in by_name},
         timeouts=old.timeouts or Timeouts(timeout_s, timeout_s, timeout_s),
     )
 
 
-def _ended(member: Member, survives: bool) -> Member:
+def _evict_member(member: Member, survives: bool) -> Member:
     """Mark a member as not joined.
 
     A survivor's count of starts is reset, so that its current boot is admitted even if its files are from a backup.
@@ -158,9 +160,9 @@ def _with_known_configuration(ledger: Ledger, survivors: Sequence[Survivor]) -> 
     """Make a survivor's configuration the next version, if only lost nodes have the one that the ledger names."""
     if any(survivor.config == ledger.config_digest for survivor in survivors):
         return ledger
-    digest = max(survivors, key=lambda survivor: _age(survivor.ledger)).config
+    digest = max(survivors, key=lambda survivor: _ledger_order(survivor.ledger)).config
     return replace(
-        holdings.changes(ledger.groups, ledger), config_version=ledger.config_version + 1, config_digest=digest
+        holdings.mark_changed(ledger.groups, ledger), config_version=ledger.config_version + 1, config_digest=digest
     )
 
 
@@ -170,28 +172,30 @@ def _with_forced_imports(cluster: Cluster, ledger: Ledger, survivors: Mapping[st
     The lost side may have started any group since, so any pool may carry a lost node's hostid.
     """
     entries: dict[str, GroupEntry] = {}
-    for name in sorted({*cluster.groups, *(name for name, entry in ledger.groups.items() if entry.holds)}):
-        entry = ledger.groups.get(name, GroupEntry(wanted=whole.wanted(ledger)))
+    for name in sorted(
+        {*cluster.groups, *(name for name, entry in ledger.groups.items() if entry.exclusive_resources)}
+    ):
+        entry = ledger.groups.get(name, GroupEntry(wanted=whole.default_wanted_state(ledger)))
         owner = survivors.get(entry.owner or "")
         runs_on = (
             owner is not None
-            and entry.is_with(owner.node, owner.boot_id)
+            and entry.is_assigned_to(owner.node, owner.boot_id)
             and ledger.is_detached(owner.node, owner.boot_id)
         )
         entries[name] = entry if runs_on else replace(entry, force=True)
     return ledger.with_groups(entries)
 
 
-def _voters(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor]) -> dict[str, str]:
+def _surviving_voters(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor]) -> dict[str, str]:
     """Return the survivors that have a vote in the configuration, or all survivors if none has one."""
     inside = [
         survivor for survivor in survivors if survivor.node in ledger.members or survivor.config == ledger.config_digest
     ]
-    voting = [survivor for survivor in inside if survivor.node in voters.wanted(cluster)]
+    voting = [survivor for survivor in inside if survivor.node in voters.configured_names(cluster)]
     return {survivor.node: survivor.life for survivor in voting or inside}
 
 
-def followed(ledger: Ledger) -> Ledger:
+def prune_written_off(ledger: Ledger) -> Ledger:
     """Remove readmitted nodes from those that the forced quorum declared off.
 
     The operator's confirmation covered one outage. After that, the node is fenced like any other.

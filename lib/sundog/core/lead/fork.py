@@ -17,24 +17,24 @@ from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import moves
-from sundog.core.ledger.effects import Effect, Journal
-from sundog.core.ledger.events import Heard
+from sundog.core.ledger.effects import Effect, JournalMessage
+from sundog.core.ledger.events import FrameReceived
 from sundog.core.ledger.frames import GroupReport, Heartbeat
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
-from sundog.core.vote.arbiter import ALONE, FORKED, GAVE_WAY, LED_ALONE
+from sundog.core.vote.arbiter import ALONE, DIVERGED, GAVE_WAY, LED_ALONE
 
 STOP_BOTH = "stop-both"
 
 
-def forked(alone: bool, vote: str) -> bool:
+def is_split_brain(alone: bool, vote: str) -> bool:
     """Return whether both nodes have changed the ledger without the other.
 
     `alone` says that this node has. `vote` is the vote state in the other node's heartbeat.
     """
-    return alone and vote in FORKED
+    return alone and vote in DIVERGED
 
 
-def gives_way(me: str, order: Sequence[str], led: bool, vote: str) -> bool:
+def must_yield(me: str, order: Sequence[str], led: bool, vote: str) -> bool:
     """Return whether this node loses the split brain (rule 9).
 
     A node that has not led in this run yields to one that has. Otherwise the node that comes later in the configuration
@@ -48,7 +48,9 @@ def gives_way(me: str, order: Sequence[str], led: bool, vote: str) -> bool:
     return me != order[0]
 
 
-def owners(on_double_owner: str, here: Iterable[GroupReport], there: Iterable[GroupReport]) -> frozenset[str]:
+def doubly_owned_groups(
+    on_double_owner: str, here: Iterable[GroupReport], there: Iterable[GroupReport]
+) -> frozenset[str]:
     """Return the groups to stop on both nodes, because each node reports them as active (rule 9)."""
     if on_double_owner != STOP_BOTH:
         return frozenset()
@@ -57,7 +59,7 @@ def owners(on_double_owner: str, here: Iterable[GroupReport], there: Iterable[Gr
 
 
 @dataclass(frozen=True)
-class View:
+class SplitBrainView:
     """The split-brain state that planning needs. `answering` maps a group to its address that answers on the LAN."""
 
     absent: bool = False  # the other node has been silent, and has acknowledged nothing since
@@ -65,10 +67,10 @@ class View:
     answering: Mapping[str, str] = field(default_factory=dict)
 
 
-NO_FORK = View()
+NO_SPLIT_BRAIN = SplitBrainView()
 
 
-class Fork:
+class SplitBrainResolver:
     """One node's state in the resolution of a split brain.
 
     The reason why this node yields is kept as text, which is empty if it does not yield.
@@ -78,31 +80,35 @@ class Fork:
         self._me = me
         self.doubled: frozenset[str] = frozenset()
         self.answering: dict[str, str] = {}
-        self.gives_way = ""
-        self.is_known = False  # the other node knows that we yield, and which groups we found on both
+        self.yield_reason = ""
+        self.is_acknowledged = False  # the other node knows that we yield, and which groups we found on both
         self.succeeds = 0  # the incarnation of the other node that has yielded to us
         self.forgotten = self._told = False
         self.found: tuple[str, ...] = ()  # groups that either node found active on both; sent in heartbeats
-        self.configured(cluster)
+        self.configure(cluster)
 
-    def configured(self, cluster: Cluster) -> None:
+    def configure(self, cluster: Cluster) -> None:
         self._order = tuple(cluster.nodes)
         self._policy = cluster.on_double_owner
 
-    def view(self, absent: bool) -> View:
-        return View(absent, self.doubled, self.answering if absent else {})
+    def view(self, absent: bool) -> SplitBrainView:
+        return SplitBrainView(absent, self.doubled, self.answering if absent else {})
 
-    def met(self, event: Heard, here: Sequence[GroupReport], beat: Heartbeat, led: bool) -> list[Effect]:
+    def handle_diverged_peer(
+        self, event: FrameReceived, here: Sequence[GroupReport], beat: Heartbeat, led: bool
+    ) -> list[Effect]:
         """Handle a heartbeat of the other node, which has continued alone as we have. Return the journal entries."""
         entries: list[Effect] = []
         other = event.sender
         self.succeeds = event.incarnation if beat.vote == GAVE_WAY else 0
         # The other node may have heard us long before we hear it, and may already have stopped the groups that it
         # found.
-        both = owners(self._policy, here, beat.groups) | (frozenset(beat.doubled) & {report.group for report in here})
+        both = doubly_owned_groups(self._policy, here, beat.groups) | (
+            frozenset(beat.split_brain_groups) & {report.group for report in here}
+        )
         for group in sorted(both - self.doubled):
             entries.append(
-                Journal(
+                JournalMessage(
                     "DOUBLE-OWNER",
                     "error",
                     f"group {group} is active on {self._me} and on {other}: both nodes stop it; check its data, then "
@@ -112,16 +118,16 @@ class Fork:
                 )
             )
         self.doubled |= both
-        self.found = tuple(sorted({*self.found, *both, *beat.doubled}))
-        if gives_way(self._me, self._order, led, beat.vote):
-            self.gives_way = f"split brain: {other} and {self._me} have each continued alone, and {other} wins"
+        self.found = tuple(sorted({*self.found, *both, *beat.split_brain_groups}))
+        if must_yield(self._me, self._order, led, beat.vote):
+            self.yield_reason = f"split brain: {other} and {self._me} have each continued alone, and {other} wins"
         if not self._told:
             self._told = True
             entries.append(
-                Journal(
+                JournalMessage(
                     "FORK",
                     "error",
-                    self.gives_way
+                    self.yield_reason
                     or f"split brain: {other} and {self._me} have each continued alone, and {other} yields",
                     "",
                     self._me,
@@ -129,18 +135,20 @@ class Fork:
             )
         return entries
 
-    def answered(self, other: str, run: int, beat: Heartbeat) -> list[Effect]:
+    def handle_peer_after_yield(self, other: str, run: int, beat: Heartbeat) -> list[Effect]:
         """Handle a heartbeat that arrives after this node has yielded. `run` is our incarnation.
 
         We may have yielded because of an outdated heartbeat. If the other node no longer has a ledger of its own, or
         has yielded too, this node withdraws its decision, and the split brain is judged again.
         """
-        self.is_known = self.is_known or (beat.succeeds == run and set(self.found) <= set(beat.doubled))
-        if self.is_known or beat.vote in (ALONE, LED_ALONE):
+        self.is_acknowledged = self.is_acknowledged or (
+            beat.succeeds == run and set(self.found) <= set(beat.split_brain_groups)
+        )
+        if self.is_acknowledged or beat.vote in (ALONE, LED_ALONE):
             return []
-        self.gives_way = ""
+        self.yield_reason = ""
         return [
-            Journal(
+            JournalMessage(
                 "FORK",
                 "warning",
                 f"split brain: {other} has given up its own ledger, so {self._me} continues",
@@ -149,33 +157,33 @@ class Fork:
             )
         ]
 
-    def learned(self, ledger: Ledger) -> None:
+    def learn_ledger(self, ledger: Ledger) -> None:
         """Stop tracking the doubly owned groups that the chosen ledger now keeps offline."""
         self.doubled = frozenset(
             name for name in self.doubled if ledger.groups.get(name, GroupEntry()).wanted != OFFLINE
         )
-        if not ledger.alone:
+        if not ledger.chosen_alone_by:
             self._told = False
             self.found = ()
 
 
-def settled(ledger: Ledger, me: str, view: View) -> Ledger:
+def record_in_ledger(ledger: Ledger, me: str, view: SplitBrainView) -> Ledger:
     """Return the ledger with the mark of a node that is alone, and with doubly owned groups offline until an operator
     starts them.
     """
     alone = me if view.absent else ""
-    if ledger.alone != alone:
-        ledger = replace(ledger, alone=alone)
+    if ledger.chosen_alone_by != alone:
+        ledger = replace(ledger, chosen_alone_by=alone)
     for name in sorted(view.doubled):
         entry = ledger.groups.get(name, GroupEntry())
         if entry.wanted != OFFLINE:
             cause = Cause(codes.SPLIT_BRAIN, group=name)
-            stopped = replace(moves.stop(entry, cause), wanted=OFFLINE, target=None, gentle=False)
-            ledger = ledger.with_group(name, stopped.because(cause))
+            stopped = replace(moves.begin_stop(entry, cause), wanted=OFFLINE, target=None, graceful=False)
+            ledger = ledger.with_group(name, stopped.with_causes(cause))
     return ledger
 
 
-def held(cluster: Cluster, me: str, view: View) -> dict[str, str]:
+def held_groups(cluster: Cluster, me: str, view: SplitBrainView) -> dict[str, str]:
     """Return the groups that must not start because the other node may still run them, each with the reason
     (rule 9).
     """

@@ -10,13 +10,13 @@ _FIRST_S = 600.0
 _LONGEST_S = 86400.0
 
 
-class Holdups:
+class GroupBackoff:
     """The current pause of each group. It is kept in memory only, so a new leader tries once more."""
 
     def __init__(self) -> None:
         self._pauses: dict[str, tuple[float, float]] = {}  # group -> end and length of its pause
 
-    def note(self, now: float, groups: Iterable[str], first_s: float = _FIRST_S) -> None:
+    def record_attempt(self, now: float, groups: Iterable[str], first_s: float = _FIRST_S) -> None:
         """Record an attempt for these groups. The pause doubles with each consecutive attempt."""
         for group in groups:
             until, before_s = self._pauses.get(group, (0.0, 0.0))
@@ -34,10 +34,10 @@ class Holdups:
             ends, pause_s = self._pauses[group]
             self._pauses[group] = min(ends, until), pause_s
 
-    def is_over(self, now: float, group: str) -> bool:
+    def has_just_ended(self, now: float, group: str) -> bool:
         """Return whether the group's pause has ended so recently that the next attempt counts as consecutive."""
         until, pause_s = self._pauses.get(group, (now, 0.0))
         return until <= now < until + pause_s
 
-    def waits(self, now: float, group: str) -> bool:
+    def is_waiting(self, now: float, group: str) -> bool:
         return group in self._pauses and now < self._pauses[group][0]

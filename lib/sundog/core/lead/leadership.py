@@ -11,29 +11,29 @@ from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.group import recovery
-from sundog.core.group.load import Load
+from sundog.core.group.load import LoadIndex
 from sundog.core.lead import fencing, parting, plan
 from sundog.core.lead import told as changes
-from sundog.core.lead.draft import Departure, Draft, View
-from sundog.core.lead.fork import View as ForkView
-from sundog.core.lead.holdups import Holdups
-from sundog.core.lead.proofs import Proofs
+from sundog.core.lead.draft import Departure, LeaderView, PlanDraft
+from sundog.core.lead.fork import SplitBrainView
+from sundog.core.lead.holdups import GroupBackoff
+from sundog.core.lead.proofs import FenceTracker
 from sundog.core.lead.stopwatch import Stopwatch
 from sundog.core.ledger import lease, request_codec
-from sundog.core.ledger.effects import Effect, Journal, Send
+from sundog.core.ledger.effects import Effect, JournalMessage, Send
 from sundog.core.ledger.events import FenceDone
 from sundog.core.ledger.frames import Ask, Ballot, Elected, Grant, Heartbeat, LedgerIs, Told
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.requests import QueryStandbys, RequestEnvelope
 from sundog.core.member.membership import Membership
-from sundog.core.member.open_requests import Asking
+from sundog.core.member.open_requests import OpenRequests
 from sundog.core.place.manual import ColdStart
-from sundog.core.vote.electorate import Present
+from sundog.core.vote.electorate import VoterPresence
 
 #: Arrival time, node, boot ID and the heartbeat itself.
-Waiting = tuple[float, str, str, Heartbeat]
+PendingHeartbeat = tuple[float, str, str, Heartbeat]
 
-_REMEMBERED = 200
+_MAX_REPLIES = 200
 _MISSED_BEATS = 3
 _RETRY_S = 60.0  # first retry of a group that has failed on all its nodes; doubles each time
 
@@ -52,8 +52,8 @@ class Leadership:
         me: str,
         ballot: Ballot,
         led_at: float,
-        asking: Asking,
-        early: list[Waiting],
+        asking: OpenRequests,
+        early: list[PendingHeartbeat],
         out: list[Effect],
     ) -> None:
         self.me = me
@@ -64,37 +64,37 @@ class Leadership:
         self.plan_at = now
         self._asking = asking
         self._out = out
-        self._asks: dict[str, tuple[str, RequestEnvelope]] = {}
-        self.questions: list[tuple[str, RequestEnvelope]] = []  # requests that need no plan, each with its node
-        self._load: Optional[tuple[Cluster, Load]] = None
-        self._told: dict[str, Told] = {}
-        self._pending: Optional[Draft] = None
+        self._requests: dict[str, tuple[str, RequestEnvelope]] = {}
+        self.queries: list[tuple[str, RequestEnvelope]] = []  # requests that need no plan, each with its node
+        self._load: Optional[tuple[Cluster, LoadIndex]] = None
+        self._replies: dict[str, Told] = {}
+        self._pending: Optional[PlanDraft] = None
         self._awaited: dict[str, float] = {}  # node -> when it last sent us a heartbeat, or was asked to
         self._unanswered = early  # heartbeats that await a lease
-        self._learned: recovery.Learned = {}
-        self.proofs = Proofs()
-        self._holdups = Holdups()
-        self._tours = Holdups()
-        self._retries = Holdups()
-        self._chosen: dict[str, tuple[int, float]] = {}
+        self._learned: recovery.FailureTimes = {}
+        self.proofs = FenceTracker()
+        self._in_use_backoff = GroupBackoff()
+        self._failover_backoff = GroupBackoff()
+        self._retry_backoff = GroupBackoff()
+        self._operator_placed: dict[str, tuple[int, float]] = {}
         self._evidence = Stopwatch()
         self._repaired = Stopwatch()
         self._retimed_at = now
         self._cold_start = ColdStart()
         self._departures: dict[str, Departure] = {}
-        self._in_vain: list[object] = []
+        self._unchanged_inputs: list[object] = []
         self.waits = ""  # the reason why a due change of the voters has to wait
-        self._behind = ""  # the nodes that were logged as holding back the ledger format
+        self._outdated_nodes = ""  # the nodes that were logged as holding back the ledger format
         self._leaving: dict[str, float] = {}  # node -> when it announced its shutdown
 
     @property
     def leaving(self) -> Mapping[str, float]:
         return self._leaving
 
-    def view(self, now: float, cluster: Cluster, peers: Membership, fork: ForkView) -> View:
+    def view(self, now: float, cluster: Cluster, peers: Membership, fork: SplitBrainView) -> LeaderView:
         if self._load is None or self._load[0] is not cluster:
-            self._load = (cluster, Load(cluster))
-        return View(
+            self._load = (cluster, LoadIndex(cluster))
+        return LeaderView(
             now,
             self.me,
             cluster,
@@ -104,27 +104,27 @@ class Leadership:
             self.proofs,
             fork,
             self._leaving,
-            self._holdups,
-            self._tours,
-            self._retries,
-            self._chosen,
+            self._in_use_backoff,
+            self._failover_backoff,
+            self._retry_backoff,
+            self._operator_placed,
             retimed_at=self._retimed_at,
             cold_start=self._cold_start,
-            in_vain=self._in_vain,
+            unchanged_inputs=self._unchanged_inputs,
             load=self._load[1],
             departures=self._departures,
             evidence=self._evidence,
             repaired=self._repaired,
         )
 
-    def fence_done(self, now: float, event: FenceDone, timeout_s: float) -> None:
+    def record_fence_result(self, now: float, event: FenceDone, timeout_s: float) -> None:
         # A dead device is retried for ever, so log a repeated failure only once.
-        if event.ok or event.reason != self.proofs.course(event.node, event.boot_id).said:
-            self._out.append(fencing.line(event))
-        self.proofs.done(now, event, timeout_s)
+        if event.ok or event.reason != self.proofs.status_of(event.node, event.boot_id).reason:
+            self._out.append(fencing.journal_entry(event))
+        self.proofs.record_result(now, event, timeout_s)
         self.dirty = True
 
-    def remind(self, now: float, others: Iterable[str], beat_s: float, version: int) -> None:
+    def repeat_announcement(self, now: float, others: Iterable[str], beat_s: float, version: int) -> None:
         """Announce the election again to nodes that send us no heartbeats, because they may have missed it."""
         for node in others:
             if now > self._awaited.setdefault(node, now) + _MISSED_BEATS * beat_s:
@@ -134,39 +134,39 @@ class Leadership:
     def announce(self, others: Iterable[str], version: int) -> None:
         """Announce the election to all nodes, and take over the requests that are open on this node."""
         self._out += [Send(node, Elected(self.ballot, version)) for node in others]
-        for ask in self._asking.open():
-            self.asked(self.me, ask)
+        for ask in self._asking.pending():
+            self.receive_request(self.me, ask)
 
     # ---- requests
 
-    def asked(self, origin: str, ask: Ask) -> None:
+    def receive_request(self, origin: str, ask: Ask) -> None:
         """Queue a request for the next plan.
 
         A repeated request gets its earlier reply, or is ignored while it is in flight.
         """
         envelope = request_codec.decode(ask)
-        reply = self._told.get(envelope.id)
+        reply = self._replies.get(envelope.id)
         if reply is not None:
-            self._answer([(origin, reply)])
+            self._send_replies([(origin, reply)])
         elif isinstance(envelope.request, QueryStandbys):
-            self.questions.append((origin, envelope))
+            self.queries.append((origin, envelope))
         elif self._pending is None or all(
-            pending_reply.ask != envelope.id for _, pending_reply in self._pending.answers
+            pending_reply.ask != envelope.id for _, pending_reply in self._pending.replies
         ):
-            self._asks.setdefault(envelope.id, (origin, envelope))
+            self._requests.setdefault(envelope.id, (origin, envelope))
             self.dirty = True
 
-    def answer_questions(self, view: View, ledger: Ledger) -> None:
-        asked = self.questions
-        self.questions = []
-        self._answer([(origin, plan.standbys(view, ledger, envelope)) for origin, envelope in asked])
+    def answer_queries(self, view: LeaderView, ledger: Ledger) -> None:
+        asked = self.queries
+        self.queries = []
+        self._send_replies([(origin, plan.answer_standby_query(view, ledger, envelope)) for origin, envelope in asked])
 
-    def _answer(self, replies: list[tuple[str, Told]]) -> None:
+    def _send_replies(self, replies: list[tuple[str, Told]]) -> None:
         for origin, reply in replies:
-            self._told[reply.ask] = reply
-            if len(self._told) > _REMEMBERED:
-                del self._told[next(iter(self._told))]
-            self._out += self._asking.told(reply) if origin == self.me else [Send(origin, reply)]
+            self._replies[reply.ask] = reply
+            if len(self._replies) > _MAX_REPLIES:
+                del self._replies[next(iter(self._replies))]
+            self._out += self._asking.handle_reply(reply) if origin == self.me else [Send(origin, reply)]
 
     # ---- the ledger
 
@@ -176,42 +176,42 @@ class Leadership:
         cluster: Cluster,
         peers: Membership,
         ledger: Ledger,
-        present: Present,
-        fork: ForkView,
+        present: VoterPresence,
+        fork: SplitBrainView,
         configured_s: float,
     ) -> Optional[Ledger]:
         """Return the ledger to propose now, or None if the chosen ledger needs no change."""
         self.dirty = False
-        self._leaving = parting.since(now, peers, self._leaving)
+        self._leaving = parting.track_shutdowns(now, peers, self._leaving)
         view = replace(self.view(now, cluster, peers, fork), configured_s=configured_s)
-        draft = plan.make(view, ledger, self._asks, self._learned, present)
-        self._say_waits(draft.waits)
-        self._say_behind(draft.behind)
-        self._asks = {}
+        draft = plan.make_plan(view, ledger, self._requests, self._learned, present)
+        self._log_voter_wait(draft.waits)
+        self._log_outdated_nodes(draft.outdated_nodes)
+        self._requests = {}
         self.plan_at = draft.wake_at
-        self._out += [*draft.said, *draft.fences]
-        self.proofs.planned(now, draft.fences, draft.confirmed, draft.ordered, draft.refuted)
-        self._holdups.note(now, draft.held_up)
-        self._tours.note(now, draft.relieved, cluster.recovery.window_s)
-        self._retries.note(now, draft.failed, _RETRY_S)
+        self._out += [*draft.effects, *draft.fences]
+        self.proofs.record_plan(now, draft.fences, draft.confirmed, draft.ordered, draft.refuted)
+        self._in_use_backoff.record_attempt(now, draft.stop_aborted)
+        self._failover_backoff.record_attempt(now, draft.failed_over, cluster.recovery.window_s)
+        self._retry_backoff.record_attempt(now, draft.failed, _RETRY_S)
         self.dirty = bool(draft.ordered)
         if draft.ledger.version == ledger.version:
-            self._answer(draft.answers)
+            self._send_replies(draft.replies)
             return None
         self._pending = draft
         return draft.ledger
 
-    def _say_waits(self, reason: str) -> None:
+    def _log_voter_wait(self, reason: str) -> None:
         if reason and reason != self.waits:
             self._out.append(
-                Journal("VOTERS-WAIT", "warning", f"the change of the voters has to wait: {reason}", "", self.me)
+                JournalMessage("VOTERS-WAIT", "warning", f"the change of the voters has to wait: {reason}", "", self.me)
             )
         self.waits = reason
 
-    def _say_behind(self, nodes: str) -> None:
-        if nodes and not self._behind:
+    def _log_outdated_nodes(self, nodes: str) -> None:
+        if nodes and not self._outdated_nodes:
             self._out.append(
-                Journal(
+                JournalMessage(
                     "FORMAT-WAITS",
                     "notice",
                     f"{nodes}: not heard yet, or running an earlier version of Sundog. Until all nodes run this "
@@ -220,23 +220,25 @@ class Leadership:
                     self.me,
                 )
             )
-        self._behind = self._behind or nodes
+        self._outdated_nodes = self._outdated_nodes or nodes
 
-    def chosen(self, now: float, before: Ledger, after: Ledger, others: Iterable[str]) -> None:
+    def handle_chosen_ledger(self, now: float, before: Ledger, after: Ledger, others: Iterable[str]) -> None:
         """Log a chosen change, reply to the requests that caused it, and send the ledger to all nodes."""
         self.dirty = True
         if after.timeouts != before.timeouts:
             self._retimed_at = now
         pending = self._pending
         self._pending = None
-        self._out += changes.lines(before, after)
+        self._out += changes.describe_changes(before, after)
         if pending is not None and pending.ledger == after:
-            self._answer(pending.answers)
+            self._send_replies(pending.replies)
         self._out += [Send(node, LedgerIs(after, self.ballot)) for node in others]
 
     # ---- leases
 
-    def take_beat(self, now: float, node: str, boot_id: str, beat: Heartbeat, member: bool, ledger: Ledger) -> None:
+    def receive_heartbeat(
+        self, now: float, node: str, boot_id: str, beat: Heartbeat, member: bool, ledger: Ledger
+    ) -> None:
         """Queue a member's heartbeat for a lease.
 
         Tell any other sender who the leader is, and send the ledger to a node that lags.
@@ -250,11 +252,11 @@ class Leadership:
         if beat.version < ledger.version:
             self._out.append(Send(node, LedgerIs(ledger, self.ballot)))
 
-    def due(self, acknowledged_at: float) -> list[Waiting]:
+    def pop_due_heartbeats(self, acknowledged_at: float) -> list[PendingHeartbeat]:
         """Remove and return the heartbeats that have earned a lease, given the newest probe that a majority
         acknowledged.
         """
-        due = [pending for pending in self._unanswered if lease.is_due(pending[0], acknowledged_at)]
+        due = [pending for pending in self._unanswered if lease.may_grant(pending[0], acknowledged_at)]
         if due:
             self._unanswered = self._unanswered[len(due) :]
         return due

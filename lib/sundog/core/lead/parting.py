@@ -8,9 +8,9 @@ quorum that it needs for an orderly stop.
 
 from typing import Iterable, Mapping
 
-from sundog.core.lead.draft import View
-from sundog.core.lead.requests import Outcome
-from sundog.core.ledger.effects import Effect, Journal
+from sundog.core.lead.draft import LeaderView
+from sundog.core.lead.requests import RequestOutcome
+from sundog.core.ledger.effects import Effect, JournalMessage
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, Ledger
 from sundog.core.ledger.requests import QueryShutdown
 from sundog.core.member.membership import Membership
@@ -18,7 +18,7 @@ from sundog.core.vote import electorate, voters
 
 #: The reason why a node that shuts down takes no group. Heartbeats carry it for each group and under MARK, which also
 #: covers a node that is in no group's node list. Nodes of all versions compare this text, so it must not change.
-LEAVING = "its coordinator is being stopped"
+SHUTDOWN_REASON = "its coordinator is being stopped"
 MARK = "/leaves"
 #: Nodes that are told to shut down within this many seconds of each other exit together. The voters then stay unchanged
 #: for the next start.
@@ -27,22 +27,22 @@ TOGETHER_S = 3.0
 _PATIENCE_S = 60.0
 
 
-def since(now: float, peers: Membership, before: Mapping[str, float]) -> dict[str, float]:
+def track_shutdowns(now: float, peers: Membership, before: Mapping[str, float]) -> dict[str, float]:
     """Return the nodes that announce their shutdown, each with the time at which the leader first heard that."""
     return {
         node: before.get(node, now)
         for node, peer in peers.peers.items()
-        if peer.beat is not None and LEAVING in peer.beat.unfit.values()
+        if peer.beat is not None and SHUTDOWN_REASON in peer.beat.unfit.values()
     }
 
 
-def _owners(view: View, ledger: Ledger) -> set[str]:
+def _lease_holders(view: LeaderView, ledger: Ledger) -> set[str]:
     """Return the nodes that need a lease."""
     owners = {entry.owner for entry in ledger.groups.values() if entry.state != OFFLINE and entry.owner is not None}
     return owners - {node for node in ledger.detached if _has_disarmed(view, node, ledger)}
 
 
-def _has_disarmed(view: View, node: str, ledger: Ledger) -> bool:
+def _has_disarmed(view: LeaderView, node: str, ledger: Ledger) -> bool:
     """Return whether a detached node can do without a lease. It needs one until it has learned that it is detached."""
     beat = view.peers.peers[node].beat
     record = ledger.detached[node]
@@ -53,58 +53,60 @@ def _has_disarmed(view: View, node: str, ledger: Ledger) -> bool:
     )
 
 
-def _serving(view: View, ledger: Ledger) -> set[str]:
+def _serving_nodes(view: LeaderView, ledger: Ledger) -> set[str]:
     """Return the nodes that need quorum for longer than their own shutdown takes."""
     return {
         owner
-        for owner in _owners(view, ledger)
+        for owner in _lease_holders(view, ledger)
         if view.now >= view.leaving.get(owner, view.now) + _PATIENCE_S or owner not in view.leaving
     }
 
 
-def passing(view: View, ledger: Ledger) -> frozenset[str]:
+def nodes_handing_over(view: LeaderView, ledger: Ledger) -> frozenset[str]:
     """Return the nodes whose votes are handed over, if the remaining nodes need that for quorum."""
-    idle = view.leaving.keys() - _owners(view, ledger)
+    idle = view.leaving.keys() - _lease_holders(view, ledger)
     return (
         frozenset(node for node in idle if view.now >= view.leaving[node] + TOGETHER_S)
-        if _serving(view, ledger)
+        if _serving_nodes(view, ledger)
         else frozenset()
     )
 
 
-def answer(request: QueryShutdown, view: View, ledger: Ledger, present: electorate.Present) -> Outcome:
+def answer_shutdown_query(
+    request: QueryShutdown, view: LeaderView, ledger: Ledger, present: electorate.VoterPresence
+) -> RequestOutcome:
     """Return the reason why the node may not exit yet, as the text of the reply. An empty text lets it exit."""
-    others = _owners(view, ledger) - {request.node}
+    others = _lease_holders(view, ledger) - {request.node}
     going = (view.leaving.keys() - others) | {request.node}
-    staying = electorate.without(present.answering, going)
+    staying = electorate.without_voters(present.answering, going)
     if request.node not in ledger.detached and any(
         entry.owner == request.node and entry.state not in (OFFLINE, STOP_FAILED) for entry in ledger.groups.values()
     ):
-        return Outcome(ledger, True, f"{request.node} has just been assigned a group")
+        return RequestOutcome(ledger, True, f"{request.node} has just been assigned a group")
     if not others:
-        return Outcome(ledger, True, "")
-    if not voters.agree(voters.in_force(ledger, {}), staying):
-        return Outcome(ledger, True, f"{_listed(others)} would lose quorum without {_listed(going)}")
-    late = [node for node in others if not _knows(view, node, ledger)]
-    return Outcome(ledger, True, f"{_listed(late)} has not received the new voter set yet" if late else "")
+        return RequestOutcome(ledger, True, "")
+    if not voters.has_quorum(voters.active_sets(ledger, {}), staying):
+        return RequestOutcome(ledger, True, f"{_join_names(others)} would lose quorum without {_join_names(going)}")
+    late = [node for node in others if not _has_newest_ledger(view, node, ledger)]
+    return RequestOutcome(ledger, True, f"{_join_names(late)} has not received the new voter set yet" if late else "")
 
 
-def told(before: Ledger, after: Ledger, parting: frozenset[str]) -> list[Effect]:
+def journal_entries(before: Ledger, after: Ledger, parting: frozenset[str]) -> list[Effect]:
     """Log a handover of votes, because the operator must know which nodes the next cluster start needs."""
     gone = before.voters.keys() - after.next_voters.keys()
     if before.next_voters or not after.next_voters or not gone & parting:
         return []
     return [
-        Journal(
+        JournalMessage(
             "VOTES-PASSED-ON",
             "warning",
-            f"{_listed(gone)}: stopped, stopping or silent. Until they are back, the cluster needs a majority of "
-            f"{_listed(after.next_voters)} to run and to start",
+            f"{_join_names(gone)}: stopped, stopping or silent. Until they are back, the cluster needs a majority of "
+            f"{_join_names(after.next_voters)} to run and to start",
         )
     ]
 
 
-def _knows(view: View, node: str, ledger: Ledger) -> bool:
+def _has_newest_ledger(view: LeaderView, node: str, ledger: Ledger) -> bool:
     """Return whether the node has the newest ledger.
 
     A node must know that it needs no other vote before it can lead alone.
@@ -113,5 +115,5 @@ def _knows(view: View, node: str, ledger: Ledger) -> bool:
     return peer is None or peer.beat is None or peer.beat.version >= ledger.version
 
 
-def _listed(nodes: Iterable[str]) -> str:
+def _join_names(nodes: Iterable[str]) -> str:
     return ", ".join(sorted(nodes))

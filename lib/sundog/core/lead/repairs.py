@@ -18,10 +18,10 @@ from zlib import crc32
 from sundog.config.model import Cluster, Group
 from sundog.core.group import dependencies, rechecks, recovery
 from sundog.core.lead import relief
-from sundog.core.lead.draft import Draft, View
+from sundog.core.lead.draft import LeaderView, PlanDraft
 from sundog.core.ledger import causes, formats
 from sundog.core.ledger.causes import Recheck
-from sundog.core.ledger.effects import Journal
+from sundog.core.ledger.effects import JournalMessage
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 
 _SECOND_REPAIR_S = 30.0
@@ -30,32 +30,34 @@ _MOST_REPAIRS = 8  # the wait is several days by then
 _ENDED_BY_BOOT = (causes.UNCHECKED, causes.UNEXPLAINED, causes.HOST_MONITOR)
 
 
-def follow(view: View, draft: Draft, chosen: Ledger) -> None:
+def update_failures(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
     """Update the failures of all groups. `chosen` is the ledger that the draft was made from."""
     if draft.ledger.format < formats.THIRD:
         return
     for name, entry in draft.ledger.groups.items():
         if (entry.failures or entry.repairs) and name in view.cluster.groups:
             for failure in entry.failures:
-                _follow_failure(view, draft, chosen, view.cluster.groups[name], failure)
+                _update_failure(view, draft, chosen, view.cluster.groups[name], failure)
             draft.put(name, _without_old_repairs(view, name, draft.entry(name)))
     view.evidence.sweep()
     view.repaired.sweep()
 
 
-def end_pauses(groups: tuple[str, ...], view: View) -> None:
+def end_backoffs(groups: tuple[str, ...], view: LeaderView) -> None:
     """End the backoffs that the groups' failures have caused, because an operator clears those failures."""
     for name in groups:
-        view.tours.forget((relief.tour(name, host_fault=False), relief.tour(name, host_fault=True)))
-        view.retries.forget((name,))
+        view.failover_backoff.forget(
+            (relief.backoff_key(name, host_fault=False), relief.backoff_key(name, host_fault=True))
+        )
+        view.retry_backoff.forget((name,))
 
 
-def wait_s(repairs: int) -> float:
+def required_evidence_s(repairs: int) -> float:
     """Return how long the evidence must last on a node that has had this many recent repairs."""
     return _SECOND_REPAIR_S * _GROWTH ** (repairs - 1) if repairs else 0.0
 
 
-def evidence(failure: Failure, recheck: Optional[Recheck], group: Group, ledger: Ledger) -> Optional[str]:
+def find_evidence(failure: Failure, recheck: Optional[Recheck], group: Group, ledger: Ledger) -> Optional[str]:
     """Return the evidence that the cause of the failure is gone, as text for the journal, or None if there is none."""
     if failure.cause == causes.DEPENDENCY:
         return None if dependencies.first_failing(group, ledger) else "the groups that it depends on are serving again"
@@ -69,11 +71,11 @@ def evidence(failure: Failure, recheck: Optional[Recheck], group: Group, ledger:
     return f"host monitor {good[0]} is healthy again" if failure.cause == causes.HOST_MONITOR and good else None
 
 
-def definition(cluster: Cluster, group: Group, resource: str) -> int:
+def definition_checksum(cluster: Cluster, group: Group, resource: str) -> int:
     """Return a checksum of the configuration of a resource, of the resources that it needs, and of their
     health checks.
     """
-    resources = sorted(rechecks.covered(group, resource), key=lambda item: item.name)
+    resources = sorted(rechecks.resources_to_recheck(group, resource), key=lambda item: item.name)
     names = {item.name for item in resources}
     monitors = sorted((item for item in group.monitors if item.resource in names), key=lambda item: item.name)
     files = [cluster.files.get(word) for item in resources for word in item.param_values if isinstance(word, str)]
@@ -85,13 +87,13 @@ def definition(cluster: Cluster, group: Group, resource: str) -> int:
     return crc32(repr(described).encode(errors="replace"))
 
 
-def _follow_failure(view: View, draft: Draft, chosen: Ledger, group: Group, old: Failure) -> None:
-    recheck = _recheck(view, draft.ledger, group.name, old)
+def _update_failure(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: Group, old: Failure) -> None:
+    recheck = _recheck_since_failure(view, draft.ledger, group.name, old)
     failure = _with_cause(old, recheck, group, draft.ledger, _has_booted(old.node, chosen, draft.ledger))
     if view.cluster.digest == draft.ledger.config_digest and failure.config_version != draft.ledger.config_version:
-        present = definition(view.cluster, group, failure.resource)
+        present = definition_checksum(view.cluster, group, failure.resource)
         if failure.config_version and present != failure.definition:
-            _clear(view, draft, group.name, failure, "its configuration has changed", repairs=0)
+            _clear_failure(view, draft, group.name, failure, "its configuration has changed", repairs=0)
             return
         failure = replace(failure, config_version=draft.ledger.config_version, definition=present)
     entry = draft.entry(group.name)
@@ -100,14 +102,16 @@ def _follow_failure(view: View, draft: Draft, chosen: Ledger, group: Group, old:
         draft.put(group.name, replace(entry, failures=failures))
     if failure.cause == causes.PREFLIGHT != old.cause:
         # Preflight detects this fault, so a failover to a node that passes preflight is worthwhile.
-        view.tours.forget((relief.tour(group.name, host_fault=True),))
-    proof = evidence(failure, recheck, group, draft.ledger)
+        view.failover_backoff.forget((relief.backoff_key(group.name, host_fault=True),))
+    proof = find_evidence(failure, recheck, group, draft.ledger)
     repairs = entry.repairs.get(failure.node, 0)
-    if proof and view.evidence.age_s(view.now, (group.name, failure.node, failure.epoch)) >= wait_s(repairs):
-        _clear(view, draft, group.name, failure, proof, min(repairs + 1, _MOST_REPAIRS))
+    if proof and view.evidence.age_s(view.now, (group.name, failure.node, failure.epoch)) >= required_evidence_s(
+        repairs
+    ):
+        _clear_failure(view, draft, group.name, failure, proof, min(repairs + 1, _MOST_REPAIRS))
 
 
-def _recheck(view: View, ledger: Ledger, group: str, failure: Failure) -> Optional[Recheck]:
+def _recheck_since_failure(view: LeaderView, ledger: Ledger, group: str, failure: Failure) -> Optional[Recheck]:
     """Return the result of the check that the node's current boot ran after this failure, if there is one."""
     peer = view.peers.peers.get(failure.node)
     member = ledger.members.get(failure.node)
@@ -130,7 +134,7 @@ def _with_cause(failure: Failure, recheck: Optional[Recheck], group: Group, ledg
     """
     if booted and failure.cause in _ENDED_BY_BOOT:
         return replace(failure, cause=causes.REBOOTED, bad_monitors=())
-    if failure.cause == causes.UNCHECKED and not failure.ran and dependencies.first_failing(group, ledger):
+    if failure.cause == causes.UNCHECKED and not failure.was_online and dependencies.first_failing(group, ledger):
         return replace(failure, cause=causes.DEPENDENCY)
     if recheck is None or failure.cause not in (causes.UNCHECKED, causes.HOST_FAULT):
         return failure
@@ -142,12 +146,12 @@ def _with_cause(failure: Failure, recheck: Optional[Recheck], group: Group, ledg
     return replace(failure, cause=cause, bad_monitors=recheck.bad_monitors)
 
 
-def _clear(view: View, draft: Draft, group: str, failure: Failure, reason: str, repairs: int) -> None:
-    entry = recovery.cleared(draft.entry(group), failure.node)
+def _clear_failure(view: LeaderView, draft: PlanDraft, group: str, failure: Failure, reason: str, repairs: int) -> None:
+    entry = recovery.clear_failures(draft.entry(group), failure.node)
     draft.put(group, replace(entry, repairs={**entry.repairs, failure.node: repairs}) if repairs else entry)
-    view.tours.shorten(view.now, (relief.tour(group, failure.cause in causes.EXPLAINED),))
-    draft.said.append(
-        Journal(
+    view.failover_backoff.shorten(view.now, (relief.backoff_key(group, failure.cause in causes.EXPLAINED),))
+    draft.effects.append(
+        JournalMessage(
             "FAILURE-CLEARED",
             "notice",
             f"group {group} may run on {failure.node} again: {reason}",
@@ -157,7 +161,7 @@ def _clear(view: View, draft: Draft, group: str, failure: Failure, reason: str, 
     )
 
 
-def _without_old_repairs(view: View, group: str, entry: GroupEntry) -> GroupEntry:
+def _without_old_repairs(view: LeaderView, group: str, entry: GroupEntry) -> GroupEntry:
     """Reset the repair count of each node that has had no failure for a whole `recovery.window`."""
     failed = {failure.node for failure in entry.failures}
     kept: dict[str, int] = {

@@ -10,24 +10,24 @@ from typing import Optional
 
 from sundog.core.group import recovery
 from sundog.core.lead import departure, fence_requests
-from sundog.core.lead.draft import View
-from sundog.core.lead.requests import Outcome
+from sundog.core.lead.draft import LeaderView
+from sundog.core.lead.requests import RequestOutcome
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.requests import ReplaceNode
 from sundog.core.vote import electorate, voters
 
 
-def carry_out(request: ReplaceNode, base_digest: str, view: View, ledger: Ledger) -> Outcome:
+def replace_node(request: ReplaceNode, base_digest: str, view: LeaderView, ledger: Ledger) -> RequestOutcome:
     """Revoke the node's vote and clear its failures, or refuse.
 
     A replacement gets a new configuration version with the same files, so that the history shows it.
     """
     node = request.node
-    refused = _refusal(node, view, ledger)
+    refused = _check_replacement(node, view, ledger)
     if refused is not None or request.dry_run:
-        return refused or Outcome(ledger, True, f"{node} can be replaced")
+        return refused or RequestOutcome(ledger, True, f"{node} can be replaced")
     if (base_digest, request.config_version) != (ledger.config_digest, ledger.config_version):
-        return Outcome(
+        return RequestOutcome(
             ledger,
             False,
             f"this node does not have configuration {ledger.config_version} yet",
@@ -36,31 +36,31 @@ def carry_out(request: ReplaceNode, base_digest: str, view: View, ledger: Ledger
     if voters.ARBITER not in ledger.voters:
         # The ping arbiter needs both nodes among the voters. With it, the old store ID is revoked when the new host
         # joins.
-        ledger = electorate.distrusting(ledger, {node: ledger.voters.get(node, voters.NOBODY)})
+        ledger = electorate.with_distrusted(ledger, {node: ledger.voters.get(node, voters.NO_STORE)})
     ledger = ledger.with_groups(
-        {name: recovery.cleared(entry, node) for name, entry in ledger.groups.items() if entry.failures}
+        {name: recovery.clear_failures(entry, node) for name, entry in ledger.groups.items() if entry.failures}
     )
-    return Outcome(replace(ledger, config_version=ledger.config_version + 1), True, f"node {node} is replaced")
+    return RequestOutcome(replace(ledger, config_version=ledger.config_version + 1), True, f"node {node} is replaced")
 
 
-def _refusal(node: str, view: View, ledger: Ledger) -> Optional[Outcome]:
+def _check_replacement(node: str, view: LeaderView, ledger: Ledger) -> Optional[RequestOutcome]:
     if node not in view.cluster.nodes:
-        return Outcome(
+        return RequestOutcome(
             ledger,
             False,
             f"there is no node {node}",
             "'sundog node list' shows the nodes; 'sundog invite' adds a new one",
         )
     member = ledger.members.get(node)
-    if node == view.me or fence_requests.hears(view, node) or (member is not None and member.joined):
-        return Outcome(
+    if node == view.me or fence_requests.is_heard(view, node) or (member is not None and member.joined):
+        return RequestOutcome(
             ledger,
             False,
             f"{node} is up, or was until a few seconds ago",
             "only a node that is down can be replaced; see 'sundog node list'",
         )
-    if member is None or not ledger.held(node, member.boot_id):
+    if member is None or not ledger.groups_assigned_to(node, member.boot_id):
         return None
-    return departure.unfenced((node,), ledger) or Outcome(
+    return departure.refuse_if_unfenced((node,), ledger) or RequestOutcome(
         ledger, False, f"the groups of {node} have not failed over yet", "repeat this command in a few seconds"
     )

@@ -23,8 +23,8 @@ from sundog.core.lead import (
     upkeep,
     whole,
 )
-from sundog.core.lead.draft import Draft, View
-from sundog.core.lead.requests import Outcome
+from sundog.core.lead.draft import LeaderView, PlanDraft
+from sundog.core.lead.requests import RequestOutcome
 from sundog.core.ledger import formats
 from sundog.core.ledger.findings import Findings
 from sundog.core.ledger.ledger import Ledger
@@ -76,10 +76,10 @@ from sundog.core.vote import electorate
 class RequestContext:
     """The state that a handler may use besides its request."""
 
-    view: View
-    draft: Draft
-    nodes: placement.Nodes
-    present: electorate.Present
+    view: LeaderView
+    draft: PlanDraft
+    nodes: placement.NodeConditions
+    present: electorate.VoterPresence
     base_digest: str  # as in RequestEnvelope
 
     @property
@@ -87,13 +87,17 @@ class RequestContext:
         return self.draft.ledger
 
 
-def carry_out(
-    envelope: RequestEnvelope, view: View, draft: Draft, nodes: placement.Nodes, present: electorate.Present
-) -> Outcome:
+def handle_request(
+    envelope: RequestEnvelope,
+    view: LeaderView,
+    draft: PlanDraft,
+    nodes: placement.NodeConditions,
+    present: electorate.VoterPresence,
+) -> RequestOutcome:
     """Run the handler of a request, unless the ledger shows that the request was carried out before."""
-    if envelope.id in draft.ledger.carried_out:
+    if envelope.id in draft.ledger.recent_requests:
         # A request is repeated if its reply is lost and the leader dies. It must not undo later requests.
-        return Outcome(draft.ledger, True, "it was carried out already")
+        return RequestOutcome(draft.ledger, True, "it was carried out already")
     context = RequestContext(view, draft, nodes, present, envelope.base_digest)
     return _HANDLERS[type(envelope.request)](envelope.request, context)
 
@@ -101,55 +105,61 @@ def carry_out(
 # ---- groups
 
 
-def _handle_group(request: GroupRequest, context: RequestContext) -> Outcome:
-    return requests.carry_out(request, context.ledger, context.view.cluster.groups.get(request.group), context.nodes)
+def _handle_group(request: GroupRequest, context: RequestContext) -> RequestOutcome:
+    return requests.handle_group_request(
+        request, context.ledger, context.view.cluster.groups.get(request.group), context.nodes
+    )
 
 
-def _handle_batch(request: BatchRequest, context: RequestContext) -> Outcome:
-    return requests.for_each(request, context.ledger, context.view.cluster.groups, context.nodes)
+def _handle_batch(request: BatchRequest, context: RequestContext) -> RequestOutcome:
+    return requests.handle_batch(request, context.ledger, context.view.cluster.groups, context.nodes)
 
 
-def _clear_group(request: ClearFailures, context: RequestContext) -> Outcome:
-    repairs.end_pauses((request.group,), context.view)
+def _clear_group(request: ClearFailures, context: RequestContext) -> RequestOutcome:
+    repairs.end_backoffs((request.group,), context.view)
     return _handle_group(request, context)
 
 
-def _clear_groups(request: ClearGroups, context: RequestContext) -> Outcome:
-    repairs.end_pauses(tuple(request.nodes), context.view)
+def _clear_groups(request: ClearGroups, context: RequestContext) -> RequestOutcome:
+    repairs.end_backoffs(tuple(request.nodes), context.view)
     return _handle_batch(request, context)
 
 
-def _accept_data_loss(request: AcceptDataLoss, context: RequestContext) -> Outcome:
-    return consent.carry_out(request, context.ledger, context.view.cluster.groups.get(request.group), context.nodes)
+def _accept_data_loss(request: AcceptDataLoss, context: RequestContext) -> RequestOutcome:
+    return consent.accept_data_loss(
+        request, context.ledger, context.view.cluster.groups.get(request.group), context.nodes
+    )
 
 
-def _stop_or_start_cluster(request: Union[StopCluster, StartCluster], context: RequestContext) -> Outcome:
-    return whole.carry_out(request, context.view.cluster, context.ledger)
+def _stop_or_start_cluster(request: Union[StopCluster, StartCluster], context: RequestContext) -> RequestOutcome:
+    return whole.stop_or_start(request, context.view.cluster, context.ledger)
 
 
-def _open_failback_window(request: OpenFailbackWindow, context: RequestContext) -> Outcome:
+def _open_failback_window(request: OpenFailbackWindow, context: RequestContext) -> RequestOutcome:
     context.draft.windows.update(request.groups)
-    return Outcome(context.ledger, True, "")
+    return RequestOutcome(context.ledger, True, "")
 
 
 # ---- the configuration
 
 
-def _apply_configuration(request: ApplyConfiguration, context: RequestContext) -> Outcome:
+def _apply_configuration(request: ApplyConfiguration, context: RequestContext) -> RequestOutcome:
     refused = _check_new_members(request.nodes, context) if request.changes_members else None
     return refused or requests.apply_configuration(request, context.base_digest, context.ledger, context.present)
 
 
-def _change_probation(request: Union[BeginProbation, EndProbation], context: RequestContext) -> Outcome:
-    return Outcome(probation.carried_out(request, context.ledger), True, "")
+def _change_probation(request: Union[BeginProbation, EndProbation], context: RequestContext) -> RequestOutcome:
+    return RequestOutcome(probation.begin_or_end(request, context.ledger), True, "")
 
 
-def _check_new_members(nodes: tuple[str, ...], context: RequestContext) -> Optional[Outcome]:
+def _check_new_members(nodes: tuple[str, ...], context: RequestContext) -> Optional[RequestOutcome]:
     """Return the refusal of a configuration with exactly these nodes, or None."""
-    return _too_early(context.view, context.ledger, nodes) or _not_clean(context.view, context.ledger, nodes)
+    return _check_node_versions(context.view, context.ledger, nodes) or _check_removed_nodes_clean(
+        context.view, context.ledger, nodes
+    )
 
 
-def _too_early(view: View, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[Outcome]:
+def _check_node_versions(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[RequestOutcome]:
     """Return a refusal if a node may run a version that does not support adding and removing nodes, else None.
 
     An absent node matters if a node is being added. If it returned and became the leader, it would neither hear the new
@@ -157,18 +167,18 @@ def _too_early(view: View, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[O
     """
     if ledger.format >= formats.SECOND:
         return None
-    gone = requests.gone(nodes, ledger)
+    gone = requests.removed_nodes(nodes, ledger)
     adds_node = not nodes or any(name not in ledger.members for name in nodes)
     old = [
         node
-        for node, newest in view.shown_formats().items()
+        for node, newest in view.formats_by_node().items()
         if newest < formats.SECOND
         and node in ledger.members
         and (ledger.members[node].joined or (adds_node and node not in gone))
     ]
     if not old:
         return None
-    return Outcome(
+    return RequestOutcome(
         ledger,
         False,
         f"{', '.join(old)}: not heard yet, or running an earlier version",
@@ -176,28 +186,28 @@ def _too_early(view: View, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[O
     )
 
 
-def _not_clean(view: View, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[Outcome]:
+def _check_removed_nodes_clean(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[RequestOutcome]:
     """Return a refusal if a node to be removed has, or may have, an active group that is not assigned to it, else None.
 
     The cluster ignores a removed node, so the group would start a second time elsewhere.
     """
     timing = view.cluster.timing
-    for node in requests.gone(nodes, ledger):
+    for node in requests.removed_nodes(nodes, ledger):
         peer = view.peers.peers.get(node)
         beat = None if peer is None else peer.beat
         silent = (
             beat is None
-            or view.proofs.over(node, beat.boot_id)
-            or view.now >= view.peers.spoke_at(node, beat.boot_id) + timing.timeout_s
+            or view.proofs.is_fenced(node, beat.boot_id)
+            or view.now >= view.peers.last_frame_at(node, beat.boot_id) + timing.timeout_s
         )
-        unassigned = [] if beat is None or silent else join.unclean(node, beat, ledger)
-        if unassigned or join.has_yet_to_say(view.now, node, ledger, view.peers, timing):
+        unassigned = [] if beat is None or silent else join.unassigned_groups(node, beat, ledger)
+        if unassigned or join.is_report_pending(view.now, node, ledger, view.peers, timing):
             reason = (
                 f"{', '.join(unassigned)} active there without being assigned to it"
                 if unassigned
                 else "it has not reported its active groups yet"
             )
-            return Outcome(
+            return RequestOutcome(
                 ledger,
                 False,
                 f"{node} cannot leave the cluster yet: {reason}",
@@ -209,72 +219,72 @@ def _not_clean(view: View, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[O
 # ---- nodes
 
 
-def _vacate_nodes(request: VacateNodes, context: RequestContext) -> Outcome:
+def _vacate_nodes(request: VacateNodes, context: RequestContext) -> RequestOutcome:
     context.draft.vacated.update(request.nodes)
-    upkeep.try_soon(context.view, context.draft)
-    return Outcome(context.ledger, True, "")
+    upkeep.shorten_removal_backoff(context.view, context.draft)
+    return RequestOutcome(context.ledger, True, "")
 
 
-def _prepare_removal(request: PrepareRemoval, context: RequestContext) -> Outcome:
+def _prepare_removal(request: PrepareRemoval, context: RequestContext) -> RequestOutcome:
     refused = _check_new_members(request.remaining, context)
-    return departure.carry_out(
+    return departure.prepare_removal(
         request, context.base_digest, context.view, context.draft, context.nodes, context.present, refused
     )
 
 
-def _cancel_removal(request: CancelRemoval, context: RequestContext) -> Outcome:
+def _cancel_removal(request: CancelRemoval, context: RequestContext) -> RequestOutcome:
     departure.cancel(request.nodes, context.view)
-    return Outcome(context.ledger, True, "")
+    return RequestOutcome(context.ledger, True, "")
 
 
-def _replace_node(request: ReplaceNode, context: RequestContext) -> Outcome:
-    return replacement.carry_out(request, context.base_digest, context.view, context.ledger)
+def _replace_node(request: ReplaceNode, context: RequestContext) -> RequestOutcome:
+    return replacement.replace_node(request, context.base_digest, context.view, context.ledger)
 
 
-def _detach_or_attach(request: Union[DetachNode, AttachNode], context: RequestContext) -> Outcome:
-    return detaching.carry_out(request, context.ledger)
+def _detach_or_attach(request: Union[DetachNode, AttachNode], context: RequestContext) -> RequestOutcome:
+    return detaching.detach_or_attach(request, context.ledger)
 
 
-def _fence_or_confirm(request: Union[FenceNode, ConfirmFence], context: RequestContext) -> Outcome:
-    return fence_requests.carry_out(request, context.view, context.draft)
+def _fence_or_confirm(request: Union[FenceNode, ConfirmFence], context: RequestContext) -> RequestOutcome:
+    return fence_requests.fence_or_confirm(request, context.view, context.draft)
 
 
 # ---- maintenance and timeouts
 
 
-def _begin_maintenance(request: BeginMaintenance, context: RequestContext) -> Outcome:
-    upkeep.try_again(request, context.view, context.ledger)
-    return upkeep.carry_out(request, context.view.cluster, context.ledger, context.nodes)
+def _begin_maintenance(request: BeginMaintenance, context: RequestContext) -> RequestOutcome:
+    upkeep.end_drain_backoff(request, context.view, context.ledger)
+    return upkeep.begin_or_end(request, context.view.cluster, context.ledger, context.nodes)
 
 
-def _end_maintenance(request: EndMaintenance, context: RequestContext) -> Outcome:
-    return upkeep.carry_out(request, context.view.cluster, context.ledger, context.nodes)
+def _end_maintenance(request: EndMaintenance, context: RequestContext) -> RequestOutcome:
+    return upkeep.begin_or_end(request, context.view.cluster, context.ledger, context.nodes)
 
 
-def _change_timeouts(request: Union[StretchTimeouts, ResetTimeouts], context: RequestContext) -> Outcome:
-    return retiming.carry_out(request, context.view.cluster, context.ledger)
+def _change_timeouts(request: Union[StretchTimeouts, ResetTimeouts], context: RequestContext) -> RequestOutcome:
+    return retiming.change_multiplier(request, context.view.cluster, context.ledger)
 
 
 # ---- queries
 
 
-def _report_quorum(request: QueryQuorum, context: RequestContext) -> Outcome:
-    return requests.answered(request, context.ledger, context.present.findings)
+def _report_quorum(request: QueryQuorum, context: RequestContext) -> RequestOutcome:
+    return requests.answer_query(request, context.ledger, context.present.findings)
 
 
-def _report_links(request: QueryLinks, context: RequestContext) -> Outcome:
-    return requests.answered(request, context.ledger, links.findings(context.view))
+def _report_links(request: QueryLinks, context: RequestContext) -> RequestOutcome:
+    return requests.answer_query(request, context.ledger, links.collect_silent_links(context.view))
 
 
-def _report_fitness(request: QueryFitness, context: RequestContext) -> Outcome:
-    return requests.answered(request, context.ledger, Findings(context.nodes.down, unfit=context.nodes.unfit))
+def _report_fitness(request: QueryFitness, context: RequestContext) -> RequestOutcome:
+    return requests.answer_query(request, context.ledger, Findings(context.nodes.down, unfit=context.nodes.not_ready))
 
 
-def _report_shutdown(request: QueryShutdown, context: RequestContext) -> Outcome:
-    return parting.answer(request, context.view, context.ledger, context.present)
+def _report_shutdown(request: QueryShutdown, context: RequestContext) -> RequestOutcome:
+    return parting.answer_shutdown_query(request, context.view, context.ledger, context.present)
 
 
-_HANDLERS: Mapping[type, Callable[[Any, RequestContext], Outcome]] = {
+_HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {
     OnlineGroup: _handle_group,
     OfflineGroup: _handle_group,
     MoveGroup: _handle_group,

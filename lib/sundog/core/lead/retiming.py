@@ -10,51 +10,53 @@ from dataclasses import replace
 from typing import Optional, Union
 
 from sundog.config.model import Cluster
-from sundog.core.lead.draft import Draft, View
-from sundog.core.lead.requests import Outcome
-from sundog.core.lead.upkeep import TOO_EARLY
+from sundog.core.lead.draft import LeaderView, PlanDraft
+from sundog.core.lead.requests import RequestOutcome
+from sundog.core.lead.upkeep import VERSION_REFUSAL
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.requests import ResetTimeouts, StretchTimeouts
-from sundog.core.ledger.timeouts import Timeouts, factor, subject
+from sundog.core.ledger.timeouts import Timeouts, describe_subject, effective_factor
 
 
-def carry_out(request: Union[StretchTimeouts, ResetTimeouts], cluster: Cluster, ledger: Ledger) -> Outcome:
+def change_multiplier(
+    request: Union[StretchTimeouts, ResetTimeouts], cluster: Cluster, ledger: Ledger
+) -> RequestOutcome:
     """Set or end the timeout multiplier of a group or of the cluster, or refuse."""
     if request.group and request.group not in cluster.groups:
-        return Outcome(ledger, False, f"there is no group {request.group}", "sundog status lists the groups")
+        return RequestOutcome(ledger, False, f"there is no group {request.group}", "sundog status lists the groups")
     if isinstance(request, ResetTimeouts):
-        return _end(request, ledger)
+        return _end_multiplier(request, ledger)
     if ledger.format < formats.SECOND:
-        return Outcome(ledger, False, *TOO_EARLY)
-    if ledger.alone and not request.group:
-        return Outcome(
+        return RequestOutcome(ledger, False, *VERSION_REFUSAL)
+    if ledger.chosen_alone_by and not request.group:
+        return RequestOutcome(
             ledger,
             False,
-            f"{ledger.alone} is running alone, and the other node would not learn of the longer leases",
+            f"{ledger.chosen_alone_by} is running alone, and the other node would not learn of the longer leases",
             "bring the other node back first, or extend the timeouts of a single group",
         )
     new = request.stretch
     if new is None:
-        return Outcome(ledger, False, "the request names no factor", "sundog timeouts stretch --help")
-    return Outcome(
+        return RequestOutcome(ledger, False, "the request names no factor", "sundog timeouts stretch --help")
+    return RequestOutcome(
         replace(ledger, stretches={**ledger.stretches, request.group: new}),
         True,
-        f"{subject(request.group)} is multiplied by {new.factor:g}",
+        f"{describe_subject(request.group)} is multiplied by {new.factor:g}",
     )
 
 
-def _end(request: ResetTimeouts, ledger: Ledger) -> Outcome:
+def _end_multiplier(request: ResetTimeouts, ledger: Ledger) -> RequestOutcome:
     """End a multiplier. If the request has `expired_at`, a multiplier that was set later with another end stays."""
     old = ledger.stretches.get(request.group)
     scope = f"group {request.group}" if request.group else "the cluster"
     if old is None or request.expired_at not in (None, old.until):
-        return Outcome(ledger, True, f"no timeout multiplier is set for {scope}")
+        return RequestOutcome(ledger, True, f"no timeout multiplier is set for {scope}")
     remaining = {name: multiplier for name, multiplier in ledger.stretches.items() if name != request.group}
-    return Outcome(replace(ledger, stretches=remaining), True, f"the timeout multiplier for {scope} has ended")
+    return RequestOutcome(replace(ledger, stretches=remaining), True, f"the timeout multiplier for {scope} has ended")
 
 
-def follow(view: View, draft: Draft, chosen: Ledger, agreed: bool, away: bool) -> None:
+def update_timeouts(view: LeaderView, draft: PlanDraft, chosen: Ledger, agreed: bool, away: bool) -> None:
     """Take the next step of a change of timeouts.
 
     `agreed` means that every member has the chosen configuration, and `away` that some node is not a member.
@@ -81,7 +83,7 @@ def follow(view: View, draft: Draft, chosen: Ledger, agreed: bool, away: bool) -
         agreed = agreed and current and not ledger.detached
         # A node keeps its slower heartbeat until it has the configuration, and needs long leases until then.
         wanted_s = own_s if agreed or (current and own_s > timeouts.timeout_s) else timeouts.timeout_s
-        timeouts = step(timeouts, wanted_s, factor(ledger.stretches), view.now - view.retimed_at)
+        timeouts = next_timeouts(timeouts, wanted_s, effective_factor(ledger.stretches), view.now - view.retimed_at)
         if agreed and not away and timeouts == ledger.timeouts == Timeouts(own_s, own_s, own_s):
             timeouts = None
     draft.ledger = ledger if timeouts == ledger.timeouts else replace(ledger, timeouts=timeouts)
@@ -92,10 +94,10 @@ def is_known_to_both(chosen: Ledger, coming: Ledger) -> bool:
 
     With a ping arbiter, a node may be at most one step behind.
     """
-    return not (chosen.alone or coming.alone)
+    return not (chosen.chosen_alone_by or coming.chosen_alone_by)
 
 
-def step(old: Timeouts, timeout_s: float, times: float, age_s: float) -> Timeouts:
+def next_timeouts(old: Timeouts, timeout_s: float, times: float, age_s: float) -> Timeouts:
     """Change one value towards `timeout_s`, with leases multiplied by `times`.
 
     `age_s` is how long this leader has known that `old` is chosen.

@@ -12,9 +12,9 @@ silence of several timeouts.
 from dataclasses import replace
 from typing import Optional
 
-from sundog.core.lead.draft import Draft, View
+from sundog.core.lead.draft import LeaderView, PlanDraft
 from sundog.core.ledger import formats
-from sundog.core.ledger.effects import Journal
+from sundog.core.ledger.effects import JournalMessage
 from sundog.core.ledger.frames import StrayReport
 from sundog.core.ledger.ledger import Ledger, Stray
 
@@ -25,7 +25,7 @@ _NODES_PER_GROUP = 2
 _TEXTS = 32
 
 
-def follow(view: View, draft: Draft, chosen: Ledger) -> None:
+def update_strays(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
     """Bring the strays in the draft up to date. `chosen` is the ledger that the draft began with."""
     if draft.ledger.format < formats.THIRD:
         return
@@ -46,24 +46,24 @@ def follow(view: View, draft: Draft, chosen: Ledger) -> None:
         draft.put(name, replace(draft.entry(name), strays=recorded))
 
 
-def current_reports(view: View, ledger: Ledger, node: str) -> Optional[tuple[StrayReport, ...]]:
+def current_reports(view: LeaderView, ledger: Ledger, node: str) -> Optional[tuple[StrayReport, ...]]:
     """Return the strays that the node's present boot reports, or None if this leader has no current report."""
     peer = view.peers.peers.get(node)
     boot_id = ledger.members[node].boot_id
     if peer is None or peer.beat is None or peer.beat.boot_id != boot_id:
         return None
-    if peer.beat.strays and (view.proofs.over(node, boot_id) or has_expired(view, ledger, node)):
+    if peer.beat.strays and (view.proofs.is_fenced(node, boot_id) or has_expired(view, ledger, node)):
         return None
     return peer.beat.strays
 
 
-def has_expired(view: View, ledger: Ledger, node: str) -> bool:
+def has_expired(view: LeaderView, ledger: Ledger, node: str) -> bool:
     """Return whether the node has been silent for too long. A new leader counts from its election."""
-    heard_at = max(view.peers.spoke_at(node, ledger.members[node].boot_id), view.elected_at)
+    heard_at = max(view.peers.last_frame_at(node, ledger.members[node].boot_id), view.elected_at)
     return view.now >= heard_at + EXPIRES_AFTER * ledger.wait_s(view.cluster.timing)
 
 
-def is_kept(view: View, draft: Draft, chosen: Ledger, group: str, stray: Stray) -> bool:
+def is_kept(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: str, stray: Stray) -> bool:
     """Return whether a record stays although its node has no current report. Log the record's expiry."""
     member = draft.ledger.members.get(stray.node)
     before = chosen.members.get(stray.node)
@@ -71,11 +71,11 @@ def is_kept(view: View, draft: Draft, chosen: Ledger, group: str, stray: Stray) 
         member is None
         or before is None
         or member.boot_id != before.boot_id
-        or view.proofs.over(stray.node, member.boot_id)
+        or view.proofs.is_fenced(stray.node, member.boot_id)
     ):
         return False
     if not has_expired(view, draft.ledger, stray.node):
         return True
     text = f"{stray.node} is silent, so its report no longer blocks group {group}, which was {stray}"
-    draft.said.append(Journal("STRAY-EXPIRED", "warning", text, group, stray.node))
+    draft.effects.append(JournalMessage("STRAY-EXPIRED", "warning", text, group, stray.node))
     return False

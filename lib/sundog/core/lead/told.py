@@ -9,11 +9,21 @@ from typing import Mapping, Optional
 
 from sundog.core.cause import codes
 from sundog.core.ledger import timeouts
-from sundog.core.ledger.effects import Journal
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger, Member
-from sundog.core.ledger.upkeep import done, held, subject
+from sundog.core.ledger.effects import JournalMessage
+from sundog.core.ledger.ledger import (
+    NEW_ENTRY,
+    OFFLINE,
+    ONLINE,
+    STARTING,
+    STOP_FAILED,
+    STOPPING,
+    GroupEntry,
+    Ledger,
+    Member,
+)
+from sundog.core.ledger.upkeep import describe_state, describe_subject, find_failover_block
 
-_SAID: Mapping[str, tuple[str, str, str]] = {
+_STATE_ENTRIES: Mapping[str, tuple[str, str, str]] = {
     STARTING: ("ASSIGNED", "notice", "goes to {owner}"),
     STOPPING: ("STOPPING", "notice", "is stopping on {owner}"),
     OFFLINE: ("OFFLINE", "notice", "is offline"),
@@ -21,28 +31,33 @@ _SAID: Mapping[str, tuple[str, str, str]] = {
 }
 
 
-def lines(old: Ledger, new: Ledger) -> list[Journal]:
+def describe_changes(old: Ledger, new: Ledger) -> list[JournalMessage]:
     """Return the journal entries for the differences between two ledgers."""
     entries = [
-        _joined(name, new)
+        _join_entry(name, new)
         for name, member in new.members.items()
-        if member.joined and _whole(member) != _whole(old.members.get(name))
+        if member.joined and _without_incarnation(member) != _without_incarnation(old.members.get(name))
     ]
     for name, entry in new.groups.items():
-        before = old.groups.get(name, NEW)
-        entries += _health(name, before, entry)
-        entries += _among_groups(name, before, entry)
+        before = old.groups.get(name, NEW_ENTRY)
+        entries += _health_entries(name, before, entry)
+        entries += _displacement_and_wait_entries(name, before, entry)
         on_its_way = entry.state == OFFLINE and bool(entry.waits_for) and before.state != ONLINE
         quiet = on_its_way or (entry.state == ONLINE and entry.cause.code != codes.WAITS_FOR_FENCE)
         if quiet or (entry.state, entry.epoch, entry.causes) == (before.state, before.epoch, before.causes):
             continue
-        entries.append(_group(name, entry))
-    entries += _voters(old, new) + _upkeep(old, new) + _timeouts(old, new) + _detached(old, new)
+        entries.append(_state_entry(name, entry))
+    entries += (
+        _voter_entries(old, new)
+        + _maintenance_entries(old, new)
+        + _timeout_entries(old, new)
+        + _detach_entries(old, new)
+    )
     if new.config_version != old.config_version:
-        entries.append(Journal("CONFIG-VERSION", "notice", f"configuration {new.config_version} is active"))
+        entries.append(JournalMessage("CONFIG-VERSION", "notice", f"configuration {new.config_version} is active"))
     if new.format != old.format:
         entries.append(
-            Journal(
+            JournalMessage(
                 "FORMAT",
                 "notice",
                 f"all nodes support ledger format {new.format}, which is used from now on: earlier versions of Sundog "
@@ -52,50 +67,50 @@ def lines(old: Ledger, new: Ledger) -> list[Journal]:
     return entries
 
 
-def _health(name: str, before: GroupEntry, entry: GroupEntry) -> list[Journal]:
+def _health_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[JournalMessage]:
     """Return the entry for a group that stays on its node: its stop was aborted, it became unhealthy, or it
     recovered.
     """
     if entry.state == ONLINE and before.state == STOPPING:
-        return [_line("STAYS", "warning", f"group {name} stays on {entry.owner}: {entry.why}", name, entry)]
+        return [_group_entry("STAYS", "warning", f"group {name} stays on {entry.owner}: {entry.reason}", name, entry)]
     if entry.is_unhealthy and entry.cause != before.cause:
-        return [_line("GROUP-ILL", "error", f"group {name} is {entry.why}", name, entry)]
+        return [_group_entry("GROUP-ILL", "error", f"group {name} is {entry.reason}", name, entry)]
     if (
         entry.state == ONLINE
         and before.is_unhealthy
         and not entry.is_unhealthy
         and entry.cause.code != codes.WAITS_FOR_FENCE
     ):
-        return [_line("GROUP-WELL", "notice", f"group {name} is healthy again on {entry.owner}", name, entry)]
+        return [_group_entry("GROUP-WELL", "notice", f"group {name} is healthy again on {entry.owner}", name, entry)]
     return []
 
 
-def _among_groups(name: str, before: GroupEntry, entry: GroupEntry) -> list[Journal]:
+def _displacement_and_wait_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[JournalMessage]:
     entries = []
     if entry.state == STOPPING != before.state and entry.cause.code == codes.DISPLACED:
-        text = f"group {name} is displaced from {entry.owner}: {entry.why}"
-        entries.append(_line("DISPLACED", "warning", text, name, entry))
+        text = f"group {name} is displaced from {entry.owner}: {entry.reason}"
+        entries.append(_group_entry("DISPLACED", "warning", text, name, entry))
     if entry.waits_for and (entry.state != before.state or not before.waits_for):
         step = "start" if entry.state == OFFLINE else "stop"
-        text = f"the {step} of group {name} waits for {', '.join(entry.waits_for)}: {entry.why}"
-        entries.append(_line("GROUP-WAITS", "notice", text, name, entry))
+        text = f"the {step} of group {name} waits for {', '.join(entry.waits_for)}: {entry.reason}"
+        entries.append(_group_entry("GROUP-WAITS", "notice", text, name, entry))
     return entries
 
 
-def _line(code: str, severity: str, text: str, name: str, entry: GroupEntry) -> Journal:
-    return Journal(code, severity, text, name, entry.owner or "", entry.cause)
+def _group_entry(code: str, severity: str, text: str, name: str, entry: GroupEntry) -> JournalMessage:
+    return JournalMessage(code, severity, text, name, entry.owner or "", entry.cause)
 
 
-def _whole(member: Optional[Member]) -> Optional[Member]:
+def _without_incarnation(member: Optional[Member]) -> Optional[Member]:
     """Return the member without its incarnation, so that a coordinator restart is not logged as a join."""
     return None if member is None else replace(member, incarnation=0)
 
 
-def _voters(old: Ledger, new: Ledger) -> list[Journal]:
+def _voter_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
     # Only the replacement of a node creates a new version with the same digest.
     replaced = new.config_version == old.config_version + 1 and new.config_digest == old.config_digest
     entries = [
-        Journal(
+        JournalMessage(
             "NODE-REPLACED",
             "notice",
             f"{name} is being replaced: its vote is revoked until the reinstalled host has joined",
@@ -103,7 +118,7 @@ def _voters(old: Ledger, new: Ledger) -> list[Journal]:
             name,
         )
         if replaced
-        else Journal(
+        else JournalMessage(
             "VOTE-DISTRUSTED",
             "error",
             f"{name} does not vote: its store has lost acknowledged writes; remove /var/sundog/ledger there and "
@@ -116,50 +131,53 @@ def _voters(old: Ledger, new: Ledger) -> list[Journal]:
     ]
     if new.next_voters and new.next_voters != old.next_voters:
         entries.append(
-            Journal(
+            JournalMessage(
                 "VOTERS-CHANGE",
                 "notice",
-                f"the voters change from {_names(old.voters)} to {_names(new.next_voters)}",
+                f"the voters change from {_format_voters(old.voters)} to {_format_voters(new.next_voters)}",
             )
         )
     elif new.voters != old.voters:
-        entries.append(Journal("VOTERS", "notice", f"the voters are {_names(new.voters)}"))
+        entries.append(JournalMessage("VOTERS", "notice", f"the voters are {_format_voters(new.voters)}"))
     return entries
 
 
-def _upkeep(old: Ledger, new: Ledger) -> list[Journal]:
-    if new.upkeep == old.upkeep:
+def _maintenance_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
+    if new.maintenance == old.maintenance:
         return []
     return [
-        Journal("MAINTENANCE", "warning", f"{subject(name)} is {done(name)}: {record}")
-        for name, record in new.upkeep.items()
-        if old.upkeep.get(name) != record
+        JournalMessage("MAINTENANCE", "warning", f"{describe_subject(name)} is {describe_state(name)}: {record}")
+        for name, record in new.maintenance.items()
+        if old.maintenance.get(name) != record
     ] + [
-        Journal("MAINTENANCE-OVER", "notice", f"{subject(name)} is in service again, after: {record}")
-        for name, record in old.upkeep.items()
-        if name not in new.upkeep
+        JournalMessage("MAINTENANCE-OVER", "notice", f"{describe_subject(name)} is in service again, after: {record}")
+        for name, record in old.maintenance.items()
+        if name not in new.maintenance
     ]
 
 
-def _timeouts(old: Ledger, new: Ledger) -> list[Journal]:
+def _timeout_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
     entries = [
-        Journal(
+        JournalMessage(
             "STRETCHED",
             "warning",
-            f"{timeouts.subject(name)} is multiplied by {multiplier.factor:g}: {multiplier.reason} ({multiplier.by})",
+            f"{timeouts.describe_subject(name)} is multiplied by {multiplier.factor:g}: {multiplier.reason} "
+            f"({multiplier.by})",
             name,
         )
         for name, multiplier in new.stretches.items()
         if old.stretches.get(name) != multiplier
     ]
     entries += [
-        Journal("STRETCH-OVER", "notice", f"the multiplier for {timeouts.subject(name)} has ended", name)
+        JournalMessage(
+            "STRETCH-OVER", "notice", f"the multiplier for {timeouts.describe_subject(name)} has ended", name
+        )
         for name in old.stretches
         if name not in new.stretches
     ]
     if old.timeouts is not None and new.timeouts is not None and old.timeouts.wait_s != new.timeouts.wait_s:
         entries.append(
-            Journal(
+            JournalMessage(
                 "TIMEOUT-CHANGED",
                 "notice",
                 f"the groups of a silent node now fail over after {new.timeouts.wait_s:g} s; it was "
@@ -169,17 +187,17 @@ def _timeouts(old: Ledger, new: Ledger) -> list[Journal]:
     return entries
 
 
-def _detached(old: Ledger, new: Ledger) -> list[Journal]:
+def _detach_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
     entries = [
-        Journal("DETACHED-OVER", "notice", f"no group runs without a coordinator on {node} any more", "", node)
+        JournalMessage("DETACHED-OVER", "notice", f"no group runs without a coordinator on {node} any more", "", node)
         for node in old.detached
         if node not in new.detached
     ]
     for node, record in new.detached.items():
-        groups = sorted(new.held(node, record.boot_id))
+        groups = sorted(new.groups_assigned_to(node, record.boot_id))
         if node not in old.detached:
             entries.append(
-                Journal(
+                JournalMessage(
                     "DETACHED",
                     "warning",
                     f"the coordinator of {node} may now exit; these groups keep running there without it: "
@@ -189,7 +207,7 @@ def _detached(old: Ledger, new: Ledger) -> list[Journal]:
                 )
             )
         entries += [
-            Journal(
+            JournalMessage(
                 "STILL-DETACHED",
                 "error",
                 f"group {name} is no longer suspended, but the coordinator of {node} is still stopped: the group has "
@@ -198,28 +216,32 @@ def _detached(old: Ledger, new: Ledger) -> list[Journal]:
                 node,
             )
             for name in groups
-            if held(old.upkeep, name) and not held(new.upkeep, name)
+            if find_failover_block(old.maintenance, name) and not find_failover_block(new.maintenance, name)
         ]
     return entries
 
 
-def _names(voters: Mapping[str, str]) -> str:
+def _format_voters(voters: Mapping[str, str]) -> str:
     return ", ".join(
         f"{name} ({store_id})" if store_id else f"{name} (not heard yet)" for name, store_id in sorted(voters.items())
     )
 
 
-def _joined(name: str, ledger: Ledger) -> Journal:
+def _join_entry(name: str, ledger: Ledger) -> JournalMessage:
     member = ledger.members[name]
-    return Journal("JOINED", "notice", f"{name} is in the cluster, boot {member.boot_id[:8]}", "", name)
+    return JournalMessage("JOINED", "notice", f"{name} is in the cluster, boot {member.boot_id[:8]}", "", name)
 
 
-def _group(name: str, entry: GroupEntry) -> Journal:
+def _state_entry(name: str, entry: GroupEntry) -> JournalMessage:
     if entry.cause.code == codes.WAITS_FOR_FENCE:
-        return _line("WAITS-FOR-FENCE", "warning", f"group {name} stays with {entry.owner}: {entry.why}", name, entry)
+        return _group_entry(
+            "WAITS-FOR-FENCE", "warning", f"group {name} stays with {entry.owner}: {entry.reason}", name, entry
+        )
     if entry.state == OFFLINE and entry.cause.code == codes.SUSPENDED:
-        return _line("SUSPENDED-DOWN", "error", f"group {name} is down and stays down: {entry.why}", name, entry)
-    code, severity, text = _SAID[entry.state]
+        return _group_entry(
+            "SUSPENDED-DOWN", "error", f"group {name} is down and stays down: {entry.reason}", name, entry
+        )
+    code, severity, text = _STATE_ENTRIES[entry.state]
     if entry.state == STARTING and entry.force:
         code = "TAKEOVER"
         severity = "warning"
@@ -227,4 +249,4 @@ def _group(name: str, entry: GroupEntry) -> Journal:
         code = "MOVE"
         text = "moves from {owner} to {target}"
     said = text.format(owner=entry.owner, target=entry.target)
-    return _line(code, severity, f"group {name} {said}: {entry.why}", name, entry)
+    return _group_entry(code, severity, f"group {name} {said}: {entry.reason}", name, entry)

@@ -11,38 +11,46 @@ from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import moves, placement
-from sundog.core.lead.draft import Draft, View
-from sundog.core.lead.requests import Outcome
+from sundog.core.lead.draft import LeaderView, PlanDraft
+from sundog.core.lead.requests import RequestOutcome
 from sundog.core.ledger import formats, whys
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOPPING, GroupEntry, Ledger, shortened
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOPPING, GroupEntry, Ledger, truncate_reason
 from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
-from sundog.core.ledger.upkeep import CLUSTER, done, drained, held, key, subject, suspended
+from sundog.core.ledger.upkeep import (
+    CLUSTER,
+    describe_state,
+    describe_subject,
+    find_drain,
+    find_failover_block,
+    find_suspension,
+    record_key,
+)
 
-TOO_EARLY = (
+VERSION_REFUSAL = (
     "not every node is known to run a version of Sundog that supports maintenance",
     "upgrade the nodes that 'sundog log' names under FORMAT-WAITS; just after a start, wait a few seconds",
 )
 _VACATE_PAUSE_S = 30.0
 
 
-def carry_out(
-    request: Union[BeginMaintenance, EndMaintenance], cluster: Cluster, ledger: Ledger, nodes: placement.Nodes
-) -> Outcome:
+def begin_or_end(
+    request: Union[BeginMaintenance, EndMaintenance], cluster: Cluster, ledger: Ledger, nodes: placement.NodeConditions
+) -> RequestOutcome:
     """Begin or end a suspension or a drain, or refuse."""
-    name = key(request.group, request.node)
+    name = record_key(request.group, request.node)
     is_part = request.group in cluster.parts
     unknown = (request.node and request.node not in cluster.nodes) or (
         request.group and not is_part and request.group not in cluster.groups
     )
-    if unknown and name not in ledger.upkeep:
-        return Outcome(ledger, False, f"there is no {name}", "sundog status lists groups and nodes")
+    if unknown and name not in ledger.maintenance:
+        return RequestOutcome(ledger, False, f"there is no {name}", "sundog status lists groups and nodes")
     if isinstance(request, EndMaintenance):
         return _resume(request, name, ledger)
     if ledger.format < formats.SECOND:
-        return Outcome(ledger, False, *TOO_EARLY)
-    busy = [] if request.node or is_part or unknown else _on_their_way(request.group, cluster, ledger, nodes)
+        return RequestOutcome(ledger, False, *VERSION_REFUSAL)
+    busy = [] if request.node or is_part or unknown else _groups_in_transition(request.group, cluster, ledger, nodes)
     if busy:
-        return Outcome(
+        return RequestOutcome(
             ledger,
             False,
             f"{', '.join(busy)}: starting or moving, and would stay down",
@@ -50,106 +58,112 @@ def carry_out(
         )
     new = request.record
     if new is None:
-        return Outcome(ledger, False, "the request has no valid maintenance record", "sundog suspend --help")
-    old = ledger.upkeep.get(name)
+        return RequestOutcome(ledger, False, "the request has no valid maintenance record", "sundog suspend --help")
+    old = ledger.maintenance.get(name)
     replaced = f"; this replaces: {old}" if old is not None and str(old) != str(new) else ""
-    return Outcome(
-        replace(ledger, upkeep={**ledger.upkeep, name: new}), True, f"{subject(name)} is {done(name)}: {new}{replaced}"
+    return RequestOutcome(
+        replace(ledger, maintenance={**ledger.maintenance, name: new}),
+        True,
+        f"{describe_subject(name)} is {describe_state(name)}: {new}{replaced}",
     )
 
 
-def try_again(request: BeginMaintenance, view: View, ledger: Ledger) -> None:
+def end_drain_backoff(request: BeginMaintenance, view: LeaderView, ledger: Ledger) -> None:
     """End the backoff of the node's groups, so that a drain retries groups that were in use at an earlier attempt."""
-    view.holdups.forget(name for name, entry in ledger.groups.items() if entry.owner == request.node)
+    view.in_use_backoff.forget(name for name, entry in ledger.groups.items() if entry.owner == request.node)
 
 
-def try_soon(view: View, draft: Draft) -> None:
+def shorten_removal_backoff(view: LeaderView, draft: PlanDraft) -> None:
     """Shorten the backoff of groups on nodes that are being removed.
 
     An operator is waiting, but the request is repeated often, and not every repeat may interrupt a group.
     """
-    view.holdups.shorten(
+    view.in_use_backoff.shorten(
         view.now + _VACATE_PAUSE_S,
         (name for name, entry in draft.ledger.groups.items() if entry.owner in draft.vacated),
     )
 
 
-def _resume(request: EndMaintenance, name: str, ledger: Ledger) -> Outcome:
+def _resume(request: EndMaintenance, name: str, ledger: Ledger) -> RequestOutcome:
     """End maintenance. If the request has `expired_at`, a record that was set later with another end stays."""
-    old = ledger.upkeep.get(name)
-    remaining = {subject_key: entry for subject_key, entry in ledger.upkeep.items() if subject_key != name}
+    old = ledger.maintenance.get(name)
+    remaining = {subject_key: entry for subject_key, entry in ledger.maintenance.items() if subject_key != name}
     # Name the maintenance that remains, so that the operator does not assume full protection.
-    around = (CLUSTER, key(request.group.partition(".")[0]))
-    others = [subject(subject_key) for subject_key in sorted(remaining) if name == CLUSTER or subject_key in around]
-    still = shortened(f"; still in maintenance: {', '.join(others)}") if others else ""
+    around = (CLUSTER, record_key(request.group.partition(".")[0]))
+    others = [
+        describe_subject(subject_key) for subject_key in sorted(remaining) if name == CLUSTER or subject_key in around
+    ]
+    still = truncate_reason(f"; still in maintenance: {', '.join(others)}") if others else ""
     if old is None or request.expired_at not in (None, old.until):
-        return Outcome(ledger, True, f"{subject(name)} is not in maintenance{still}")
-    return Outcome(replace(ledger, upkeep=remaining), True, f"{subject(name)} is in service again{still}")
+        return RequestOutcome(ledger, True, f"{describe_subject(name)} is not in maintenance{still}")
+    return RequestOutcome(
+        replace(ledger, maintenance=remaining), True, f"{describe_subject(name)} is in service again{still}"
+    )
 
 
-def followed(cluster: Cluster, ledger: Ledger) -> Ledger:
+def prune_maintenance(cluster: Cluster, ledger: Ledger) -> Ledger:
     """Return the ledger without the maintenance records of objects that the active configuration no longer has."""
-    names = {CLUSTER, *map(key, cluster.groups), *(key(node=node) for node in cluster.nodes)}
-    names.update(name for name in ledger.upkeep if name.partition(" ")[2] in cluster.parts)
-    if ledger.config_digest != cluster.digest or ledger.upkeep.keys() <= names:
+    names = {CLUSTER, *map(record_key, cluster.groups), *(record_key(node=node) for node in cluster.nodes)}
+    names.update(name for name in ledger.maintenance if name.partition(" ")[2] in cluster.parts)
+    if ledger.config_digest != cluster.digest or ledger.maintenance.keys() <= names:
         return ledger
-    return replace(ledger, upkeep={name: record for name, record in ledger.upkeep.items() if name in names})
+    return replace(ledger, maintenance={name: record for name, record in ledger.maintenance.items() if name in names})
 
 
-def _on_their_way(group: str, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes) -> list[str]:
+def _groups_in_transition(group: str, cluster: Cluster, ledger: Ledger, nodes: placement.NodeConditions) -> list[str]:
     """Return the groups that a suspension would keep offline in the middle of a move or start."""
     names = []
     for name in [group] if group else sorted(cluster.groups):
         entry = ledger.groups.get(name, GroupEntry())
         starts = (
             entry.state == OFFLINE
-            and held(ledger.upkeep, name) is None
-            and (nodes.awaited or placement.place(cluster.groups[name], nodes, ledger).node is not None)
+            and find_failover_block(ledger.maintenance, name) is None
+            and (nodes.awaited or placement.place_group(cluster.groups[name], nodes, ledger).node is not None)
         )
         if entry.restarter or (entry.wanted == ONLINE and (entry.state in (STARTING, STOPPING) or starts)):
             names.append(name)
     return names
 
 
-def keeps(ledger: Ledger, groups: Mapping[str, object]) -> dict[str, str]:
+def held_groups(ledger: Ledger, groups: Mapping[str, object]) -> dict[str, str]:
     """Return the suspended groups that placement must not start, each with the reason."""
-    if not ledger.upkeep:
+    if not ledger.maintenance:
         return {}
-    records = {name: held(ledger.upkeep, name) for name in groups}
+    records = {name: find_failover_block(ledger.maintenance, name) for name in groups}
     return {
-        name: whys.objection(Cause(codes.SUSPENDED, detail=str(record)))
+        name: whys.render_unplaced(Cause(codes.SUSPENDED, detail=str(record)))
         for name, record in records.items()
         if record is not None
     }
 
 
-def away(ledger: Ledger, nodes: Mapping[str, object]) -> dict[str, str]:
+def unavailable_nodes(ledger: Ledger, nodes: Mapping[str, object]) -> dict[str, str]:
     """Return the drained nodes, each with the reason why placement must skip it.
 
     Commands of earlier versions search refusals for "it is drained", so that phrase must not change.
     """
-    records = {name: drained(ledger.upkeep, name) for name in nodes} if ledger.upkeep else {}
+    records = {name: find_drain(ledger.maintenance, name) for name in nodes} if ledger.maintenance else {}
     return {name: f"it is drained: {record}" for name, record in records.items() if record is not None}
 
 
-def empty(view: View, draft: Draft, nodes: placement.Nodes) -> None:
+def drain_nodes(view: LeaderView, draft: PlanDraft, nodes: placement.NodeConditions) -> None:
     """Move the next group off each drained node once the previous one is online elsewhere. The largest group goes last.
 
     A group that no other node can run stays online on the drained node, which is better than stopping it.
     """
-    for node in view.cluster.nodes if draft.ledger.upkeep else ():
-        record = drained(draft.ledger.upkeep, node)
+    for node in view.cluster.nodes if draft.ledger.maintenance else ():
+        record = find_drain(draft.ledger.maintenance, node)
         if record is None:
             continue
         if any(_is_being_drained(entry, node) for entry in draft.ledger.groups.values()):
             continue
-        draft.ledger = next_leaves(
+        draft.ledger = move_next_group(
             view.cluster,
             nodes,
             draft.ledger,
             node,
             Cause(codes.DRAINED, node, detail=str(record)),
-            lambda name: view.holdups.waits(view.now, name),
+            lambda name: view.in_use_backoff.is_waiting(view.now, name),
         )
 
 
@@ -162,8 +176,13 @@ def _is_being_drained(entry: GroupEntry, node: str) -> bool:
     )
 
 
-def next_leaves(
-    cluster: Cluster, nodes: placement.Nodes, ledger: Ledger, node: str, cause: Cause, in_use: Callable[[str], bool]
+def move_next_group(
+    cluster: Cluster,
+    nodes: placement.NodeConditions,
+    ledger: Ledger,
+    node: str,
+    cause: Cause,
+    in_use: Callable[[str], bool],
 ) -> Ledger:
     """Return the ledger in which one more group leaves the drained node, or the same ledger if none can."""
     here = [
@@ -172,11 +191,11 @@ def next_leaves(
         if entry.owner == node
         and entry.state == ONLINE
         and name in cluster.groups
-        and suspended(ledger.upkeep, name) is None
+        and find_suspension(ledger.maintenance, name) is None
         and not any(map(in_use, (name, *cluster.groups[name].rules.together)))
     ]
-    for group in placement.smallest_first(here, node, cluster):
-        target = placement.place(group, nodes, ledger).node
+    for group in placement.drain_order(here, node, cluster):
+        target = placement.place_group(group, nodes, ledger).node
         if target is not None:
-            return ledger.with_group(group.name, moves.stop(ledger.groups[group.name], cause, target, True))
+            return ledger.with_group(group.name, moves.begin_stop(ledger.groups[group.name], cause, target, True))
     return ledger

@@ -12,14 +12,14 @@ from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import moves
-from sundog.core.lead.requests import Outcome
+from sundog.core.lead.requests import RequestOutcome
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, WantedState
 from sundog.core.ledger.requests import StartCluster, StopCluster
 
 STOPPED: Final = "stopped"
 
 
-def carry_out(request: Union[StopCluster, StartCluster], cluster: Cluster, ledger: Ledger) -> Outcome:
+def stop_or_start(request: Union[StopCluster, StartCluster], cluster: Cluster, ledger: Ledger) -> RequestOutcome:
     return _start(ledger) if isinstance(request, StartCluster) else _stop(cluster, ledger, not request.force)
 
 
@@ -27,44 +27,44 @@ def is_stopped(ledger: Ledger) -> bool:
     return any(entry.wanted == STOPPED for entry in ledger.groups.values())
 
 
-def wanted(ledger: Ledger) -> WantedState:
+def default_wanted_state(ledger: Ledger) -> WantedState:
     """Return the wanted state of a group that is new to the cluster."""
     return STOPPED if is_stopped(ledger) else ONLINE
 
 
-def at_rest(entry: GroupEntry) -> bool:
+def is_in_wanted_state(entry: GroupEntry) -> bool:
     return entry.state == (ONLINE if entry.wanted == ONLINE else OFFLINE)
 
 
-def followed(cluster: Cluster, ledger: Ledger) -> Ledger:
+def stop_new_groups(cluster: Cluster, ledger: Ledger) -> Ledger:
     """Mark groups that are added to a stopped cluster as stopped, so that they start with the others."""
     if is_stopped(ledger):
         for name in cluster.groups.keys() - ledger.groups.keys():
-            ledger = ledger.with_group(name, _stopped(GroupEntry()))
+            ledger = ledger.with_group(name, _mark_stopped(GroupEntry()))
     return ledger
 
 
-def _stopped(entry: GroupEntry, gentle: bool = False) -> GroupEntry:
-    new = replace(moves.stop(entry, Cause(codes.CLUSTER_STOPPED), None, gentle), wanted=STOPPED, target=None)
-    new = new if gentle else replace(new, gentle=False)
-    return new.because(Cause(codes.CLUSTER_STOPPED)) if entry.state == OFFLINE or entry.restarter else new
+def _mark_stopped(entry: GroupEntry, gentle: bool = False) -> GroupEntry:
+    new = replace(moves.begin_stop(entry, Cause(codes.CLUSTER_STOPPED), None, gentle), wanted=STOPPED, target=None)
+    new = new if gentle else replace(new, graceful=False)
+    return new.with_causes(Cause(codes.CLUSTER_STOPPED)) if entry.state == OFFLINE or entry.restarter else new
 
 
-def _stop(cluster: Cluster, ledger: Ledger, gentle: bool) -> Outcome:
+def _stop(cluster: Cluster, ledger: Ledger, gentle: bool) -> RequestOutcome:
     """Stop all groups. In a graceful stop, groups that are in use stay online."""
     stopping: list[str] = []
     for name in sorted({*cluster.groups, *ledger.groups}):
         entry = ledger.groups.get(name, GroupEntry())
-        due = entry.wanted == ONLINE or entry.restarter or (entry.gentle and not gentle)
+        due = entry.wanted == ONLINE or entry.restarter or (entry.graceful and not gentle)
         if due and (name in cluster.groups or entry.state != OFFLINE):
-            ledger = ledger.with_group(name, _stopped(entry, gentle))
+            ledger = ledger.with_group(name, _mark_stopped(entry, gentle))
             stopping += [] if entry.state == OFFLINE else [f"{name} on {entry.owner}"]
-    return Outcome(ledger, True, f"stops {', '.join(stopping)}" if stopping else "no group runs")
+    return RequestOutcome(ledger, True, f"stops {', '.join(stopping)}" if stopping else "no group runs")
 
 
-def _start(ledger: Ledger) -> Outcome:
+def _start(ledger: Ledger) -> RequestOutcome:
     names = sorted(name for name, entry in ledger.groups.items() if entry.wanted == STOPPED)
     for name in names:
-        started = replace(ledger.groups[name], wanted=ONLINE).because(Cause(codes.CLUSTER_STARTED))
+        started = replace(ledger.groups[name], wanted=ONLINE).with_causes(Cause(codes.CLUSTER_STARTED))
         ledger = ledger.with_group(name, started)
-    return Outcome(ledger, True, f"starts {', '.join(names)}" if names else "the cluster was not stopped")
+    return RequestOutcome(ledger, True, f"starts {', '.join(names)}" if names else "the cluster was not stopped")

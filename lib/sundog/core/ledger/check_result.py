@@ -19,15 +19,15 @@ class CheckResult:
     """The result of a resource's own health check, or of a monitor."""
 
     state: str
-    said: str  # the check's message
-    cure: str = RESTART  # a RecoveryAction; a third-party type may give its plain string
+    message: str  # the check's message
+    action: str = RESTART  # a RecoveryAction; a third-party type may give its plain string
     warning: str = ""
-    known: Mapping[str, str] = field(default_factory=dict)  # the resource's identity: "pool tank" -> GUID
-    question: str = ""  # the key of the monitor's definition (monitord/questions.py)
+    identities: Mapping[str, str] = field(default_factory=dict)  # the resource's identity: "pool tank" -> GUID
+    definition_key: str = ""  # the key of the monitor's definition (monitord/questions.py)
     unverified: bool = False  # a new monitor that has had no good result, and so starts no recovery yet
 
     @property
-    def kind_of_warning(self) -> str:
+    def warning_key(self) -> str:
         """The warning without its digits, so that "96 % full" and "97 % full" are logged once."""
         return "".join(letter for letter in self.warning if not letter.isdigit())
 
@@ -45,13 +45,13 @@ def to_request(result: CheckResult, group: str, epoch: int, resource: str, faili
         "epoch": epoch,
         "resource": resource,
         "state": result.state,
-        "said": result.said,
-        "cure": result.cure,
-        "known": dict(result.known),
+        "said": result.message,
+        "cure": result.action,
+        "known": dict(result.identities),
         "warning": result.warning,
     }
-    if result.question:
-        request["question"] = result.question
+    if result.definition_key:
+        request["question"] = result.definition_key
     if result.unverified:
         request["unverified"] = True
     if result.state == BAD:

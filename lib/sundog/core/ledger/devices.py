@@ -30,26 +30,26 @@ class PoolDevices:
         return sum(map(len, self.current)) // TAG_DIGITS
 
 
-def tag(guid: int) -> str:
+def device_tag(guid: int) -> str:
     return f"{guid % 10**TAG_DIGITS:0{TAG_DIGITS}d}"
 
 
 def join_tags(guids: Iterable[int]) -> str:
-    return "".join(sorted({tag(guid) for guid in guids}))
+    return "".join(sorted({device_tag(guid) for guid in guids}))
 
 
-def tags_of(tags: Tags, vdev: int) -> set[str]:
+def vdev_tags(tags: Tags, vdev: int) -> set[str]:
     """Return the tags of one top-level vdev."""
     joined = tags[vdev] if vdev < len(tags) else ""
     return {joined[at : at + TAG_DIGITS] for at in range(0, len(joined), TAG_DIGITS)}
 
 
-def without_consent(records: Mapping[str, PoolDevices]) -> dict[str, PoolDevices]:
+def without_accepted(records: Mapping[str, PoolDevices]) -> dict[str, PoolDevices]:
     """Return the records without the stale devices that an operator has accepted."""
     return {pool: replace(record, accepted=()) for pool, record in records.items()}
 
 
-def as_known(records: Mapping[str, PoolDevices]) -> dict[str, str]:
+def to_identities(records: Mapping[str, PoolDevices]) -> dict[str, str]:
     """Encode the records as entries of a permit's `identities`, which start methods and preflight checks receive."""
     identities = {f"current {pool}": ",".join(record.current) for pool, record in records.items()}
     identities.update(
@@ -58,8 +58,10 @@ def as_known(records: Mapping[str, PoolDevices]) -> dict[str, str]:
     return identities
 
 
-def from_known(identities: Mapping[str, str], pool: str) -> PoolDevices:
-    """Decode the record of one pool from the result of `as_known`. `current` is empty if the pool has no record."""
+def from_identities(identities: Mapping[str, str], pool: str) -> PoolDevices:
+    """Decode the record of one pool from the result of `to_identities`. `current` is empty if the pool has no
+    record.
+    """
     current = identities.get(f"current {pool}")
     accepted = identities.get(f"accepted {pool}")
     return PoolDevices(tuple(current.split(",")) if current else (), 0, tuple(accepted.split(",")) if accepted else ())

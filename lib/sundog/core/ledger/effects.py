@@ -13,13 +13,13 @@ from sundog.core.ledger.ledger import Ledger
 
 
 @dataclass(frozen=True)
-class Stored:
+class VoteState:
     """The state that a node must recover after a crash, both as a voter and as a writer of blocks."""
 
     blocks: Mapping[str, Block] = field(default_factory=dict)  # this voter's blocks, by writer
-    highest: Ballot = (0, "")  # this node never again begins a ballot at or below this one
+    highest_ballot: Ballot = (0, "")  # this node never again begins a ballot at or below this one
     ledger: Ledger = field(default_factory=Ledger)  # the last chosen ledger that this node has learned
-    life: str = ""  # random, created with the file; ends in voters.AFTER_LOSS if an earlier file was lost
+    store_id: str = ""  # random, created with the file; ends in voters.AFTER_LOSS_SUFFIX if an earlier file was lost
     incarnation: int = 0  # of the coordinator that wrote this state
     distrust: str = ""  # the reason why this store ID must never vote again; empty if it may vote
 
@@ -32,9 +32,9 @@ class Permit:
     node: str
     epoch: int
     force: bool  # zpool import -f is allowed
-    why: str  # for the journal: the evidence that no other node runs the group
-    # as in events.Identified; a resource with another identity is refused
-    known: Mapping[str, str] = field(default_factory=dict)
+    reason: str  # for the journal: the evidence that no other node runs the group
+    # as in events.IdentitiesFound; a resource with another identity is refused
+    identities: Mapping[str, str] = field(default_factory=dict)
 
 
 class Send(NamedTuple):
@@ -45,7 +45,7 @@ class Send(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Greet:
+class SendEmptyFrame:
     """Show a node that this one is alive, by a frame without a body on every link that reaches it."""
 
     to: str
@@ -55,17 +55,17 @@ class Greet:
 class Store:
     """Write the node's vote file durably."""
 
-    stored: Stored
+    stored: VoteState
 
 
 @dataclass(frozen=True)
 class WriteDisk:
-    """Write `block` into this node's slot on a quorum device, then read all slots. DiskAnswered reports the result.
+    """Write `block` into this node's slot on a quorum device, then read all slots. DiskReplied reports the result.
 
     If `block` is None, only read.
     """
 
-    holder: str
+    device: str
     request: int
     block: Optional[Block]
 
@@ -88,7 +88,7 @@ class Restart:
     group: str
     epoch: int
     resource: str
-    why: str
+    reason: str
     monitor: str = ""  # the monitor that detected the failure; empty for the resource's own health check
 
 
@@ -101,8 +101,8 @@ class Deactivate:
 
     group: str
     epoch: int
-    why: str
-    gentle: bool = False
+    reason: str
+    graceful: bool = False
     # the cause in the ledger's entry, if the leader ordered the stop
     cause: Cause = field(default=NO_CAUSE, compare=False)
 
@@ -113,7 +113,7 @@ class Fence:
 
     node: str
     boot_id: str
-    why: str
+    reason: str
 
 
 @dataclass(frozen=True)
@@ -127,19 +127,19 @@ class SetDeadline:
 class AnswerPermit:
     """Reply to PermitAsked, with a permit or the reason for refusing one."""
 
-    ask: int
+    request_id: int
     permit: Optional[Permit]
     refusal: str = ""
 
 
 #: Reasons why SMF may not restart a resource: it is suspended, or it has reached its restart limit.
 SUSPENDED = "suspended"
-USED_UP = "used-up"
+RESTART_LIMIT_REACHED = "used-up"
 
 
 @dataclass(frozen=True)
 class AnswerRestart:
-    """Reply to RestartAsked.
+    """Reply to RestartRequested.
 
     `refusal` is one of the two reasons above, or empty if the restart is allowed and counted.
     """
@@ -153,7 +153,7 @@ class AnswerRestart:
 class AnswerRequest:
     """Reply to Requested with the leader's decision."""
 
-    ask: str
+    request_id: str
     ok: bool
     text: str
     remedy: str = ""
@@ -171,7 +171,7 @@ class FetchConfig:
 
 
 @dataclass(frozen=True)
-class Journal:
+class JournalMessage:
     """Write one journal entry. `code` identifies the event and never changes (see docs/reference/events.md)."""
 
     code: str
@@ -191,7 +191,7 @@ class Journal:
 
 
 @dataclass(frozen=True)
-class Leave:
+class ExitMisconfigured:
     """Stop the coordinator and exit as misconfigured, because the cluster refuses this node until an operator acts."""
 
     reason: str
@@ -199,15 +199,15 @@ class Leave:
 
 
 @dataclass(frozen=True)
-class Forget:
+class DiscardVoteFile:
     """Move the vote file aside and start again as a node that has lost it, because this node lost a split brain."""
 
-    why: str
+    reason: str
 
 
 Effect = Union[
     Send,
-    Greet,
+    SendEmptyFrame,
     Store,
     WriteDisk,
     Activate,
@@ -219,7 +219,7 @@ Effect = Union[
     AnswerRestart,
     AnswerRequest,
     FetchConfig,
-    Journal,
-    Leave,
-    Forget,
+    JournalMessage,
+    ExitMisconfigured,
+    DiscardVoteFile,
 ]

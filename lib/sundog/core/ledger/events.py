@@ -27,7 +27,7 @@ class Tick:
     """Time has passed. The coordinator sends a Tick at least once per heartbeat interval, and at `Node.wake_at`."""
 
 
-class Heard(NamedTuple):
+class FrameReceived(NamedTuple):
     """A complete, authentic and new frame has arrived. A duplicate on a second link is reported with `body` None."""
 
     link: str
@@ -38,17 +38,17 @@ class Heard(NamedTuple):
 
 
 @dataclass(frozen=True)
-class DiskAnswered:
+class DiskReplied:
     """A quorum device has written this node's block and read all blocks.
 
     On failure `blocks` is None and `error` is set.
     """
 
-    holder: str
+    device: str
     request: int
     blocks: Optional[tuple[Block, ...]]
     error: str = ""
-    life: str = ""  # the store ID of the device, which was created with its store
+    store_id: str = ""  # the store ID of the device, which was created with its store
 
 
 @dataclass(frozen=True)
@@ -74,11 +74,11 @@ class Restarted:
 
 
 @dataclass(frozen=True)
-class Identified:
+class IdentitiesFound:
     """Reports the identities of a group's resources on this node, such as "pool tank" -> GUID."""
 
     group: str
-    known: Mapping[str, str]
+    identities: Mapping[str, str]
 
 
 @dataclass(frozen=True)
@@ -87,7 +87,7 @@ class DevicesChecked:
 
     group: str
     epoch: int
-    thing: str
+    pool: str
     devices: PoolDevices
 
 
@@ -102,7 +102,7 @@ class Deactivated:
     epoch: int
     ok: bool
     reason: str = ""
-    kept: bool = False
+    aborted: bool = False
 
 
 @dataclass(frozen=True)
@@ -122,7 +122,7 @@ class GroupFailed:
 
 
 @dataclass(frozen=True)
-class ResourceIll:
+class ResourceUnhealthy:
     """A health check has confirmed that a resource of an active group is unhealthy.
 
     The event is repeated after each Restarted if the resource is still unhealthy. That repetition marks the restart as
@@ -136,7 +136,7 @@ class ResourceIll:
 
 
 @dataclass(frozen=True)
-class ResourceWell:
+class ResourceHealthy:
     """An unhealthy resource is healthy again. The event is also sent after a Restarted."""
 
     group: str
@@ -160,16 +160,16 @@ class OperatorEnabled:
 
 
 @dataclass(frozen=True)
-class PermitAsked:
+class PermitRequested:
     """A start method requests a permit. AnswerPermit replies at once, or when the first lease arrives."""
 
-    ask: int
+    request_id: int
     group: str
     resource: str
 
 
 @dataclass(frozen=True)
-class RestartAsked:
+class RestartRequested:
     """SMF is about to restart a resource because its processes have exited. AnswerRestart replies at once."""
 
     group: str
@@ -180,7 +180,7 @@ class RestartAsked:
 class Requested:
     """A request to the leader was made on this node. AnswerRequest carries the reply."""
 
-    ask: str  # as RequestEnvelope.id
+    request_id: str  # as RequestEnvelope.id
     request: LeaderRequest
 
 
@@ -208,10 +208,10 @@ class FenceDone:
 
 
 @dataclass(frozen=True)
-class Preflight:
+class PreflightChecked:
     """The groups that this node is not ready to run, each with the reason. The node is ready for all other groups."""
 
-    unfit: Mapping[str, str]
+    not_ready: Mapping[str, str]
 
 
 @dataclass(frozen=True)
@@ -229,7 +229,7 @@ class StraysFound:
 
 
 @dataclass(frozen=True)
-class Arbitrated:
+class PingTargetsReached:
     """A round of pings has reached enough of the tie-breaker's ping targets. `began_at` precedes the first ping.
 
     `answering` maps each group to one of its addresses that has replied recently. These addresses are probed while the
@@ -258,28 +258,28 @@ class QuorumForced:
 
 Event = Union[
     Tick,
-    Heard,
-    DiskAnswered,
+    FrameReceived,
+    DiskReplied,
     Activated,
     Restarted,
-    Identified,
+    IdentitiesFound,
     Deactivated,
     Adopted,
     GroupFailed,
-    ResourceIll,
-    ResourceWell,
+    ResourceUnhealthy,
+    ResourceHealthy,
     OperatorDisabled,
     OperatorEnabled,
-    PermitAsked,
+    PermitRequested,
     Requested,
     Configured,
-    RestartAsked,
+    RestartRequested,
     FenceDone,
-    Preflight,
+    PreflightChecked,
     Rechecked,
     StraysFound,
     ClockJumped,
-    Arbitrated,
+    PingTargetsReached,
     DevicesChecked,
     QuorumForced,
 ]

@@ -23,7 +23,7 @@ class Findings:
     unfit: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
 
 
-def as_text(query: str, findings: Findings) -> str:
+def encode_findings(query: str, findings: Findings) -> str:
     """Encode a reply as the text of format 1."""
     if query == "quorum":
         return "\n".join(
@@ -37,7 +37,7 @@ def as_text(query: str, findings: Findings) -> str:
     return "\n".join(f"{name} {' '.join(verdict.split())}" for name, verdict in findings.verdicts.items())
 
 
-def of_text(query: str, text: str) -> Optional[Findings]:
+def decode_findings(query: str, text: str) -> Optional[Findings]:
     """Decode a reply of format 1. Return None if the request is not a query."""
     if query == "quorum":
         waits, *lines = text.split("\n")

@@ -24,26 +24,26 @@ IN_THIRD: Mapping[str, int] = {"format": THIRD}
 
 #: A heartbeat advertises its sender's format and release among the groups that the sender is not ready to run. No group
 #: can have these names, so a leader that knows only format 1 ignores them.
-_MARK = "/format"
-RELEASE = "/v"
-SHOWN: Mapping[str, str] = {_MARK: str(NEWEST), RELEASE: VERSION}
+_FORMAT_KEY = "/format"
+RELEASE_KEY = "/v"
+SHOWN: Mapping[str, str] = {_FORMAT_KEY: str(NEWEST), RELEASE_KEY: VERSION}
 
 Value = TypeVar("Value")
 
 
-def shown(not_ready: Mapping[str, str]) -> int:
+def advertised_format(not_ready: Mapping[str, str]) -> int:
     """Return the newest format that the sender of a heartbeat supports."""
-    value = not_ready.get(_MARK, "")
+    value = not_ready.get(_FORMAT_KEY, "")
     return int(value) if value.isascii() and value.isdigit() and len(value) < 4 else FIRST
 
 
-def agreed(current: int, supported: Iterable[int]) -> int:
+def agreed_format(current: int, supported: Iterable[int]) -> int:
     """Return the format that the ledger may use next, given the newest format that each configured node supports."""
     return max(current, min(NEWEST, min(supported, default=FIRST)))
 
 
 @lru_cache(maxsize=None)
-def added(kind: Any, after: int = FIRST) -> Mapping[str, Any]:
+def added_fields(kind: Any, after: int = FIRST) -> Mapping[str, Any]:
     """Return the fields of a dataclass that formats later than `after` added, with their defaults, in order."""
     defaults: dict[str, Any] = {}
     for field in fields(kind):
@@ -52,8 +52,8 @@ def added(kind: Any, after: int = FIRST) -> Mapping[str, Any]:
     return defaults
 
 
-def reduced(value: Value, to: int) -> Value:
+def reduce_to_format(value: Value, to: int) -> Value:
     """Reset the fields that formats later than `to` added. Return the same object if they all hold their defaults."""
     kind: Any = type(value)
-    resets = {name: default for name, default in added(kind, to).items() if getattr(value, name) != default}
+    resets = {name: default for name, default in added_fields(kind, to).items() if getattr(value, name) != default}
     return replace(value, **resets) if resets else value  # type: ignore[type-var]

@@ -66,9 +66,9 @@ class GroupReport:
     state: ReportedState
     reason: str = ""  # `finding` as a sentence, for people only
     # The kinds.RecoveryAction that the owner proposes: RESTART while it has restarts left, MOVE, RESET or WAIT.
-    cure: str = field(default="", metadata=formats.IN_SECOND)
+    action: str = field(default="", metadata=formats.IN_SECOND)
     # sent only if the ledger lacks them
-    known: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
+    identities: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
     stored_finding: Optional[Cause] = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`
     cause: str = field(default="", metadata=formats.IN_THIRD)  # causes.HOST_FAULT or DEPENDENCY, or empty
     devices: Mapping[str, PoolDevices] = field(default_factory=dict, metadata=formats.IN_THIRD)  # as in GroupEntry
@@ -83,7 +83,7 @@ class GroupReport:
 
     def reduced(self, to: int) -> "GroupReport":
         """Return the report without the fields that formats later than `to` added."""
-        report = formats.reduced(self, to)
+        report = formats.reduce_to_format(self, to)
         if report.stored_finding == self.stored_finding:
             return report
         return replace(report, reason=legacy.text_of((self.finding,)))
@@ -94,7 +94,9 @@ class GroupReport:
 
     def with_sentence(self) -> "GroupReport":
         """Return the report with `reason` rendered from the stored finding."""
-        return self if self.stored_finding is None else replace(self, reason=sentences.sentence(self.stored_finding))
+        return (
+            self if self.stored_finding is None else replace(self, reason=sentences.render_cause(self.stored_finding))
+        )
 
 
 @dataclass(frozen=True)
@@ -119,11 +121,13 @@ class Heartbeat:
     hostid: str
     groups: tuple[GroupReport, ...] = ()
     # Group -> the reason why its preflight fails on the sender. None is read as empty.
-    unfit: Mapping[str, str] = None  # type: ignore[assignment]
+    not_ready: Mapping[str, str] = None  # type: ignore[assignment]
     config: str = ""  # the digest of the sender's active configuration
     vote: str = ""  # NONE, ALONE, LED_ALONE or GAVE_WAY of core/vote/arbiter.py; empty in normal operation
     silent: Mapping[str, float] = None  # type: ignore[assignment]  # "peer/link" -> seconds, see links.py (None: empty)
-    doubled: tuple[str, ...] = ()  # the groups that the sender found active on both nodes after a split brain
+    split_brain_groups: tuple[
+        str, ...
+    ] = ()  # the groups that the sender found active on both nodes after a split brain
     ballot: Ballot = NO_BALLOT  # of the leader that it is addressed to; a heartbeat to an earlier leader is out of date
     succeeds: int = 0  # in a two-node cluster, the incarnation of the other node that lost a split brain to this one
     rechecks: Mapping[str, Recheck] = field(default_factory=dict, metadata=formats.IN_THIRD)  # by group
@@ -187,7 +191,7 @@ class Blocks:
     need_ledger: bool = False  # the Write omitted the ledger, and this voter does not have it
     refused_for_s: float = 0.0  # the write was refused because of a promise to another leader; retry after this time
     leader_age_s: Optional[float] = None  # the time since this voter last acknowledged a leader other than the writer
-    life: str = ""  # the store ID of the voter's vote file, which was created with the file
+    store_id: str = ""  # the store ID of the voter's vote file, which was created with the file
 
 
 @dataclass(frozen=True)

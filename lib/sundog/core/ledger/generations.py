@@ -8,12 +8,12 @@ history of an earlier one. Ledger versions are comparable only within one genera
 from dataclasses import dataclass
 from typing import Mapping
 
-_BALLOTS = 1 << 64
+_BALLOTS_PER_GENERATION = 1 << 64
 _MICROSECONDS = 1_000_000
 
 
 @dataclass(frozen=True)
-class Forced:
+class ForcedQuorum:
     """The record of the forced quorum that began a ledger's generation."""
 
     generation: int
@@ -25,7 +25,7 @@ class Forced:
     written_off: tuple[str, ...] = ()
 
 
-def following(known: int, now_us: int) -> int:
+def next_generation(known: int, now_us: int) -> int:
     """Return a generation above `known` for a quorum that is forced at the wall-clock time `now_us`, in microseconds.
 
     Two partitions that are forced independently get different numbers, in the order of their wall clocks.
@@ -33,13 +33,13 @@ def following(known: int, now_us: int) -> int:
     return now_us if now_us > known else known + 1 + now_us % _MICROSECONDS
 
 
-def of_ballot(ballot: tuple[int, str]) -> int:
-    return ballot[0] // _BALLOTS
+def ballot_generation(ballot: tuple[int, str]) -> int:
+    return ballot[0] // _BALLOTS_PER_GENERATION
 
 
 def ballot_number(ballot: tuple[int, str]) -> int:
     """Return the number of a ballot within its generation."""
-    return ballot[0] % _BALLOTS
+    return ballot[0] % _BALLOTS_PER_GENERATION
 
 
 def first_ballot(generation: int) -> tuple[int, str]:
@@ -47,7 +47,7 @@ def first_ballot(generation: int) -> tuple[int, str]:
 
     It belongs to no node, and is below all that nodes begin.
     """
-    return generation * _BALLOTS, ""
+    return generation * _BALLOTS_PER_GENERATION, ""
 
 
 def is_outdated(theirs: int, ours: int) -> bool:

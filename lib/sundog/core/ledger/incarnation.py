@@ -6,24 +6,24 @@ its coordinator is restarted afterwards, the first count is no higher than the s
 which exposes the restore.
 """
 
-_SINCE = 1 << 12  # an upper limit
+_STARTS_PER_BOOT = 1 << 12  # an upper limit
 
 
-def following(incarnation: int, booted: bool) -> int:
+def next_incarnation(incarnation: int, booted: bool) -> int:
     """Return the incarnation of the next start. `booted` says whether the host has rebooted in between."""
-    return (starts(incarnation) + 1) * _SINCE if booted else incarnation + 1
+    return (total_starts(incarnation) + 1) * _STARTS_PER_BOOT if booted else incarnation + 1
 
 
-def born(incarnation: int) -> int:
+def first_start_of_boot(incarnation: int) -> int:
     """Return the number of the first start in this incarnation's boot."""
-    return incarnation // _SINCE
+    return incarnation // _STARTS_PER_BOOT
 
 
-def is_first(incarnation: int) -> bool:
+def is_first_of_boot(incarnation: int) -> bool:
     """Return whether this is the first start in its boot, so that no earlier run can have left anything active."""
-    return incarnation % _SINCE == 0
+    return incarnation % _STARTS_PER_BOOT == 0
 
 
-def starts(incarnation: int) -> int:
+def total_starts(incarnation: int) -> int:
     """Return the number of all starts, including this one."""
-    return incarnation // _SINCE + incarnation % _SINCE
+    return incarnation // _STARTS_PER_BOOT + incarnation % _STARTS_PER_BOOT

@@ -3,7 +3,7 @@
 from typing import Optional
 
 
-def until(sent_at: float, timeout_s: float, guard_s: float) -> float:
+def expires_at(sent_at: float, timeout_s: float, guard_s: float) -> float:
     """Return the expiry of a lease that was granted for a heartbeat sent at `sent_at` (rule 3).
 
     The lease counts from the send time, not the receive time, so that it ends on this node before the leader considers
@@ -12,7 +12,7 @@ def until(sent_at: float, timeout_s: float, guard_s: float) -> float:
     return sent_at + timeout_s - guard_s
 
 
-def is_due(received_at: float, acknowledged_at: float) -> bool:
+def may_grant(received_at: float, acknowledged_at: float) -> bool:
     """Return whether the leader may grant a lease for a heartbeat that it received at the given time (rule 3).
 
     A majority must have acknowledged a write that was sent after the heartbeat arrived, because any later leader waits
@@ -22,7 +22,7 @@ def is_due(received_at: float, acknowledged_at: float) -> bool:
     return acknowledged_at > received_at
 
 
-def deadline(active: bool, lease_until: Optional[float], current_deadline: Optional[float]) -> Optional[float]:
+def failfast_deadline(active: bool, lease_until: Optional[float], current_deadline: Optional[float]) -> Optional[float]:
     """Return the deadline that failfast must enforce, or None if no group is or may be active (rule 4).
 
     A coordinator that has no lease yet keeps the deadline that an earlier run has set.

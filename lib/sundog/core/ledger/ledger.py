@@ -1,7 +1,8 @@
 """The ledger, which records which node may run which group.
 
 The ledger is one immutable value that is replaced as a whole by a majority of the voters. A group's entry changes state
-only as `LEGAL` allows, and every start has a new epoch. This module makes no decisions about when a state changes.
+only as `LEGAL_TRANSITIONS` allows, and every start has a new epoch. This module makes no decisions about when a state
+changes.
 """
 
 from dataclasses import dataclass, field, replace
@@ -10,13 +11,13 @@ from typing import Final, Literal, Mapping, Optional
 from sundog.config.model import Cluster, Timing
 from sundog.core.cause import codes, legacy, sentences
 from sundog.core.cause.codes import Cause, Causes
-from sundog.core.cause.cutting import fitted
-from sundog.core.cause.cutting import shortened as shortened
+from sundog.core.cause.cutting import truncate_details
+from sundog.core.cause.cutting import truncate_reason as truncate_reason
 from sundog.core.ledger import causes, formats
-from sundog.core.ledger.devices import PoolDevices, without_consent
-from sundog.core.ledger.generations import Forced
-from sundog.core.ledger.timeouts import Stretch, Timeouts
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.devices import PoolDevices, without_accepted
+from sundog.core.ledger.generations import ForcedQuorum
+from sundog.core.ledger.timeouts import TimeoutMultiplier, Timeouts
+from sundog.core.ledger.upkeep import MaintenanceRecord
 
 #: States are plain strings, so that they are stored and sent unchanged, and a state from a later version passes
 #: through.
@@ -32,7 +33,7 @@ STOP_FAILED: Final = "stop-failed"
 
 #: For each state, the states that one change may lead to. A failover after a node failure leads from any state to
 #: OFFLINE.
-LEGAL: Mapping[GroupState, frozenset[GroupState]] = {
+LEGAL_TRANSITIONS: Mapping[GroupState, frozenset[GroupState]] = {
     OFFLINE: frozenset({STARTING, OFFLINE}),
     STARTING: frozenset({ONLINE, STOPPING, OFFLINE}),
     ONLINE: frozenset({STOPPING, OFFLINE, ONLINE}),
@@ -52,7 +53,9 @@ class Failure:
     node: str
     count: int
     reason: str  # `finding` as a sentence, for people only
-    ran: bool = field(default=False, metadata=formats.IN_SECOND)  # the whole group was online there, although unhealthy
+    was_online: bool = field(
+        default=False, metadata=formats.IN_SECOND
+    )  # the whole group was online there, although unhealthy
     cause: str = field(default=causes.UNCHECKED, metadata=formats.IN_THIRD)
     stored_finding: Optional[Cause] = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`
     epoch: int = field(default=0, metadata=formats.IN_THIRD)  # the epoch in which the group failed
@@ -75,7 +78,7 @@ class Failure:
 
     def reduced(self, to: int) -> "Failure":
         """Return the failure without the fields that formats later than `to` added."""
-        failure = formats.reduced(self, to)
+        failure = formats.reduce_to_format(self, to)
         if failure.stored_finding == self.stored_finding:
             return failure
         return replace(failure, reason=legacy.text_of((self.finding,)))
@@ -86,7 +89,9 @@ class Failure:
 
     def with_sentence(self) -> "Failure":
         """Return the failure with `reason` rendered from the stored finding."""
-        return self if self.stored_finding is None else replace(self, reason=sentences.sentence(self.stored_finding))
+        return (
+            self if self.stored_finding is None else replace(self, reason=sentences.render_cause(self.stored_finding))
+        )
 
 
 @dataclass(frozen=True)
@@ -110,25 +115,27 @@ class GroupEntry:
     epoch: int = 0  # grows by one with every STARTING
     boot_id: str = ""  # the owner's boot that this epoch was given to
     force: bool = False  # zpool import -f is allowed, because the previous owner was fenced or its lease expired
-    why: str = ""  # `causes` as a sentence, for people only. Set both with `because`
+    reason: str = ""  # `causes` as a sentence, for people only. Set both with `because`
     wanted: WantedState = ONLINE  # the state that the operator wants
     target: Optional[str] = None  # the node to which the group is being moved
     failures: tuple[Failure, ...] = ()
-    holds: tuple[str, ...] = ()  # the pools, zones, addresses and so on that the group was started with (Group.holds)
+    exclusive_resources: tuple[
+        str, ...
+    ] = ()  # the pools, zones, addresses and so on that the group was started with (Group.holds)
     changed: bool = False  # the active configuration, which some nodes may not have yet, changes the group
     # while stopping: the owner resets its host to stop the group
-    resets: bool = field(default=False, metadata=formats.IN_SECOND)
+    stops_by_reset: bool = field(default=False, metadata=formats.IN_SECOND)
     # while stopping: the stop is aborted if the group is in use
-    gentle: bool = field(default=False, metadata=formats.IN_SECOND)
+    graceful: bool = field(default=False, metadata=formats.IN_SECOND)
     # The unique ID of each exclusive resource, such as "pool tank" -> GUID. A resource with the same name and another
     # ID is refused.
-    known: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
+    identities: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
     # While offline or stopping: the groups that this group's start or stop waits for.
     waits_for: tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
     # A configuration was applied since the group last started or stopped. The group then displaces no other group, and
-    # fails back only to the nodes in `homes`.
+    # fails back only to the nodes in `failback_nodes`.
     reconfigured: bool = field(default=False, metadata=formats.IN_SECOND)
-    homes: tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
+    failback_nodes: tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
     # If the group is offline only for a restart: the node that will start it again (core/place/restarts.py).
     restarter: str = field(default="", metadata=formats.IN_SECOND)
     # NODE/VERSION while that node's coordinator verifies that configuration version. Recovery waits meanwhile
@@ -145,7 +152,7 @@ class GroupEntry:
     @property
     def causes(self) -> Causes:
         """The causes of the group's state, in any format. The main cause comes first."""
-        return self.stored_causes or legacy.causes_of(self.why, (self.owner or "") if self.state == ONLINE else "")
+        return self.stored_causes or legacy.causes_of(self.reason, (self.owner or "") if self.state == ONLINE else "")
 
     @property
     def cause(self) -> Cause:
@@ -156,34 +163,34 @@ class GroupEntry:
         """Whether the group is online and fails a health check."""
         return self.cause.code == codes.UNHEALTHY and self.state == ONLINE
 
-    def because(self, *given: Cause) -> "GroupEntry":
+    def with_causes(self, *given: Cause) -> "GroupEntry":
         """Return the entry with these causes and their sentence, or the same object if it already has them."""
-        stored = fitted(given)
+        stored = truncate_details(given)
         return self if stored == self.causes else replace(self, stored_causes=stored).with_sentence()
 
     def without_sentence(self) -> "GroupEntry":
         """Return the entry as it is stored and sent. Every reader renders the causes itself (link/codec.py)."""
-        return replace(self, why="") if self.stored_causes else self
+        return replace(self, reason="") if self.stored_causes else self
 
     def with_sentence(self) -> "GroupEntry":
         """Return the entry with its reason rendered from the stored causes."""
-        return replace(self, why=sentences.reason(self.stored_causes)) if self.stored_causes else self
+        return replace(self, reason=sentences.render_reason(self.stored_causes)) if self.stored_causes else self
 
-    def is_with(self, node: str, boot_id: str) -> bool:
+    def is_assigned_to(self, node: str, boot_id: str) -> bool:
         """Return whether the group is assigned to this boot of the node."""
         return self.owner == node and self.boot_id == boot_id and self.state != OFFLINE
 
     def reduced(self, to: int) -> "GroupEntry":
         """Return the entry and its failures without the fields that formats later than `to` added."""
-        entry = formats.reduced(self, to)
+        entry = formats.reduce_to_format(self, to)
         if entry.stored_causes != self.stored_causes:
-            entry = replace(entry, why=legacy.text_of(self.stored_causes))
+            entry = replace(entry, reason=legacy.text_of(self.stored_causes))
         failures = tuple(failure.reduced(to) for failure in self.failures)
         return entry if failures == self.failures else replace(entry, failures=failures)
 
 
 #: The entry of a group that the ledger does not have yet.
-NEW = GroupEntry()
+NEW_ENTRY = GroupEntry()
 
 
 @dataclass(frozen=True)
@@ -220,18 +227,20 @@ class Ledger:
     # the new voters while a change is in progress; otherwise empty
     next_voters: Mapping[str, str] = field(default_factory=dict)
     distrusted: Mapping[str, str] = field(default_factory=dict)  # voter -> a store ID that must never vote again
-    alone: str = ""  # the node that chose this ledger with the ping tie-breaker's vote, without its peer
-    carried_out: tuple[str, ...] = ()  # the IDs of the last requests that changed the ledger, so that none runs twice
+    chosen_alone_by: str = ""  # the node that chose this ledger with the ping tie-breaker's vote, without its peer
+    recent_requests: tuple[
+        str, ...
+    ] = ()  # the IDs of the last requests that changed the ledger, so that none runs twice
     format: int = field(default=formats.FIRST, metadata=formats.IN_SECOND)  # supported by every node (formats.py)
-    # keys are made by `upkeep.key`
-    upkeep: Mapping[str, Upkeep] = field(default_factory=dict, metadata=formats.IN_SECOND)
+    # keys are made by `upkeep.record_key`
+    maintenance: Mapping[str, MaintenanceRecord] = field(default_factory=dict, metadata=formats.IN_SECOND)
     # node -> its version of Sundog
     releases: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
     timeouts: Optional[Timeouts] = field(default=None, metadata=formats.IN_SECOND)
     # by group; "" for the cluster
-    stretches: Mapping[str, Stretch] = field(default_factory=dict, metadata=formats.IN_SECOND)
+    stretches: Mapping[str, TimeoutMultiplier] = field(default_factory=dict, metadata=formats.IN_SECOND)
     detached: Mapping[str, Detached] = field(default_factory=dict, metadata=formats.IN_SECOND)  # by node
-    forced: Optional[Forced] = field(default=None, metadata=formats.IN_THIRD)  # the last `sundog quorum force`
+    forced: Optional[ForcedQuorum] = field(default=None, metadata=formats.IN_THIRD)  # the last `sundog quorum force`
 
     @property
     def generation(self) -> int:
@@ -263,9 +272,9 @@ class Ledger:
     def is_detached(self, node: str, boot_id: str) -> bool:
         return node in self.detached and self.detached[node].boot_id == boot_id
 
-    def held(self, node: str, boot_id: str) -> dict[str, GroupEntry]:
+    def groups_assigned_to(self, node: str, boot_id: str) -> dict[str, GroupEntry]:
         """Return the groups that are assigned to this boot of the node."""
-        return {name: entry for name, entry in self.groups.items() if entry.is_with(node, boot_id)}
+        return {name: entry for name, entry in self.groups.items() if entry.is_assigned_to(node, boot_id)}
 
     def with_group(self, name: str, entry: GroupEntry) -> "Ledger":
         """Return the ledger with one group's entry replaced. Raise ValueError if the change of state is illegal."""
@@ -279,22 +288,22 @@ class Ledger:
         groups: dict[str, GroupEntry] = dict(self.groups)
         for name, entry in entries.items():
             old_state = groups[name].state if name in groups else OFFLINE
-            if entry.state != old_state and entry.state not in LEGAL[old_state]:
+            if entry.state != old_state and entry.state not in LEGAL_TRANSITIONS[old_state]:
                 raise ValueError(f"group {name}: {old_state} -> {entry.state} is not a legal change")
-            if entry.state != STOPPING and (entry.gentle or entry.resets):
-                entry = replace(entry, gentle=False, resets=False)
+            if entry.state != STOPPING and (entry.graceful or entry.stops_by_reset):
+                entry = replace(entry, graceful=False, stops_by_reset=False)
             if entry.waits_for and (entry.state != old_state or (old_state == OFFLINE and entry.wanted != ONLINE)):
                 entry = replace(entry, waits_for=())
             if entry.reconfigured and (entry.state == OFFLINE) != (old_state == OFFLINE):
-                entry = replace(entry, reconfigured=False, homes=())
+                entry = replace(entry, reconfigured=False, failback_nodes=())
             if entry.restarter and entry.wanted != OFFLINE:
                 entry = replace(entry, restarter="")
             if entry.devices and (entry.wanted != ONLINE or old_state == STARTING != entry.state):
-                entry = replace(entry, devices=without_consent(entry.devices))
+                entry = replace(entry, devices=without_accepted(entry.devices))
             groups[name] = entry
         return replace(self, groups=groups)
 
-    def allowed(self) -> "Ledger":
+    def reduced_to_format(self) -> "Ledger":
         """Return the ledger without the fields that its format lacks, or the same object if it uses none of them."""
         if self.format >= formats.NEWEST:
             return self

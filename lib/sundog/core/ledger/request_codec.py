@@ -11,12 +11,12 @@ import math
 from dataclasses import replace
 from typing import Any, Callable, Mapping, Optional
 
-from sundog.core.cause.cutting import shortened
+from sundog.core.cause.cutting import truncate_reason
 from sundog.core.ledger import requests
 from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.requests import LeaderRequest, RequestEnvelope
-from sundog.core.ledger.timeouts import Stretch
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.timeouts import TimeoutMultiplier
+from sundog.core.ledger.upkeep import MaintenanceRecord
 
 _INVALID_NUMBER = -1  # no epoch, configuration version or end time has this value
 _MAX_REASON = 100  # characters
@@ -104,41 +104,45 @@ def _decode_incarnation(values: tuple[str, ...]) -> Optional[int]:
         return None
 
 
-def encode_maintenance(record: Optional[Upkeep]) -> tuple[str, ...]:
+def encode_maintenance(record: Optional[MaintenanceRecord]) -> tuple[str, ...]:
     """Return a maintenance record as `Ask.voters` carries it."""
     if record is None:
         return ()
     return (record.reason, record.by, str(record.since), str(record.until), "fails-over" if record.fails_over else "")
 
 
-def _decode_maintenance(values: tuple[str, ...]) -> Optional[Upkeep]:
+def _decode_maintenance(values: tuple[str, ...]) -> Optional[MaintenanceRecord]:
     """The receiver shortens the texts of a maintenance record."""
     try:
         reason, by, since, until, fails_over = values
-        return Upkeep(
-            shortened(reason, _MAX_REASON), shortened(by, _MAX_AUTHOR), int(since), int(until), bool(fails_over)
+        return MaintenanceRecord(
+            truncate_reason(reason, _MAX_REASON),
+            truncate_reason(by, _MAX_AUTHOR),
+            int(since),
+            int(until),
+            bool(fails_over),
         )
     except ValueError:
         return None
 
 
-def encode_stretch(stretch: Optional[Stretch]) -> tuple[str, ...]:
+def encode_stretch(stretch: Optional[TimeoutMultiplier]) -> tuple[str, ...]:
     """Return a timeout multiplier as `Ask.voters` carries it. The sender shortens its texts."""
     if stretch is None:
         return ()
     return (
         str(stretch.factor),
-        shortened(stretch.reason, _MAX_REASON),
-        shortened(stretch.by, _MAX_AUTHOR),
+        truncate_reason(stretch.reason, _MAX_REASON),
+        truncate_reason(stretch.by, _MAX_AUTHOR),
         str(stretch.since),
         str(stretch.until),
     )
 
 
-def _decode_stretch(values: tuple[str, ...]) -> Optional[Stretch]:
+def _decode_stretch(values: tuple[str, ...]) -> Optional[TimeoutMultiplier]:
     try:
         factor, reason, by, since, until = values
-        stretch = Stretch(float(factor), reason, by, int(since), int(until))
+        stretch = TimeoutMultiplier(float(factor), reason, by, int(since), int(until))
     except ValueError:
         return None
     return stretch if math.isfinite(stretch.factor) else None  # a ledger with NaN or infinity cannot be stored

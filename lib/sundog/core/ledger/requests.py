@@ -7,8 +7,8 @@ leader's handler for each class. An empty string or tuple means that the field i
 from dataclasses import dataclass, field
 from typing import Mapping, Optional, Union
 
-from sundog.core.ledger.timeouts import Stretch
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.timeouts import TimeoutMultiplier
+from sundog.core.ledger.upkeep import MaintenanceRecord
 
 # ---- one group
 
@@ -149,7 +149,7 @@ class BeginProbation:
     """Hold back the recovery of these groups while a configuration change is verified."""
 
     groups: tuple[str, ...]
-    mark: str  # identifies the change: probation.mark
+    mark: str  # identifies the change: probation.make_mark
 
 
 @dataclass(frozen=True)
@@ -238,7 +238,7 @@ class ConfirmFence:
 class BeginMaintenance:
     """Drain `node` if it is set, else suspend `group` if it is set, else suspend the cluster."""
 
-    record: Optional[Upkeep]  # None: missing or unreadable on the wire
+    record: Optional[MaintenanceRecord]  # None: missing or unreadable on the wire
     group: str = ""  # or one resource or monitor, as in Cluster.parts
     node: str = ""
 
@@ -250,14 +250,14 @@ class EndMaintenance:
     group: str = ""
     node: str = ""
     expired_at: Optional[int] = None  # end it only if this is its `until`; None: end it in any case
-    record: Optional[Upkeep] = None  # who ends it, and when; the leader ignores this
+    record: Optional[MaintenanceRecord] = None  # who ends it, and when; the leader ignores this
 
 
 @dataclass(frozen=True)
 class StretchTimeouts:
     """Multiply the timeouts of a group or of the cluster for a while."""
 
-    stretch: Optional[Stretch]  # None: missing or unreadable on the wire
+    stretch: Optional[TimeoutMultiplier]  # None: missing or unreadable on the wire
     group: str = ""  # empty: the cluster
 
 

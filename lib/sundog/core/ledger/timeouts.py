@@ -7,7 +7,7 @@ values. docs/safety.md explains why the changes are safe.
 from dataclasses import dataclass
 from typing import Mapping
 
-MOST_STRETCH = 100
+MAX_MULTIPLIER = 100
 
 
 @dataclass(frozen=True)
@@ -20,7 +20,7 @@ class Timeouts:
 
 
 @dataclass(frozen=True)
-class Stretch:
+class TimeoutMultiplier:
     """A timeout multiplier that an operator has set. Its times are seconds since 1970, and no lease depends on them."""
 
     factor: float
@@ -30,11 +30,11 @@ class Stretch:
     until: int
 
 
-def factor(stretches: Mapping[str, Stretch], group: str = "") -> float:
+def effective_factor(stretches: Mapping[str, TimeoutMultiplier], group: str = "") -> float:
     """Return the larger of the group's multiplier and the cluster's, whose key is ""."""
     return max((stretches[name].factor for name in ("", group) if name in stretches), default=1.0)
 
 
-def subject(group: str) -> str:
+def describe_subject(group: str) -> str:
     """Name the timeouts that a multiplier applies to, for use in a sentence."""
     return f"every timeout of group {group}" if group else "every timeout"

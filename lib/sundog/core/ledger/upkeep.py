@@ -8,7 +8,7 @@ proof that an owner is gone, depends on these records.
 from dataclasses import dataclass
 from typing import Mapping, Optional
 
-#: The keys of `Ledger.upkeep` are CLUSTER, or one of the prefixes below followed by a name.
+#: The keys of `Ledger.maintenance` are CLUSTER, or one of the prefixes below followed by a name.
 CLUSTER = ""
 _GROUP = "group "
 _NODE = "node "
@@ -17,7 +17,7 @@ _PART = "part "
 
 
 @dataclass(frozen=True)
-class Upkeep:
+class MaintenanceRecord:
     """The reason, author and period of one suspension or drain."""
 
     reason: str
@@ -30,10 +30,10 @@ class Upkeep:
         return f"{self.reason} ({self.by})"
 
 
-Entries = Mapping[str, Upkeep]
+MaintenanceRecords = Mapping[str, MaintenanceRecord]
 
 
-def key(group: str = "", node: str = "") -> str:
+def record_key(group: str = "", node: str = "") -> str:
     """Return the key of the record for a node, a group, a GROUP.PART, or else the cluster."""
     if "." in group and not node:
         return f"{_PART}{group}"
@@ -42,14 +42,14 @@ def key(group: str = "", node: str = "") -> str:
     return f"{_GROUP}{group}" if group else CLUSTER
 
 
-def subject(name: str) -> str:
+def describe_subject(name: str) -> str:
     """Name the subject of a key, for use in a sentence."""
     if name.startswith(_PART):
         return name.replace(f"{_PART}.", "monitor ").removeprefix(_PART)
     return name or "the cluster"
 
 
-def scope(name: str) -> dict[str, str]:
+def parse_key(name: str) -> dict[str, str]:
     """Return the node, the group, and the resource or monitor that a key names. All three are empty for the cluster."""
     if name.startswith(_NODE):
         return {"node": name.removeprefix(_NODE), "group": "", "name": ""}
@@ -57,34 +57,34 @@ def scope(name: str) -> dict[str, str]:
     return {"node": "", "group": group, "name": part}
 
 
-def done(name: str) -> str:
+def describe_state(name: str) -> str:
     """Return "drained" for the key of a node, and "suspended" for any other key."""
     return "drained" if name.startswith(_NODE) else "suspended"
 
 
-def drained(entries: Entries, node: str) -> Optional[Upkeep]:
+def find_drain(entries: MaintenanceRecords, node: str) -> Optional[MaintenanceRecord]:
     """Return the record of a drained node, or None."""
-    return entries.get(key(node=node))
+    return entries.get(record_key(node=node))
 
 
-def parts(entries: Entries, group: str) -> set[str]:
+def suspended_parts(entries: MaintenanceRecords, group: str) -> set[str]:
     """Return the suspended resources and monitors of a group, or the suspended host monitors if `group` is empty."""
     prefix = f"{_PART}{group}."
     return {name[len(prefix) :] for name in entries if name.startswith(prefix)}
 
 
-def _of(entries: Entries, group: str) -> list[Upkeep]:
-    return [entries[name] for name in (key(group), CLUSTER) if name in entries]
+def _records_for_group(entries: MaintenanceRecords, group: str) -> list[MaintenanceRecord]:
+    return [entries[name] for name in (record_key(group), CLUSTER) if name in entries]
 
 
-def suspended(entries: Entries, group: str) -> Optional[Upkeep]:
+def find_suspension(entries: MaintenanceRecords, group: str) -> Optional[MaintenanceRecord]:
     """Return the record that suspends the group or the cluster, or None.
 
     Sundog does not restart or move a suspended group.
     """
-    return next(iter(_of(entries, group)), None)
+    return next(iter(_records_for_group(entries, group)), None)
 
 
-def held(entries: Entries, group: str) -> Optional[Upkeep]:
+def find_failover_block(entries: MaintenanceRecords, group: str) -> Optional[MaintenanceRecord]:
     """Return the suspension that keeps the group from starting anywhere, even if its owner is lost, or None."""
-    return next((record for record in _of(entries, group) if not record.fails_over), None)
+    return next((record for record in _records_for_group(entries, group) if not record.fails_over), None)

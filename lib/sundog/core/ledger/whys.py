@@ -7,31 +7,33 @@ from dataclasses import replace
 
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause, Causes
-from sundog.core.cause.cutting import shortened
+from sundog.core.cause.cutting import truncate_reason
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOPPING, GroupEntry
 
 #: The length of each of the two details of an unhealthy group. It is fixed, so that the first does not change with the
 #: second.
-_HALF = 130
+_DETAIL_LENGTH = 130
 #: The causes of operators' requests that end when the group starts.
 _REQUESTS = (codes.OFFLINE_REQUESTED, codes.RESTART_REQUESTED, codes.ONLINE_REQUESTED, codes.NODE_REQUESTED)
 
 
-def stays(owner: str, finding: Cause, objection: str) -> Causes:
+def unhealthy_causes(owner: str, finding: Cause, objection: str) -> Causes:
     """Return the causes of a group that stays online although it fails a health check."""
-    short = replace(finding, detail=shortened(finding.detail, _HALF))
-    return short.recoded(codes.UNHEALTHY, owner), Cause(codes.NO_FAILOVER, detail=shortened(objection, _HALF))
+    short = replace(finding, detail=truncate_reason(finding.detail, _DETAIL_LENGTH))
+    return short.with_code(codes.UNHEALTHY, owner), Cause(
+        codes.NO_FAILOVER, detail=truncate_reason(objection, _DETAIL_LENGTH)
+    )
 
 
-def after_stop(entry: GroupEntry) -> Causes:
+def causes_after_stop(entry: GroupEntry) -> Causes:
     """Return the causes of a group that was to stop, and has stopped."""
     is_late = entry.cause.code in (codes.STOP_FAILED, codes.STOP_FAILED_RESET, codes.STOP_RETRIED)
     return (Cause(codes.STOPPED_LATE, entry.owner or ""),) if is_late else entry.causes
 
 
-def after_loss(entry: GroupEntry, loss: Cause) -> Causes:
+def causes_after_loss(entry: GroupEntry, loss: Cause) -> Causes:
     """Return the causes of a group whose owner is lost. If the group was due to stop anyway, that cause comes first."""
-    if entry.resets:
+    if entry.stops_by_reset:
         return (loss, *entry.causes)
     if entry.wanted == ONLINE:
         return (loss,)
@@ -40,7 +42,7 @@ def after_loss(entry: GroupEntry, loss: Cause) -> Causes:
     return Cause(codes.OFFLINE_REQUESTED if entry.wanted == OFFLINE else codes.CLUSTER_STOPPED), loss
 
 
-def diverted(entry: GroupEntry, objection: str) -> Causes:
+def diverted_causes(entry: GroupEntry, objection: str) -> Causes:
     """Return the causes of a group that goes to another node than its target. An operator's request is dropped."""
     cause = Cause(codes.CANNOT_START, entry.target or "", detail=objection)
     if entry.cause.code in _REQUESTS or entry.cause.code in (codes.MOVE_REQUESTED, codes.CANNOT_START):
@@ -48,7 +50,7 @@ def diverted(entry: GroupEntry, objection: str) -> Causes:
     return (*(one for one in entry.causes if one.code != codes.CANNOT_START), cause)
 
 
-def of_start(entry: GroupEntry, node: str) -> Causes:
+def start_causes(entry: GroupEntry, node: str) -> Causes:
     """Return the causes of an offline group that starts on `node`. The cause that kept it offline no longer applies."""
     code = entry.cause.code
     if code in codes.NEVER_STARTED:
@@ -62,14 +64,14 @@ def of_start(entry: GroupEntry, node: str) -> Causes:
     return entry.causes
 
 
-def objection(cause: Cause) -> str:
+def render_unplaced(cause: Cause) -> str:
     """Render a cause in codes.UNPLACED as the reason why a node cannot run the group."""
     return f"it is suspended: {cause.detail}" if cause.code == codes.SUSPENDED else cause.detail
 
 
-def illness(entry: GroupEntry) -> str:
+def render_unhealthy(entry: GroupEntry) -> str:
     """Render the failed health check of a group that stays online.
 
     Return an empty string if the group is not unhealthy.
     """
-    return sentences.sentence(entry.cause) if entry.is_unhealthy else ""
+    return sentences.render_cause(entry.cause) if entry.is_unhealthy else ""

@@ -9,7 +9,7 @@ which, and starts nothing until the cluster grants it a new lease.
 from typing import Optional
 
 
-def moved(offset: float, lowest: float, highest: float, guard_s: float) -> float:
+def measure_jump(offset: float, lowest: float, highest: float, guard_s: float) -> float:
     """Return how far the wall clock's offset has moved from its recent range, or 0.0 if that is within the guard (rule
     12).
     """
@@ -17,7 +17,7 @@ def moved(offset: float, lowest: float, highest: float, guard_s: float) -> float
     return by_s if abs(by_s) > guard_s else 0.0
 
 
-def said(node: str, by_s: float) -> str:
+def describe_jump(node: str, by_s: float) -> str:
     """Return the journal text for a jump of `by_s` seconds."""
     direction = "forward" if by_s > 0 else "back"
     return (
@@ -26,7 +26,7 @@ def said(node: str, by_s: float) -> str:
     )
 
 
-class Clocks:
+class ClockJumpDetector:
     """Compares the two clocks at every step.
 
     The guard of a lease covers pauses of less than `guard_s` within a window of `window_s`. adjtime(2) slews the clock
@@ -38,22 +38,22 @@ class Clocks:
         self._window_s = window_s
         #: The start of the window on the monotonic clock, and the lowest and highest offset of the wall clock since
         #: then.
-        self._since: Optional[tuple[float, float, float]] = None
+        self._window: Optional[tuple[float, float, float]] = None
         self._last: Optional[tuple[float, float, float]] = None  # the same for the last sample alone
 
     def retime(self, guard_s: float, window_s: float) -> None:
-        self._guard_s, self._window_s, self._since = guard_s, window_s, self._last
+        self._guard_s, self._window_s, self._window = guard_s, window_s, self._last
 
-    def jumped(self, steady: float, wall: float) -> float:
+    def check_for_jump(self, steady: float, wall: float) -> float:
         """Return the seconds by which the wall clock has jumped against the monotonic clock since the last call, or
         0.0.
         """
         offset = wall - steady
         self._last = (steady, offset, offset)
-        began_at, lowest, highest = self._since or self._last
-        by_s = moved(offset, lowest, highest, self._guard_s)
-        if by_s or steady - began_at > self._window_s or self._since is None:
-            self._since = (steady, offset, offset)
+        began_at, lowest, highest = self._window or self._last
+        by_s = measure_jump(offset, lowest, highest, self._guard_s)
+        if by_s or steady - began_at > self._window_s or self._window is None:
+            self._window = (steady, offset, offset)
         elif not lowest <= offset <= highest:
-            self._since = (began_at, min(lowest, offset), max(highest, offset))
+            self._window = (began_at, min(lowest, offset), max(highest, offset))
         return by_s

@@ -16,12 +16,12 @@ from sundog.core.ledger.effects import FetchConfig
 from sundog.core.ledger.frames import NO_BALLOT, Ballot, Grant
 from sundog.core.ledger.ledger import Ledger
 
-_REMEMBERED = 64
+_MAX_PENDING_HEARTBEATS = 64
 #: Number of timeouts for which groups wait for a node to receive the active configuration.
-_LAGS = 5
+_CONFIG_LAG_TIMEOUTS = 5
 
 
-class Following:
+class FollowerState:
     """The known leader, this node's lease, and the heartbeats that may still earn one."""
 
     def __init__(self, version: int, timing: Timing) -> None:
@@ -31,22 +31,22 @@ class Following:
         self.lease_until: Optional[float] = None
         self.leased_from = float("-inf")  # send time of the heartbeat that earned the lease
         self._timing = self._first = self.leased_by = timing
-        self.doubtful = False  # the clock has jumped, and no lease was granted since
-        self._newest = version  # the highest ledger version that we have heard of
+        self.is_lease_in_doubt = False  # the clock has jumped, and no lease was granted since
+        self._newest_version = version  # the highest ledger version that we have heard of
         self._fetching = (0, "")
         self.lags_since = float("inf")  # when the ledger first named a configuration other than ours
-        self._current = False  # whether the cluster has told us its newest version
+        self._knows_newest_version = False  # whether the cluster has told us its newest version
         self._refusal = ""  # the last reason given for not admitting this node
         self._refused_at = float("-inf")  # when a refusal last caused a stop
-        self._beats: dict[int, float] = {}  # not answered yet: sequence number -> send time
+        self._pending_heartbeats: dict[int, float] = {}  # not answered yet: sequence number -> send time
 
     def retime(self, now: float, timing: Timing) -> None:
         """Switch to new timing. A leader that was on time under the old timing gets a full period of the new one."""
-        if self.leader_now(now) is not None:
+        if self.current_leader(now) is not None:
             self.seen_at = now
         self._timing = timing
 
-    def leader_now(self, now: float) -> Optional[str]:
+    def current_leader(self, now: float) -> Optional[str]:
         """Return the leader, or None if it has been silent for longer than its authority can last."""
         return self.leader if now < self.seen_at + self._timing.promise_s else None
 
@@ -63,14 +63,14 @@ class Following:
         self.seen_at = now
         return new
 
-    def lead(self, ballot: Ballot, version: int) -> None:
+    def become_leader(self, ballot: Ballot, version: int) -> None:
         """Record that this node leads with this ledger version.
 
         Any higher version that we heard of was never chosen.
         """
         self.leader = None
         self.ballot = ballot
-        self._newest = version
+        self._newest_version = version
 
     def forget_leader(self, version: int) -> None:
         """Forget the leader and its grants, because the ledger's generation has ended.
@@ -78,14 +78,14 @@ class Following:
         `version` is the version to use now.
         """
         self.leader = None
-        self._newest = version
-        self._current = False
-        self._beats = {}
+        self._newest_version = version
+        self._knows_newest_version = False
+        self._pending_heartbeats = {}
 
-    def knows_of(self, version: int) -> None:
-        self._newest = max(self._newest, version)
+    def note_version(self, version: int) -> None:
+        self._newest_version = max(self._newest_version, version)
 
-    def fetch(self, now: float, ledger: Ledger, digest: str, source: str) -> list[FetchConfig]:
+    def fetch_config_if_outdated(self, now: float, ledger: Ledger, digest: str, source: str) -> list[FetchConfig]:
         """Return the effect that fetches the ledger's configuration if it differs from ours, once for each version."""
         named = (ledger.config_version, ledger.config_digest)
         if named[1] in ("", digest):
@@ -97,24 +97,24 @@ class Following:
         self._fetching = named
         return [FetchConfig(*named, source)]
 
-    def lags_for_long(self, now: float, since: float = float("-inf")) -> bool:
-        return now >= max(since, self.lags_since) + _LAGS * self._timing.timeout_s
+    def is_config_long_outdated(self, now: float, since: float = float("-inf")) -> bool:
+        return now >= max(since, self.lags_since) + _CONFIG_LAG_TIMEOUTS * self._timing.timeout_s
 
-    def sent(self, now: float, seq: int) -> None:
-        self._beats[seq] = now
-        if len(self._beats) > _REMEMBERED:
-            del self._beats[next(iter(self._beats))]
+    def record_heartbeat(self, now: float, seq: int) -> None:
+        self._pending_heartbeats[seq] = now
+        if len(self._pending_heartbeats) > _MAX_PENDING_HEARTBEATS:
+            del self._pending_heartbeats[next(iter(self._pending_heartbeats))]
 
-    def granted(self, grant: Grant) -> bool:
+    def accept_grant(self, grant: Grant) -> bool:
         """Accept a grant if it answers a heartbeat that this run of the coordinator sent. Return whether it does."""
-        if self._beats.pop(grant.seq, None) != grant.sent_at:
+        if self._pending_heartbeats.pop(grant.seq, None) != grant.sent_at:
             return False
         self._refusal = ""
-        self.knows_of(grant.version)
-        self.hold(grant.sent_at, grant.lease_s)
+        self.note_version(grant.version)
+        self.renew_lease(grant.sent_at, grant.lease_s)
         return True
 
-    def hold(self, sent_at: float, lease_s: float = 0.0) -> None:
+    def renew_lease(self, sent_at: float, lease_s: float = 0.0) -> None:
         """Take a lease that counts from `sent_at`.
 
         The newest lease applies even if it ends earlier, because a pause may have prolonged an older one.
@@ -124,11 +124,11 @@ class Following:
                 self.leased_by = Timing(lease_s) if lease_s else self._first
             timing = self.leased_by
             self.leased_from = sent_at
-            self.lease_until = lease.until(sent_at, timing.timeout_s, timing.guard_s)
-        self._current = True
-        self.doubtful = False
+            self.lease_until = lease.expires_at(sent_at, timing.timeout_s, timing.guard_s)
+        self._knows_newest_version = True
+        self.is_lease_in_doubt = False
 
-    def refused(self, now: float, reason: str) -> tuple[bool, bool]:
+    def record_refusal(self, now: float, reason: str) -> tuple[bool, bool]:
         """Record that the cluster does not admit this node.
 
         Return whether the reason is new, and whether it is time to stop the local groups, or to retry that stop.
@@ -138,21 +138,21 @@ class Following:
         self._refusal, self._refused_at = reason, now if due else self._refused_at
         return new, due
 
-    def holds(self, now: float) -> bool:
+    def has_lease(self, now: float) -> bool:
         return self.lease_until is not None and now < self.lease_until
 
-    def doubt(self) -> None:
+    def handle_clock_jump(self) -> None:
         """Forget the pending heartbeats.
 
         Their age is now unknown, so a grant for one proves no right to start (rule 12).
         """
-        self._beats.clear()
-        self._current = False
-        self.doubtful = self.lease_until is not None
+        self._pending_heartbeats.clear()
+        self._knows_newest_version = False
+        self.is_lease_in_doubt = self.lease_until is not None
 
-    def right_until(self, version: int) -> Optional[float]:
+    def may_start_until(self, version: int) -> Optional[float]:
         """Return the end of the lease, or None if a ledger newer than `version` may exist.
 
         An outdated ledger may still assign groups to this node that have since been taken from it.
         """
-        return self.lease_until if self._current and version >= self._newest else None
+        return self.lease_until if self._knows_newest_version and version >= self._newest_version else None

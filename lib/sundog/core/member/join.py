@@ -14,13 +14,13 @@ from typing import Iterable, Optional, Union
 from sundog.config.model import Timing
 from sundog.core.ledger import formats
 from sundog.core.ledger import incarnation as runs
-from sundog.core.ledger.effects import Effect, Journal, Leave
+from sundog.core.ledger.effects import Effect, ExitMisconfigured, JournalMessage
 from sundog.core.ledger.frames import GroupReport, Refused
-from sundog.core.ledger.ledger import NEW, OFFLINE, GroupEntry, Ledger
-from sundog.core.member.membership import Beat, Membership
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
+from sundog.core.member.membership import LastHeartbeat, Membership
 
 WAIT = "wait"
-Verdict = Union[Refused, str, None]
+JoinDecision = Union[Refused, str, None]
 
 #: Heartbeat intervals for which the member's boot must be silent before a later boot of the same host is believed.
 SILENT_BEATS = 3
@@ -32,17 +32,17 @@ def is_member(node: str, boot_id: str, ledger: Ledger) -> bool:
     return member is not None and member.joined and member.boot_id == boot_id
 
 
-def unclean(node: str, beat: Beat, ledger: Ledger) -> list[str]:
+def unassigned_groups(node: str, beat: LastHeartbeat, ledger: Ledger) -> list[str]:
     """Return the sorted names of the groups that are active on the node without being assigned to it (rule 11)."""
     names = [
         name
         for name, report in beat.groups.items()
-        if report.state != "stopped" and not _owns(node, beat, ledger.groups.get(name, NEW), report.epoch)
+        if report.state != "stopped" and not _is_owner(node, beat, ledger.groups.get(name, NEW_ENTRY), report.epoch)
     ]
     return sorted(names)
 
 
-def stops(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timing) -> list[str]:
+def groups_being_stopped(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timing) -> list[str]:
     """Return the unassigned groups that a boot unknown to the ledger reports as active.
 
     The node is stopping them, so they must not fail over yet. The result is empty if the node has been silent for a
@@ -54,13 +54,13 @@ def stops(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timi
     if (
         beat is None
         or (member is not None and member.boot_id == beat.boot_id)
-        or now >= peers.spoke_at(node, beat.boot_id) + timing.timeout_s
+        or now >= peers.last_frame_at(node, beat.boot_id) + timing.timeout_s
     ):
         return []
-    return unclean(node, beat, ledger)
+    return unassigned_groups(node, beat, ledger)
 
 
-def has_yet_to_say(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timing) -> bool:
+def is_report_pending(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timing) -> bool:
     """Return whether a boot unknown to the ledger is heard, but has not reported its active groups to this leader yet.
 
     The leader waits for that report for at most one timeout.
@@ -71,18 +71,20 @@ def has_yet_to_say(now: float, node: str, ledger: Ledger, peers: Membership, tim
         peer is not None
         and peer.beat is None
         and any(
-            now < min(at + timing.timeout_s, peers.deaf_at(node, boot_id))
+            now < min(at + timing.timeout_s, peers.unresponsive_at(node, boot_id))
             and (member is None or member.boot_id != boot_id)
             for boot_id, at in peer.boots.items()
         )
     )
 
 
-def _owns(node: str, beat: Beat, entry: GroupEntry, epoch: int) -> bool:
-    return entry.is_with(node, beat.boot_id) and entry.epoch == epoch
+def _is_owner(node: str, beat: LastHeartbeat, entry: GroupEntry, epoch: int) -> bool:
+    return entry.is_assigned_to(node, beat.boot_id) and entry.epoch == epoch
 
 
-def may_restart(node: str, boot_id: str, reports: Iterable[GroupReport], ledger: Ledger, proposed: Ledger) -> bool:
+def could_restart_released_group(
+    node: str, boot_id: str, reports: Iterable[GroupReport], ledger: Ledger, proposed: Ledger
+) -> bool:
     """Return whether the proposed ledger takes away a group that this run of the coordinator does not report as
     stopped.
 
@@ -92,7 +94,7 @@ def may_restart(node: str, boot_id: str, reports: Iterable[GroupReport], ledger:
     if proposed is ledger:
         return False  # no change is in flight, which is the usual case
     stopped = {(report.group, report.epoch) for report in reports if report.state == "stopped"}
-    for name, entry in ledger.held(node, boot_id).items():
+    for name, entry in ledger.groups_assigned_to(node, boot_id).items():
         if (name, entry.epoch) not in stopped:
             after = proposed.groups.get(name, entry)
             if after.state == OFFLINE or after.epoch != entry.epoch:
@@ -100,7 +102,7 @@ def may_restart(node: str, boot_id: str, reports: Iterable[GroupReport], ledger:
     return False
 
 
-def is_doubtful(now: float, node: str, boot_id: str, ledger: Ledger, peers: Membership, timing: Timing) -> bool:
+def has_live_rival_boot(now: float, node: str, boot_id: str, ledger: Ledger, peers: Membership, timing: Timing) -> bool:
     """Return whether another boot with this node name is a member and alive.
 
     If so, this boot takes no part in the vote.
@@ -108,10 +110,10 @@ def is_doubtful(now: float, node: str, boot_id: str, ledger: Ledger, peers: Memb
     member = ledger.members.get(node)
     if member is None or not member.joined or member.boot_id == boot_id:
         return False
-    return now < peers.spoke_at(node, member.boot_id) + SILENT_BEATS * timing.beat_s
+    return now < peers.last_frame_at(node, member.boot_id) + SILENT_BEATS * timing.beat_s
 
 
-def have(ledger: Ledger, peers: Membership) -> set[str]:
+def members_with_config(ledger: Ledger, peers: Membership) -> set[str]:
     """Return the members that report the ledger's configuration as active."""
     return {
         node
@@ -120,10 +122,10 @@ def have(ledger: Ledger, peers: Membership) -> set[str]:
     }
 
 
-def all_have(digest: str, ledger: Ledger, peers: Membership, me: str) -> bool:
+def is_config_everywhere(digest: str, ledger: Ledger, peers: Membership, me: str) -> bool:
     """Return whether the configuration `digest`, which is active on `me`, is also the ledger's and every member's."""
     joined = {node for node, member in ledger.members.items() if member.joined}
-    return digest == ledger.config_digest and joined - {me} <= have(ledger, peers)
+    return digest == ledger.config_digest and joined - {me} <= members_with_config(ledger, peers)
 
 
 def is_restored(node: str, boot_id: str, incarnation: int, ledger: Ledger) -> bool:
@@ -134,11 +136,15 @@ def is_restored(node: str, boot_id: str, incarnation: int, ledger: Ledger) -> bo
     """
     member = ledger.members.get(node)
     return (
-        member is not None and member.boot_id != boot_id and runs.starts(member.incarnation) >= runs.born(incarnation)
+        member is not None
+        and member.boot_id != boot_id
+        and runs.total_starts(member.incarnation) >= runs.first_start_of_boot(incarnation)
     )
 
 
-def namesake(node: str, beat: Beat, ledger: Ledger, peers: Membership, timing: Timing) -> Optional[Refused]:
+def refuse_namesake(
+    node: str, beat: LastHeartbeat, ledger: Ledger, peers: Membership, timing: Timing
+) -> Optional[Refused]:
     """Return a refusal if the member with this name keeps sending frames alongside the boot that wants to join, else
     None.
     """
@@ -147,8 +153,8 @@ def namesake(node: str, beat: Beat, ledger: Ledger, peers: Membership, timing: T
         member is None
         or not member.joined
         or member.boot_id == beat.boot_id
-        or peers.spoke_at(node, member.boot_id)
-        <= timing.timeout_s + max(peers.since(node, beat.boot_id), peers.since(node, member.boot_id))
+        or peers.last_frame_at(node, member.boot_id)
+        <= timing.timeout_s + max(peers.heard_since(node, beat.boot_id), peers.heard_since(node, member.boot_id))
     ):
         return None
     return Refused(
@@ -156,7 +162,9 @@ def namesake(node: str, beat: Beat, ledger: Ledger, peers: Membership, timing: T
     )
 
 
-def verdict(now: float, node: str, beat: Beat, ledger: Ledger, peers: Membership, timing: Timing) -> Verdict:
+def decide_join(
+    now: float, node: str, beat: LastHeartbeat, ledger: Ledger, peers: Membership, timing: Timing
+) -> JoinDecision:
     """Return a refusal, WAIT (decide again at the next heartbeat), or None if the boot may join."""
     twin = next(
         (
@@ -167,7 +175,7 @@ def verdict(now: float, node: str, beat: Beat, ledger: Ledger, peers: Membership
         None,
     )
     if twin is not None:
-        if now > peers.spoke_at(twin, ledger.members[twin].boot_id) + SILENT_BEATS * timing.beat_s:
+        if now > peers.last_frame_at(twin, ledger.members[twin].boot_id) + SILENT_BEATS * timing.beat_s:
             return WAIT  # the twin may be this same host under its previous name
         return Refused(
             f"host {node} has the same hostid ({beat.hostid}) as {twin}: ZFS could not tell them apart",
@@ -175,17 +183,17 @@ def verdict(now: float, node: str, beat: Beat, ledger: Ledger, peers: Membership
             True,
             beat.boot_id,
         )
-    refusal = namesake(node, beat, ledger, peers, timing)
+    refusal = refuse_namesake(node, beat, ledger, peers, timing)
     if refusal is not None:
         return refusal
-    if formats.shown(beat.unfit) < ledger.format:
+    if formats.advertised_format(beat.unfit) < ledger.format:
         return Refused(
             f"{node} runs an earlier version of Sundog, which cannot read this cluster's ledger",
             "install the same version as on the other nodes",
             False,
             beat.boot_id,
         )
-    unassigned = unclean(node, beat, ledger)
+    unassigned = unassigned_groups(node, beat, ledger)
     if unassigned:
         return Refused(
             f"{', '.join(unassigned)} active on {node} without being assigned to it",
@@ -196,7 +204,7 @@ def verdict(now: float, node: str, beat: Beat, ledger: Ledger, peers: Membership
     if peers.is_replaced(node, beat.boot_id):
         return (
             WAIT
-            if _may_be_echo(node, beat, peers, timing)
+            if _may_be_delayed_frame(node, beat, peers, timing)
             else Refused(
                 f"another boot of {node} has replaced this one",
                 "reboot it: it joins with its next boot",
@@ -204,34 +212,36 @@ def verdict(now: float, node: str, beat: Beat, ledger: Ledger, peers: Membership
                 beat.boot_id,
             )
         )
-    return WAIT if _waits(now, node, beat, ledger, peers, timing) else None
+    return WAIT if _must_wait(now, node, beat, ledger, peers, timing) else None
 
 
-def _may_be_echo(node: str, beat: Beat, peers: Membership, timing: Timing) -> bool:
+def _may_be_delayed_frame(node: str, beat: LastHeartbeat, peers: Membership, timing: Timing) -> bool:
     """Return whether the heartbeat may be a late frame of a boot that has ended.
 
     A boot that is heard for a full timeout is alive.
     """
-    return peers.spoke_at(node, beat.boot_id) < peers.since(node, beat.boot_id) + timing.timeout_s
+    return peers.last_frame_at(node, beat.boot_id) < peers.heard_since(node, beat.boot_id) + timing.timeout_s
 
 
-def _waits(now: float, node: str, beat: Beat, ledger: Ledger, peers: Membership, timing: Timing) -> bool:
+def _must_wait(now: float, node: str, beat: LastHeartbeat, ledger: Ledger, peers: Membership, timing: Timing) -> bool:
     """Return whether the ledger's boot may still be running, or this boot may have ended long ago."""
     member = ledger.members.get(node)
     if member is None or member.boot_id == beat.boot_id:
         return False
     restored = is_restored(node, beat.boot_id, beat.incarnation, ledger)
     if not member.joined:
-        return restored and _may_be_echo(node, beat, peers, timing)
+        return restored and _may_be_delayed_frame(node, beat, peers, timing)
     # A later boot proves that the earlier one has ended only if both are of the same host. A different host waits until
     # the member is evicted. A boot whose count of starts is no higher than the member's proves nothing: it is a delayed
     # frame of an earlier run, or a restored host.
-    return member.hostid != beat.hostid or is_doubtful(now, node, beat.boot_id, ledger, peers, timing) or restored
+    return (
+        member.hostid != beat.hostid or has_live_rival_boot(now, node, beat.boot_id, ledger, peers, timing) or restored
+    )
 
 
-def left_for(me: str, refused: Refused) -> list[Effect]:
+def leave_cluster(me: str, refused: Refused) -> list[Effect]:
     """Return the effects for a node that has been refused permanently."""
     return [
-        Journal("REFUSED", "error", f"the cluster refuses {me}: {refused.reason}", "", me),
-        Leave(refused.reason, refused.remedy),
+        JournalMessage("REFUSED", "error", f"the cluster refuses {me}: {refused.reason}", "", me),
+        ExitMisconfigured(refused.reason, refused.remedy),
     ]

@@ -11,13 +11,13 @@ from sundog.core.ledger.frames import GroupReport, Heartbeat, StrayReport
 from sundog.core.ledger.ledger import Ledger
 
 NEVER = float("-inf")
-_RETURNS = 16  # remembered for each node
+_MAX_RETURNS = 16  # remembered for each node
 #: Fraction of the timeout for which a frame counts as recent. It is shorter than a promise, so a node that was cut off
 #: right after the leader's last frame knows that it is isolated before its turn as a candidate.
-_HEARS_FOR = 0.3
+_RECENT_FRACTION = 0.3
 
 
-class Beat(NamedTuple):
+class LastHeartbeat(NamedTuple):
     """The content of a node's newest heartbeat."""
 
     boot_id: str
@@ -33,7 +33,7 @@ class Beat(NamedTuple):
     rechecks: Mapping[str, Recheck] = {}
     strays: Optional[tuple[StrayReport, ...]] = None
 
-    def says_the_same(self, other: "Beat") -> bool:
+    def has_same_content(self, other: "LastHeartbeat") -> bool:
         return (
             self.boot_id == other.boot_id
             and self.version == other.version
@@ -48,7 +48,7 @@ class Beat(NamedTuple):
 
 
 @dataclass
-class Peer:
+class PeerRecord:
     """Everything that this node has heard from one node."""
 
     links: dict[str, float] = field(default_factory=dict)  # link -> when it last delivered a frame
@@ -56,9 +56,9 @@ class Peer:
     # boot ID -> since when it has been heard without a gap of one timeout
     since: dict[str, float] = field(default_factory=dict)
     returns: list[float] = field(default_factory=list)  # times at which it appeared, or returned after such a gap
-    pulse_at: float = NEVER  # when its counter on a quorum disk last advanced
-    beat: Optional[Beat] = None
-    follows_at: float = NEVER  # when its heartbeat last showed the newest ledger, or progress towards it
+    disk_heartbeat_at: float = NEVER  # when its counter on a quorum disk last advanced
+    beat: Optional[LastHeartbeat] = None
+    caught_up_at: float = NEVER  # when its heartbeat last showed the newest ledger, or progress towards it
     leased_at: float = NEVER  # when it was last granted a lease, whether or not the grant arrived
 
 
@@ -70,27 +70,27 @@ class Membership:
     """
 
     def __init__(self, names: Iterable[str], timeout_s: float) -> None:
-        self.peers = {name: Peer() for name in names}
+        self.peers = {name: PeerRecord() for name in names}
         self._configured: tuple[str, ...] = tuple(self.peers)
         self._members: tuple[str, ...] = ()
         self._timeout_s = timeout_s
         self._version = 0  # of the newest ledger
         self._boots: dict[str, list[str]] = {}  # node -> the boots that the ledger has named, oldest first
 
-    def follow(self, names: Iterable[str]) -> None:
+    def set_nodes(self, names: Iterable[str]) -> None:
         """Switch to the nodes of a new configuration. Nodes that remain keep their records."""
         self._configured = tuple(names)
-        self._keep()
+        self._update_peers()
 
     def retime(self, timeout_s: float) -> None:
         self._timeout_s = timeout_s
 
-    def heard(self, now: float, link: str, node: str, boot_id: str) -> None:
+    def record_frame(self, now: float, link: str, node: str, boot_id: str) -> None:
         """Record that a frame has arrived from this boot of the node."""
         peer = self.peers[node]
         peer.links[link] = now
         if boot_id not in peer.boots or now - peer.boots[boot_id] > self._timeout_s:
-            peer.returns = [*peer.returns[1 - _RETURNS :], now]
+            peer.returns = [*peer.returns[1 - _MAX_RETURNS :], now]
         if boot_id not in peer.boots:
             peer.since[boot_id] = now
             for old in [known_boot for known_boot, at in peer.boots.items() if at < now - 10 * self._timeout_s]:
@@ -99,7 +99,7 @@ class Membership:
             peer.since[boot_id] = now
         peer.boots[boot_id] = now
 
-    def beat(self, node: str, boot_id: str, incarnation: int, body: Heartbeat) -> bool:
+    def record_heartbeat(self, node: str, boot_id: str, incarnation: int, body: Heartbeat) -> bool:
         """Record a heartbeat, and return whether its content is new.
 
         A heartbeat that was overtaken by a later one is ignored.
@@ -108,14 +108,14 @@ class Membership:
         old = peer.beat
         if old is not None and old.boot_id == boot_id and (old.incarnation, old.seq) >= (incarnation, body.seq):
             return False
-        new = Beat(
+        new = LastHeartbeat(
             boot_id,
             incarnation,
             body.seq,
             body.version,
             body.hostid,
             {report.group: report for report in body.groups} if body.groups else {},
-            body.unfit or {},
+            body.not_ready or {},
             body.config,
             body.vote,
             body.silent or {},
@@ -124,15 +124,15 @@ class Membership:
         )
         peer.beat = new
         if old is None or old.boot_id != boot_id or new.version > old.version or new.version >= self._version:
-            peer.follows_at = peer.boots.get(boot_id, NEVER)
-        return old is None or not new.says_the_same(old)
+            peer.caught_up_at = peer.boots.get(boot_id, NEVER)
+        return old is None or not new.has_same_content(old)
 
     def runs_configuration(self, node: str, boot_id: str, digest: str) -> bool:
         """Return whether this boot of the node has reported the configuration `digest` as active."""
         peer = self.peers.get(node)
         return peer is not None and peer.beat is not None and (peer.beat.boot_id, peer.beat.config) == (boot_id, digest)
 
-    def forget_beats(self, now: float, but: str) -> None:
+    def forget_heartbeats(self, now: float, but: str) -> None:
         """Discard the other nodes' heartbeats, which may be arbitrarily old.
 
         Each node has one timeout to send a new one.
@@ -140,14 +140,14 @@ class Membership:
         for name, peer in self.peers.items():
             if name != but:
                 peer.beat = None
-                peer.follows_at = now
+                peer.caught_up_at = now
 
     def forget_ledgers(self, now: float, me: str) -> None:
         """Discard the heartbeats and the admitted boots, because a new generation of the ledger begins."""
         self._boots.clear()
-        self.forget_beats(now, me)
+        self.forget_heartbeats(now, me)
 
-    def learned(self, ledger: Ledger) -> None:
+    def learn_ledger(self, ledger: Ledger) -> None:
         """Record a chosen ledger: a new one, or the stored one when the coordinator starts."""
         self._version = ledger.version
         for node, member in ledger.members.items():
@@ -156,10 +156,10 @@ class Membership:
                 known.append(member.boot_id)
         self._members = tuple(ledger.members)
         if self.peers.keys() != {*self._configured, *self._members}:
-            self._keep()
+            self._update_peers()
 
-    def _keep(self) -> None:
-        self.peers = {name: self.peers.get(name) or Peer() for name in (*self._configured, *self._members)}
+    def _update_peers(self) -> None:
+        self.peers = {name: self.peers.get(name) or PeerRecord() for name in (*self._configured, *self._members)}
 
     def is_replaced(self, node: str, boot_id: str) -> bool:
         """Return whether another boot of the node has replaced this one in the ledger.
@@ -168,7 +168,7 @@ class Membership:
         """
         return boot_id in self._boots.get(node, [])[:-1]
 
-    def deaf_at(self, node: str, boot_id: str) -> float:
+    def unresponsive_at(self, node: str, boot_id: str) -> float:
         """Return the time from which this boot is assumed not to receive frames, although it sends them.
 
         The evidence is an outdated ledger that has not advanced for one timeout. From then on the boot gets no lease.
@@ -178,29 +178,29 @@ class Membership:
         beat = None if peer is None else peer.beat
         if peer is None or (beat is not None and (beat.boot_id != boot_id or beat.version >= self._version)):
             return float("inf")
-        return max(peer.follows_at + self._timeout_s, peer.leased_at)
+        return max(peer.caught_up_at + self._timeout_s, peer.leased_at)
 
-    def pulse(self, now: float, link: str, node: str) -> None:
+    def record_disk_heartbeat(self, now: float, link: str, node: str) -> None:
         """Record a disk heartbeat, which shows that the node is alive but not which boot."""
         peer = self.peers[node]
-        peer.links[link] = peer.pulse_at = now
+        peer.links[link] = peer.disk_heartbeat_at = now
 
     def heard_at(self, node: str, boot_id: str) -> float:
         """Return when this boot of the node was last heard on any link. A disk heartbeat counts for every boot."""
         peer = self.peers.get(node)
-        return max(peer.boots.get(boot_id, NEVER), peer.pulse_at) if peer is not None else NEVER
+        return max(peer.boots.get(boot_id, NEVER), peer.disk_heartbeat_at) if peer is not None else NEVER
 
-    def spoke_at(self, node: str, boot_id: str) -> float:
+    def last_frame_at(self, node: str, boot_id: str) -> float:
         """Return when the last signed frame from this boot of the node arrived."""
         peer = self.peers.get(node)
         return peer.boots.get(boot_id, NEVER) if peer is not None else NEVER
 
-    def since(self, node: str, boot_id: str) -> float:
+    def heard_since(self, node: str, boot_id: str) -> float:
         """Return since when this boot has been heard without a gap of one timeout, or infinity if it is unknown."""
         peer = self.peers.get(node)
         return peer.since.get(boot_id, float("inf")) if peer is not None else float("inf")
 
-    def returns(self, node: str, after: float) -> int:
+    def count_returns(self, node: str, after: float) -> int:
         """Return how often the node has appeared, or returned after a gap of one timeout, since `after`."""
         peer = self.peers.get(node)
         return 0 if peer is None else sum(at > after for at in peer.returns)
@@ -213,11 +213,11 @@ class Membership:
     def hears_any(self, now: float, me: str) -> bool:
         """Return whether a frame from any other node has arrived recently. Disk heartbeats do not count."""
         return any(
-            now < at + _HEARS_FOR * self._timeout_s
+            now < at + _RECENT_FRACTION * self._timeout_s
             for node, peer in self.peers.items()
             if node != me
             for at in peer.boots.values()
         )
 
-    def heard_on(self, node: str) -> Mapping[str, float]:
+    def last_heard_by_link(self, node: str) -> Mapping[str, float]:
         return dict(self.peers[node].links) if node in self.peers else {}

@@ -8,8 +8,8 @@ from typing import Union
 
 from sundog.core.cause import codes
 from sundog.core.ledger import request_codec
-from sundog.core.ledger.effects import AnswerRequest, Effect, Journal
-from sundog.core.ledger.findings import of_text
+from sundog.core.ledger.effects import AnswerRequest, Effect, JournalMessage
+from sundog.core.ledger.findings import decode_findings
 from sundog.core.ledger.frames import Ask, Told
 from sundog.core.ledger.requests import LeaderRequest, OfflineGroup, OnlineGroup, RequestEnvelope
 
@@ -18,40 +18,40 @@ GIVE_UP_AFTER_S = 15.0
 
 
 @dataclass(frozen=True)
-class Waiting:
+class OpenRequest:
     request: LeaderRequest
     ask: Ask  # the wire form, which is resent until a reply arrives
     since: float
     from_smf: bool  # caused by svcadm, so no client waits for the reply
 
 
-class Asking:
+class OpenRequests:
     """The requests that wait for the leader's reply, by request ID."""
 
     def __init__(self, name: str, run: str) -> None:
         self._prefix = f"{name}:{run}.svcadm"
         self._count = 0
-        self._waiting: dict[str, Waiting] = {}
+        self._waiting: dict[str, OpenRequest] = {}
 
-    def requested(self, now: float, envelope: RequestEnvelope) -> Ask:
+    def add(self, now: float, envelope: RequestEnvelope) -> Ask:
         """Remember a request whose sender waits for the answer. Return its wire form."""
         return self._remember(now, envelope, from_smf=False)
 
-    def from_smf(self, now: float, request: Union[OnlineGroup, OfflineGroup]) -> Ask:
+    def add_from_smf(self, now: float, request: Union[OnlineGroup, OfflineGroup]) -> Ask:
         """Remember a request that svcadm has caused. Return its wire form."""
         self._count += 1
         return self._remember(now, RequestEnvelope(f"{self._prefix}{self._count}", request), from_smf=True)
 
     def _remember(self, now: float, envelope: RequestEnvelope, from_smf: bool) -> Ask:
         ask = request_codec.encode(envelope)
-        self._waiting[envelope.id] = Waiting(envelope.request, ask, now, from_smf)
+        self._waiting[envelope.id] = OpenRequest(envelope.request, ask, now, from_smf)
         return ask
 
-    def open(self) -> list[Ask]:
+    def pending(self) -> list[Ask]:
         """Return the wire form of every request that has no reply yet."""
         return [waiting.ask for waiting in self._waiting.values()]
 
-    def told(self, reply: Told) -> list[Effect]:
+    def handle_reply(self, reply: Told) -> list[Effect]:
         """Close a request. Return the effects that pass the reply to the client, or log the refusal of an svcadm
         request.
         """
@@ -60,21 +60,25 @@ class Asking:
             return []
         if not waiting.from_smf:
             findings = reply.findings or (
-                of_text(request_codec.name_of(waiting.request), reply.text) if reply.ok else None
+                decode_findings(request_codec.name_of(waiting.request), reply.text) if reply.ok else None
             )
             return [AnswerRequest(reply.ask, reply.ok, reply.text, reply.remedy, findings, reply.code)]
         if reply.ok:
             return []
         group = request_codec.subject_of(waiting.request).get("group", "")
-        return [Journal("REQUEST-REFUSED", "warning", f"svcadm on group {group}: {reply.text}; {reply.remedy}", group)]
+        return [
+            JournalMessage(
+                "REQUEST-REFUSED", "warning", f"svcadm on group {group}: {reply.text}; {reply.remedy}", group
+            )
+        ]
 
-    def given_up(self, now: float) -> list[Effect]:
+    def expire(self, now: float) -> list[Effect]:
         """Fail the requests that have waited too long, and return the resulting effects."""
         late = [waiting for waiting in self._waiting.values() if now > waiting.since + GIVE_UP_AFTER_S]
         return [
             effect
             for waiting in late
-            for effect in self.told(
+            for effect in self.handle_reply(
                 Told(
                     waiting.ask.ask,
                     False,

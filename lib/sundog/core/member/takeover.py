@@ -6,7 +6,7 @@ Times are seconds on the leader's clock.
 from typing import Optional
 
 
-def due(heard_at: float, others_leases_from: float, timeout_s: float) -> float:
+def leases_expire_at(heard_at: float, others_leases_from: float, timeout_s: float) -> float:
     """Return the first time at which no lease of the node can be valid.
 
     A lease from this leader ends one timeout, less the guard, after the leader last heard the node. A lease from an
@@ -16,9 +16,9 @@ def due(heard_at: float, others_leases_from: float, timeout_s: float) -> float:
     return max(heard_at, others_leases_from) + timeout_s
 
 
-def objection(now: float, heard_at: float, others_leases_from: float, timeout_s: float) -> Optional[str]:
+def check_leases_expired(now: float, heard_at: float, others_leases_from: float, timeout_s: float) -> Optional[str]:
     """Return why a node's groups may not fail over yet, or None if it has been silent on all links for long enough
     (rule 5).
     """
-    at = due(heard_at, others_leases_from, timeout_s)
+    at = leases_expire_at(heard_at, others_leases_from, timeout_s)
     return f"it may hold a lease for {at - now:.3f} s more" if now < at else None

@@ -9,84 +9,84 @@ from typing import Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.group import objections, placement
-from sundog.core.group.load import Load
-from sundog.core.group.objections import Nodes
+from sundog.core.group.load import LoadIndex
+from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger.ledger import ONLINE, Ledger
-from sundog.core.ledger.upkeep import suspended
+from sundog.core.ledger.upkeep import find_suspension
 
 
 @dataclass(frozen=True)
-class Move:
+class PlannedMove:
     """One switchover of a group and its affinity partners."""
 
     group: str
     partners: tuple[str, ...]
     source: str
     target: str
-    why: str
+    reason: str
 
 
-def plan(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> tuple[list[Move], Ledger]:
+def plan_moves(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> tuple[list[PlannedMove], Ledger]:
     """Return the moves in order, and the ledger as it would be after them."""
     balancer = _Balancer(cluster, nodes, ledger)
     for group in sorted(cluster.groups.values(), key=lambda group: group.rules.priority):
-        balancer.mend(group)
+        balancer.fix_violation(group)
     for sized in (True, False):
-        while balancer.even_out(sized):
+        while balancer.balance_once(sized):
             pass
     return balancer.moves, balancer.ledger
 
 
 class _Balancer:
-    def __init__(self, cluster: Cluster, nodes: Nodes, ledger: Ledger) -> None:
-        self._load = Load(cluster).follow(ledger.groups)
+    def __init__(self, cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> None:
+        self._load = LoadIndex(cluster).update(ledger.groups)
         self._nodes = replace(nodes, load=self._load)
         self.ledger = replace(ledger, groups=self._load.entries)
-        self.moves: list[Move] = []
-        self._free: set[str] = {
+        self.moves: list[PlannedMove] = []
+        self._unmoved: set[str] = {
             name
             for name, entry in self._load.entries.items()
             if entry.state == ONLINE
-            and suspended(ledger.upkeep, name) is None
-            and not objections.is_lost(entry, ledger)
+            and find_suspension(ledger.maintenance, name) is None
+            and not objections.is_owner_lost(entry, ledger)
         }
 
-    def _party(self, group: Group) -> list[Group]:
+    def _with_partners(self, group: Group) -> list[Group]:
         """Return the group and its running affinity partners, or an empty list if one of them may not move."""
         unit = [group, *objections.placed_partners(group, self._load, self.ledger)]
-        return unit if all(member.name in self._free for member in unit) else []
+        return unit if all(member.name in self._unmoved for member in unit) else []
 
-    def mend(self, group: Group) -> None:
+    def fix_violation(self, group: Group) -> None:
         """Plan a move for a group that violates a constraint where it runs, if another node can run it."""
-        reason = objections.misplaced(group, self._load)
-        unit = self._party(group)
+        reason = objections.violated_constraint(group, self._load)
+        unit = self._with_partners(group)
         if reason and unit:
             owners = {self._load.entries[member.name].owner for member in unit}
-            others = sorted(placement.others(group, self._nodes, self.ledger), key=lambda node: node not in owners)
-            target = next((node for node in others if self._takes(node, group)), None)
+            others = sorted(placement.other_nodes(group, self._nodes, self.ledger), key=lambda node: node not in owners)
+            target = next((node for node in others if self._can_run(node, group)), None)
             if target is not None:
                 self._move(unit, target, reason)
 
-    def even_out(self, sized: bool) -> bool:
+    def balance_once(self, sized: bool) -> bool:
         """Plan one move from the fullest possible source to the emptiest possible target.
 
         Return False if there is none.
         """
         load = self._load
-        level = {node: load.shares[node] if sized else float(len(load.on[node])) for node in load.on}
+        level = {node: load.shares[node] if sized else float(len(load.groups_on[node])) for node in load.groups_on}
         order = sorted((node for node in level if node not in self._nodes.down), key=level.__getitem__)
         for source in reversed(order):
             units = self._movable(source, sized)
             for target in order[: order.index(source)] if units else ():
-                unit = self._best(units, source, target, sized, level[source])
+                unit = self._choose_best(units, source, target, sized, level[source])
                 if unit is not None:
                     self._move(unit, target, f"{source} carries {'more load' if sized else 'more groups'}")
                     return True
         return False
 
     def _movable(self, source: str, sized: bool) -> list[list[Group]]:
-        here = self._load.on[source]
-        units = (self._party(self._load.groups[name]) for name in sorted(here & self._free))
+        here = self._load.groups_on[source]
+        units = (self._with_partners(self._load.groups[name]) for name in sorted(here & self._unmoved))
         return [
             unit
             for unit in units
@@ -95,7 +95,7 @@ class _Balancer:
             and all(member.failback == "manual" and member.name in here for member in unit)
         ]
 
-    def _best(
+    def _choose_best(
         self, units: list[list[Group]], source: str, target: str, sized: bool, level: float
     ) -> Optional[list[Group]]:
         """Choose the groups whose move minimises the higher load of the two nodes. Ties go to the lowest priority."""
@@ -104,22 +104,24 @@ class _Balancer:
         for number, unit in enumerate(units):
             if sized:
                 peak = max(
-                    load.share(source, load.using(source, going=[member.name for member in unit])),
-                    load.share(target, load.using(target, unit)),
+                    load.share(source, load.projected_usage(source, going=[member.name for member in unit])),
+                    load.share(target, load.projected_usage(target, unit)),
                 )
             else:
-                peak = max(len(load.on[source]) - len(unit), len(load.on[target]) + len(unit))
+                peak = max(len(load.groups_on[source]) - len(unit), len(load.groups_on[target]) + len(unit))
             if peak < level:
                 options.append((peak, unit[0].rules.priority, number))
-        return next((units[number] for _, _, number in sorted(options) if self._takes(target, units[number][0])), None)
+        return next(
+            (units[number] for _, _, number in sorted(options) if self._can_run(target, units[number][0])), None
+        )
 
-    def _takes(self, node: str, group: Group) -> bool:
+    def _can_run(self, node: str, group: Group) -> bool:
         return objections.objection(group, node, self._nodes, self.ledger) is None
 
     def _move(self, unit: list[Group], target: str, reason: str) -> None:
         entries = self._load.entries
         first, *partners = names = [member.name for member in unit if entries[member.name].owner != target]
-        self.moves.append(Move(first, tuple(partners), entries[first].owner or "", target, reason))
+        self.moves.append(PlannedMove(first, tuple(partners), entries[first].owner or "", target, reason))
         for name in names:
-            self._free.discard(name)
+            self._unmoved.discard(name)
             self._load.put(name, replace(entries[name], owner=target))

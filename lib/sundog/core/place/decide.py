@@ -12,33 +12,35 @@ from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.group import choice, moves, objections, placement
-from sundog.core.group.load import Load
-from sundog.core.group.objections import Nodes
+from sundog.core.group.load import LoadIndex
+from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger import whys
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 
 
 @dataclass(frozen=True)
-class Decision:
+class PlacementDecision:
     """A group's next entry in the ledger. `reason` says why this node was chosen, or why none was."""
 
     entry: GroupEntry
     reason: str
 
 
-def due(cluster: Cluster, ledger: Ledger) -> list[Group]:
+def groups_to_place(cluster: Cluster, ledger: Ledger) -> list[Group]:
     """Return the groups that are offline and should be online."""
-    entries = ((group, ledger.groups.get(name, NEW)) for name, group in cluster.groups.items())
+    entries = ((group, ledger.groups.get(name, NEW_ENTRY)) for name, group in cluster.groups.items())
     return [group for group, entry in entries if entry.state == OFFLINE and entry.wanted == ONLINE]
 
 
-def decide(cluster: Cluster, nodes: Nodes, ledger: Ledger, barred: Mapping[str, Cause]) -> dict[str, Decision]:
+def place_groups(
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, barred: Mapping[str, Cause]
+) -> dict[str, PlacementDecision]:
     """Return a decision for each group that needs a node, and for each group that must stop because of one.
 
     `barred` maps each group that must not start anywhere to the cause.
     """
     placer = _Placer(cluster, nodes, ledger, barred)
-    for group in sorted(due(cluster, ledger), key=placer.turn):
+    for group in sorted(groups_to_place(cluster, ledger), key=placer.sort_key):
         placer.place(group)
     return placer.decisions
 
@@ -49,16 +51,16 @@ class _Placer:
     Each decision goes into a private copy of the ledger, so that later ones take it into account.
     """
 
-    def __init__(self, cluster: Cluster, nodes: Nodes, ledger: Ledger, barred: Mapping[str, Cause]) -> None:
-        self.decisions: dict[str, Decision] = {}
-        self._load = Load(cluster).follow(ledger.groups)
-        held = {name: whys.objection(cause) for name, cause in barred.items()}
-        self._nodes = replace(nodes, load=self._load, held={**nodes.held, **held})
+    def __init__(self, cluster: Cluster, nodes: NodeConditions, ledger: Ledger, barred: Mapping[str, Cause]) -> None:
+        self.decisions: dict[str, PlacementDecision] = {}
+        self._load = LoadIndex(cluster).update(ledger.groups)
+        held = {name: whys.render_unplaced(cause) for name, cause in barred.items()}
+        self._nodes = replace(nodes, load=self._load, blocked_groups={**nodes.blocked_groups, **held})
         self._ledger = replace(ledger, groups=self._load.entries)
         self._barred = barred
-        self._given = ledger.groups
+        self._original_entries = ledger.groups
 
-    def turn(self, group: Group) -> tuple[int, int, int, float]:
+    def sort_key(self, group: Group) -> tuple[int, int, int, float]:
         rules = group.rules
         return -rules.priority, rules.depth, len(group.nodes), -self._load.share(group.nodes[0], rules.uses)
 
@@ -67,43 +69,52 @@ class _Placer:
         nodes = self._nodes
         ledger = self._ledger
         entry = ledger.groups[name]
-        chosen = choice.choose(group, nodes, ledger)
+        chosen = choice.choose_node(group, nodes, ledger)
         if name in self._barred:
-            self._nowhere(name, self._barred[name])
-        elif chosen is not None and not choice.is_early(group, chosen, nodes, ledger):
-            self._go(group, chosen)
-        elif entry.cause.code == codes.DEPENDENCY_OFFLINE and objections.lacking(group, ledger):
-            self._put(name, replace(entry, target=None), entry.why)  # an operator caused this, so it is not an incident
+            self._mark_unplaced(name, self._barred[name])
+        elif chosen is not None and not choice.should_wait_for_node(group, chosen, nodes, ledger):
+            self._assign(group, chosen)
+        elif entry.cause.code == codes.DEPENDENCY_OFFLINE and objections.dependency_objection(group, ledger):
+            self._put(
+                name, replace(entry, target=None), entry.reason
+            )  # an operator caused this, so it is not an incident
         elif entry.epoch or not nodes.awaited:
-            objection = objections.lacking(group, ledger) or placement.judged(group, None, nodes, ledger).reasons
-            self._nowhere(name, Cause(codes.NO_NODE, detail=objection))
+            objection = (
+                objections.dependency_objection(group, ledger)
+                or placement.evaluate_nodes(group, None, nodes, ledger).reasons
+            )
+            self._mark_unplaced(name, Cause(codes.NO_NODE, detail=objection))
 
-    def _nowhere(self, name: str, cause: Cause) -> None:
-        self._put(name, replace(self._ledger.groups[name], waits_for=()).because(cause), whys.objection(cause))
+    def _mark_unplaced(self, name: str, cause: Cause) -> None:
+        self._put(
+            name, replace(self._ledger.groups[name], waits_for=()).with_causes(cause), whys.render_unplaced(cause)
+        )
 
-    def _go(self, group: Group, chosen: choice.Choice) -> None:
+    def _assign(self, group: Group, chosen: choice.NodeChoice) -> None:
         """Stop the displaced groups and move the partners. Start the group, or reserve the node if it must wait."""
         entries = self._ledger.groups
         node = chosen.node
-        leaving = [name for name in chosen.victims if entries[name].state != OFFLINE and entries[name].owner == node]
-        for name in chosen.victims:
-            if not self._load.leaves(name, node):
+        leaving = [name for name in chosen.displaced if entries[name].state != OFFLINE and entries[name].owner == node]
+        for name in chosen.displaced:
+            if not self._load.is_leaving(name, node):
                 self._stop(name, Cause(codes.DISPLACED, group=group.name), None)
         for name in chosen.partners:
-            original = self._given.get(name, NEW)
+            original = self._original_entries.get(name, NEW_ENTRY)
             if original.state == OFFLINE:
                 # Withdraw any start that was decided earlier in this round. No node has learned of it yet.
                 waiting = entries[name] if entries[name].state == OFFLINE else original
-                self._put(name, _reserving(self._redirected(name, waiting, node), node), f"together with {group.name}")
-            elif not objections.is_lost(entries[name], self._ledger):
+                self._put(
+                    name, _reserve_node(self._redirected(name, waiting, node), node), f"together with {group.name}"
+                )
+            elif not objections.is_owner_lost(entries[name], self._ledger):
                 self._stop(name, Cause(codes.FOLLOWS_PARTNER, group=group.name), node)
         entry = self._redirected(group.name, entries[group.name], node)
-        waits_for = (*objections.awaited(group, self._ledger), *leaving)
+        waits_for = (*objections.groups_to_wait_for(group, self._ledger), *leaving)
         if waits_for:
-            entry = replace(_reserving(entry, node), waits_for=waits_for)
+            entry = replace(_reserve_node(entry, node), waits_for=waits_for)
         else:
             boot_id = self._ledger.members[node].boot_id
-            entry = moves.start(entry, node, boot_id, whys.of_start(entry, node), group.holds)
+            entry = moves.begin_start(entry, node, boot_id, whys.start_causes(entry, node), group.holds)
         self._put(group.name, entry, chosen.reason)
 
     def _redirected(self, name: str, entry: GroupEntry, node: str) -> GroupEntry:
@@ -114,19 +125,19 @@ class _Placer:
         if entry.target in (None, node) or _is_outdated(entry):
             return entry
         objection = objections.objection(self._load.groups[name], entry.target or "", self._nodes, self._ledger)
-        return entry.because(*whys.diverted(entry, objection or "an affinity partner cannot run there"))
+        return entry.with_causes(*whys.diverted_causes(entry, objection or "an affinity partner cannot run there"))
 
     def _stop(self, name: str, cause: Cause, target: Optional[str]) -> None:
-        self._put(name, moves.stop(self._ledger.groups[name], cause, target), sentences.sentence(cause))
+        self._put(name, moves.begin_stop(self._ledger.groups[name], cause, target), sentences.render_cause(cause))
 
     def _put(self, name: str, entry: GroupEntry, reason: str) -> None:
         self._load.put(name, entry)
-        self.decisions[name] = Decision(entry, reason)
+        self.decisions[name] = PlacementDecision(entry, reason)
 
 
-def _reserving(entry: GroupEntry, node: str) -> GroupEntry:
+def _reserve_node(entry: GroupEntry, node: str) -> GroupEntry:
     reserving = replace(entry, target=node)
-    return reserving.because(*whys.of_start(entry, node)) if _is_outdated(entry) else reserving
+    return reserving.with_causes(*whys.start_causes(entry, node)) if _is_outdated(entry) else reserving
 
 
 def _is_outdated(entry: GroupEntry) -> bool:

@@ -6,42 +6,46 @@ from dataclasses import replace
 from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
-from sundog.core.group.objections import Nodes
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, STOPPING, GroupState, Ledger, Member
+from sundog.core.group.objections import NodeConditions
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, GroupState, Ledger, Member
 from sundog.core.place import decide, manual
 
-_DONE: dict[GroupState, GroupState] = {STARTING: ONLINE, STOPPING: OFFLINE}
+_COMPLETED_STATE: dict[GroupState, GroupState] = {STARTING: ONLINE, STOPPING: OFFLINE}
 
 
-def settled(cluster: Cluster, ledger: Optional[Ledger] = None, down: Optional[Mapping[str, str]] = None) -> Ledger:
+def stable_ledger(
+    cluster: Cluster, ledger: Optional[Ledger] = None, down: Optional[Mapping[str, str]] = None
+) -> Ledger:
     """Return the ledger once all groups have settled. The default is a new cluster with all its nodes up."""
-    return played(cluster, Nodes(down or {}), ledger or Ledger())[0]
+    return run_forecast(cluster, NodeConditions(down or {}), ledger or Ledger())[0]
 
 
-def played(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> tuple[Ledger, dict[str, str]]:
+def run_forecast(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> tuple[Ledger, dict[str, str]]:
     """Return the settled ledger, and the reason for each group that was placed."""
-    ledger, stopped, placed = played_in_steps(cluster, nodes, ledger)
+    ledger, stopped, placed = run_forecast_with_stops(cluster, nodes, ledger)
     both = {name: f"{reason}; {placed[name]}" for name, reason in stopped.items() if name in placed}
     return ledger, {**placed, **both}
 
 
-def played_in_steps(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> tuple[Ledger, dict[str, str], dict[str, str]]:
+def run_forecast_with_stops(
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger
+) -> tuple[Ledger, dict[str, str], dict[str, str]]:
     """Return the settled ledger, the reasons for the stops on the way, and the reasons for the final placements."""
     members = {name: ledger.members.get(name, Member("", 0, "")) for name in cluster.nodes}
-    entries = {name: ledger.groups.get(name, NEW) for name in cluster.groups}
-    ledger = manual.held_back(cluster, replace(ledger, members=members, groups=entries), set())
+    entries = {name: ledger.groups.get(name, NEW_ENTRY) for name in cluster.groups}
+    ledger = manual.hold_manual_groups(cluster, replace(ledger, members=members, groups=entries), set())
     stopped: dict[str, str] = {}
     placed: dict[str, str] = {}
     for _ in range(4 * len(entries) + 2):
         before = ledger
         ledger = ledger.with_groups(
             {
-                name: replace(entry, state=_DONE[entry.state])
+                name: replace(entry, state=_COMPLETED_STATE[entry.state])
                 for name, entry in ledger.groups.items()
-                if entry.state in _DONE
+                if entry.state in _COMPLETED_STATE
             }
         )
-        decisions = decide.decide(cluster, nodes, ledger, {})
+        decisions = decide.place_groups(cluster, nodes, ledger, {})
         for name, decision in decisions.items():
             if decision.entry.state == STOPPING:
                 stopped[name] = decision.reason

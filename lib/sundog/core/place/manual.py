@@ -6,7 +6,7 @@ from typing import Mapping, Optional
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.member.membership import Membership
 
 
@@ -21,7 +21,7 @@ class ColdStart:
         self._boots: Optional[Mapping[str, str]] = None
         self._epochs: dict[str, int] = {}
 
-    def interrupted(self, cluster: Cluster, ledger: Ledger, peers: Membership) -> set[str]:
+    def interrupted_groups(self, cluster: Cluster, ledger: Ledger, peers: Membership) -> set[str]:
         """Return the manual groups that have been neither started nor taken offline since all hosts were down."""
         if self._boots is None:
             self._boots = {node: member.boot_id for node, member in ledger.members.items()}
@@ -45,12 +45,12 @@ class ColdStart:
         return set(self._epochs)
 
 
-def held_back(cluster: Cluster, ledger: Ledger, interrupted: set[str]) -> Ledger:
+def hold_manual_groups(cluster: Cluster, ledger: Ledger, interrupted: set[str]) -> Ledger:
     """Return the ledger with each manual group set to stay offline, unless an operator has requested its start."""
     for name, group in cluster.groups.items():
         if group.rules.start == "manual":
-            entry = ledger.groups.get(name, NEW)
+            entry = ledger.groups.get(name, NEW_ENTRY)
             if entry.state == OFFLINE and (name in interrupted or entry.cause.code in codes.NEVER_STARTED):
                 waiting = replace(entry, wanted=OFFLINE, target=None)
-                ledger = ledger.with_group(name, waiting.because(Cause(codes.MANUAL_START)))
+                ledger = ledger.with_group(name, waiting.with_causes(Cause(codes.MANUAL_START)))
     return ledger

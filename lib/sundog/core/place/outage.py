@@ -22,33 +22,33 @@ NO_QUORUM = "no-quorum"
 
 
 @dataclass(frozen=True)
-class Present:
+class ClusterCondition:
     """The current leader, and the voters and heartbeat paths that have already failed."""
 
     leader: Optional[str] = None
-    silent_votes: frozenset[str] = frozenset()
-    silent_ways: frozenset[tuple[str, str, str]] = frozenset()  # node, peer, link
+    silent_voters: frozenset[str] = frozenset()
+    silent_paths: frozenset[tuple[str, str, str]] = frozenset()  # node, peer, link
 
 
 @dataclass(frozen=True)
-class Outage:
+class OutageForecast:
     """The state of each node after an outage, and the votes that remain."""
 
     states: Mapping[str, str]  # by node
     votes: int  # the votes that the best-placed leader has
     needed: int
-    of: int
+    total: int
     notes: tuple[str, ...]
 
 
-def kinds(cluster: Cluster, names: Iterable[str]) -> dict[str, str]:
+def classify_names(cluster: Cluster, names: Iterable[str]) -> dict[str, str]:
     """Classify each name as "node", "vote", "link" or "path" (NODE:LINK or NODE:DEVICE).
 
     Raise ConfigProblem if it is unknown.
     """
     known = {
         **dict.fromkeys(cluster.links, "link"),
-        **dict.fromkeys(voters.wanted(cluster), "vote"),
+        **dict.fromkeys(voters.configured_names(cluster), "vote"),
         **dict.fromkeys(cluster.nodes, "node"),
     }
     kinds_by_name = {}
@@ -65,18 +65,20 @@ def kinds(cluster: Cluster, names: Iterable[str]) -> dict[str, str]:
     return kinds_by_name
 
 
-def outage(cluster: Cluster, ledger: Ledger, present: Present, failing: Iterable[str]) -> Outage:
+def forecast_outage(
+    cluster: Cluster, ledger: Ledger, present: ClusterCondition, failing: Iterable[str]
+) -> OutageForecast:
     """Forecast the node states and the quorum if everything in `failing` fails at once."""
     failed = set(failing)
     joined = [name for name in cluster.nodes if name in ledger.members and ledger.members[name].joined]
     alive = [name for name in joined if name not in failed]
-    electorate = ledger.voters or voters.configured(cluster)
-    reach = _reach(cluster, alive, failed, present)
+    electorate = ledger.voters or voters.configured_set(cluster)
+    reach = _reachable_nodes(cluster, alive, failed, present)
     votes = {
         node: sum(
-            voter in reach[node] if voter in cluster.nodes else _works(node, voter, failed)
+            voter in reach[node] if voter in cluster.nodes else _is_path_up(node, voter, failed)
             for voter in electorate
-            if voter not in present.silent_votes
+            if voter not in present.silent_voters
         )
         for node in alive
     }
@@ -100,23 +102,25 @@ def outage(cluster: Cluster, ledger: Ledger, present: Present, failing: Iterable
             if voters.ARBITER in electorate
             else f"either partition could get quorum; this forecast assumes that {leader} is the leader"
         )
-    return Outage(
+    return OutageForecast(
         states, votes[leader] if leader else max(votes.values(), default=0), needed, len(electorate), tuple(notes)
     )
 
 
-def _works(node: str, component: str, failed: AbstractSet[str]) -> bool:
+def _is_path_up(node: str, component: str, failed: AbstractSet[str]) -> bool:
     return component not in failed and f"{node}:{component}" not in failed
 
 
-def _reach(cluster: Cluster, alive: list[str], failed: AbstractSet[str], present: Present) -> dict[str, set[str]]:
+def _reachable_nodes(
+    cluster: Cluster, alive: list[str], failed: AbstractSet[str], present: ClusterCondition
+) -> dict[str, set[str]]:
     """Return, for each node, the nodes with which it can exchange frames, including itself."""
     lines = [link for link in cluster.links.values() if isinstance(link, SerialLink)]
     links = {
         node: {
             link
             for link in (*paths.lan_endpoints(cluster, node), *(line.name for line in lines if node in line.devices))
-            if _works(node, link, failed)
+            if _is_path_up(node, link, failed)
         }
         for node in alive
     }
@@ -126,7 +130,7 @@ def _reach(cluster: Cluster, alive: list[str], failed: AbstractSet[str], present
             for peer in alive
             if peer == node
             or any(
-                present.silent_ways.isdisjoint({(node, peer, link), (peer, node, link)})
+                present.silent_paths.isdisjoint({(node, peer, link), (peer, node, link)})
                 for link in links[node] & links[peer]
             )
         }

@@ -11,25 +11,27 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import moves
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 
 #: Used in place of a node name: the leader starts the group as soon as it has stopped.
 LEADER = "/"
 
 
-def begun(entry: GroupEntry, restarter: str) -> GroupEntry:
+def begin_restart(entry: GroupEntry, restarter: str) -> GroupEntry:
     """Begin a graceful stop of the group, and record which node will start it again."""
-    return replace(moves.stop(entry, Cause(codes.RESTART_REQUESTED), None, True), wanted=OFFLINE, restarter=restarter)
-
-
-def due(entry: GroupEntry) -> GroupEntry:
-    """Return the entry of a group that has stopped for a restart, with a start requested on the same node."""
-    return replace(entry, state=OFFLINE, wanted=ONLINE, target=entry.owner, restarter="", reconfigured=False).because(
-        Cause(codes.ONLINE_REQUESTED)
+    return replace(
+        moves.begin_stop(entry, Cause(codes.RESTART_REQUESTED), None, True), wanted=OFFLINE, restarter=restarter
     )
 
 
-def followed(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
+def request_start(entry: GroupEntry) -> GroupEntry:
+    """Return the entry of a group that has stopped for a restart, with a start requested on the same node."""
+    return replace(
+        entry, state=OFFLINE, wanted=ONLINE, target=entry.owner, restarter="", reconfigured=False
+    ).with_causes(Cause(codes.ONLINE_REQUESTED))
+
+
+def advance_restarts(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
     """Make the leader take over the restarts of a coordinator that is gone, and finish the leader's own restarts."""
     names = [name for name, entry in ledger.groups.items() if entry.restarter and name in groups]
     for name in sorted(names, key=lambda name: groups[name].rules.depth):
@@ -38,9 +40,9 @@ def followed(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Led
         if member is not None and member.joined and member == before.members.get(entry.restarter):
             continue
         must_wait = entry.state != OFFLINE or any(
-            ledger.groups.get(dependency, NEW).restarter for dependency in groups[name].rules.after
+            ledger.groups.get(dependency, NEW_ENTRY).restarter for dependency in groups[name].rules.after
         )
-        new = replace(entry, restarter=LEADER) if must_wait else due(entry)
+        new = replace(entry, restarter=LEADER) if must_wait else request_start(entry)
         if new != entry:
             ledger = ledger.with_group(name, new)
     return ledger

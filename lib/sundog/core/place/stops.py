@@ -10,12 +10,12 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import moves, objections
-from sundog.core.ledger.ledger import NEW, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
-from sundog.core.ledger.upkeep import suspended
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.upkeep import find_suspension
 from sundog.core.place import restarts
 
 
-def taken_along(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
+def propagate_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
     """Return the ledger in which partners move with a group, and dependents stop with a group that is taken offline."""
     if ledger.groups is before.groups:
         return ledger
@@ -23,25 +23,25 @@ def taken_along(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> 
         name
         for name, group in groups.items()
         if (group.rules.together or group.rules.before)
-        and _begins_to_stop(before.groups.get(name, NEW), ledger.groups.get(name, NEW))
+        and _begins_to_stop(before.groups.get(name, NEW_ENTRY), ledger.groups.get(name, NEW_ENTRY))
     ]
     while todo:
         name = todo.pop()
         rules = groups[name].rules
         entry = ledger.groups[name]
         for other in (*rules.together, *rules.before):
-            old = ledger.groups.get(other, NEW)
-            if old.state not in (STARTING, ONLINE) or suspended(ledger.upkeep, other) is not None:
+            old = ledger.groups.get(other, NEW_ENTRY)
+            if old.state not in (STARTING, ONLINE) or find_suspension(ledger.maintenance, other) is not None:
                 continue
             if other in rules.together and entry.target not in (None, old.owner):
                 cause = entry.cause if entry.cause.code in codes.PLANNED else Cause(codes.FOLLOWS_PARTNER, group=name)
-                new = moves.stop(old, cause, entry.target, entry.gentle)
+                new = moves.begin_stop(old, cause, entry.target, entry.graceful)
             elif other in rules.before and entry.restarter:
-                new = restarts.begun(old, restarts.LEADER)
+                new = restarts.begin_restart(old, restarts.LEADER)
             elif other in rules.before and (entry.wanted != ONLINE or entry.cause.code == codes.DEPENDENCY_OFFLINE):
-                new = moves.stop(old, Cause(codes.DEPENDENCY_OFFLINE, group=name), None, entry.gentle)
+                new = moves.begin_stop(old, Cause(codes.DEPENDENCY_OFFLINE, group=name), None, entry.graceful)
             elif other in rules.before and entry.cause.code in codes.SHUTDOWNS and old.owner == entry.owner:
-                new = moves.stop(old, entry.cause, None, entry.gentle)
+                new = moves.begin_stop(old, entry.cause, None, entry.graceful)
             else:
                 continue
             ledger = ledger.with_group(other, new)
@@ -53,32 +53,35 @@ def _begins_to_stop(old: GroupEntry, new: GroupEntry) -> bool:
     return new.state == STOPPING and old.state in (STARTING, ONLINE)
 
 
-def in_order(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
+def order_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
     """Return the ledger in which each stop waits for the stops of the group's dependents."""
     names = [
         name
         for name, entry in ledger.groups.items()
         if entry.state == STOPPING
         and name in groups
-        and (entry.waits_for or (groups[name].rules.before and before.groups.get(name, NEW).state == ONLINE))
+        and (entry.waits_for or (groups[name].rules.before and before.groups.get(name, NEW_ENTRY).state == ONLINE))
     ]
     for name in sorted(names, key=lambda name: -groups[name].rules.depth):
         entry = ledger.groups[name]
         still_online = [other for other in entry.waits_for if ledger.groups[other].state == ONLINE]
-        if still_online and entry.gentle:
+        if still_online and entry.graceful:
             # The owner has not begun to stop the group, so the stop can be withdrawn.
             aborted = Cause(codes.STOP_ABORTED, detail=f"{still_online[0]} has to stop first, and is in use")
-            new = replace(entry, state=ONLINE, wanted=ONLINE, target=None).because(aborted)
+            new = replace(entry, state=ONLINE, wanted=ONLINE, target=None).with_causes(aborted)
         else:
-            new = replace(entry, waits_for=() if entry.resets else tuple(_stopping(groups[name], ledger)))
+            new = replace(
+                entry, waits_for=() if entry.stops_by_reset else tuple(_stopping_dependents(groups[name], ledger))
+            )
         if new != entry:
             ledger = ledger.with_group(name, new)
     return ledger
 
 
-def _stopping(group: Group, ledger: Ledger) -> list[str]:
+def _stopping_dependents(group: Group, ledger: Ledger) -> list[str]:
     return [
         name
         for name in group.rules.before
-        if ledger.groups.get(name, NEW).state == STOPPING and not objections.is_lost(ledger.groups[name], ledger)
+        if ledger.groups.get(name, NEW_ENTRY).state == STOPPING
+        and not objections.is_owner_lost(ledger.groups[name], ledger)
     ]

@@ -12,23 +12,23 @@ from sundog.config.model import Cluster, LanLink
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import moves, placement
-from sundog.core.group.load import Load
-from sundog.core.group.objections import Nodes
-from sundog.core.ledger.ledger import NEW, ONLINE, STARTING, GroupEntry, Ledger
+from sundog.core.group.load import LoadIndex
+from sundog.core.group.objections import NodeConditions
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, GroupEntry, Ledger
 
 
 @dataclass(frozen=True)
 class LostAddress:
     """A group's address that a node can no longer serve."""
 
-    why: str
-    moves: bool  # the resource has a health check, and its recovery settings allow a failover
+    reason: str
+    fails_over: bool  # the resource has a health check, and its recovery settings allow a failover
 
 
-Cut = Mapping[str, Mapping[str, LostAddress]]  # node -> group -> the address that the group loses there
+LostAddresses = Mapping[str, Mapping[str, LostAddress]]  # node -> group -> the address that the group loses there
 
 
-def addresses(cluster: Cluster, failed: Collection[str]) -> Cut:
+def find_lost_addresses(cluster: Cluster, failed: Collection[str]) -> LostAddresses:
     """Find the addresses that each node loses.
 
     `failed` lists links, and paths as NODE:LINK; other names are ignored.
@@ -53,40 +53,44 @@ def addresses(cluster: Cluster, failed: Collection[str]) -> Cut:
                     resource.watch.on and resource.steps.moves > 0,
                 )
                 for node in affected:
-                    if lost.moves or name not in cut.get(node, ()):
+                    if lost.fails_over or name not in cut.get(node, ()):
                         cut.setdefault(node, {})[name] = lost
     return cut
 
 
-def unfit(nodes: Nodes, cut: Cut) -> Mapping[str, Mapping[str, str]]:
-    """Return `Nodes.unfit`, extended by the nodes that have lost a group's address."""
+def not_ready_nodes(nodes: NodeConditions, cut: LostAddresses) -> Mapping[str, Mapping[str, str]]:
+    """Return `NodeConditions.not_ready`, extended by the nodes that have lost a group's address."""
     return {
-        **nodes.unfit,
+        **nodes.not_ready,
         **{
-            node: {**nodes.unfit.get(node, {}), **{name: address.why for name, address in lost.items()}}
+            node: {**nodes.not_ready.get(node, {}), **{name: address.reason for name, address in lost.items()}}
             for node, lost in cut.items()
         },
     }
 
 
-def leaving(cluster: Cluster, nodes: Nodes, ledger: Ledger, cut: Cut) -> dict[str, GroupEntry]:
+def failover_entries(
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, cut: LostAddresses
+) -> dict[str, GroupEntry]:
     """Return the new entries of the running groups that stop in order to fail over."""
-    nodes = replace(nodes, load=Load(cluster))
+    nodes = replace(nodes, load=LoadIndex(cluster))
     entries = {}
     for name, group in cluster.groups.items():
-        entry = ledger.groups.get(name, NEW)
+        entry = ledger.groups.get(name, NEW_ENTRY)
         lost = cut.get(entry.owner or "", {}).get(name)
-        if lost is None or not lost.moves or entry.state not in (STARTING, ONLINE):
+        if lost is None or not lost.fails_over or entry.state not in (STARTING, ONLINE):
             continue
         target = next(
             (
                 node
-                for node in placement.others(group, nodes, ledger)
+                for node in placement.other_nodes(group, nodes, ledger)
                 if placement.objection(group, node, nodes, ledger) is None
             ),
             None,
         )
         if target is not None:
-            entries[name] = moves.stop(entry, Cause(codes.OTHER, detail=f"on {entry.owner} {lost.why}"), target)
+            entries[name] = moves.begin_stop(
+                entry, Cause(codes.OTHER, detail=f"on {entry.owner} {lost.reason}"), target
+            )
             ledger = ledger.with_groups({name: entries[name]})
     return entries

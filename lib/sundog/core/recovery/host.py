@@ -19,10 +19,10 @@ from typing import Mapping, Optional, Union
 
 from sundog.config.model import Monitor
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
-from sundog.core.dispatch import handlers
+from sundog.core.dispatch import build_dispatch_table
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.check_result import BAD, GOOD, CheckResult
-from sundog.core.ledger.effects import Journal
+from sundog.core.ledger.effects import JournalMessage
 from sundog.core.ledger.events import Tick
 from sundog.core.recovery.budget import RestartBudget
 from sundog.core.recovery.monitors import HOST, actionable_monitors, unchanged_monitors
@@ -74,7 +74,7 @@ class ResetHost:
 
 
 HostEvent = Union[Tick, HostFailuresRecalled, HostMonitorsConfigured, HostChecked, HostScriptEnded]
-HostEffect = Union[Journal, RunHostScript, ResetHost]
+HostEffect = Union[JournalMessage, RunHostScript, ResetHost]
 
 
 @dataclass(frozen=True)
@@ -92,14 +92,14 @@ class HostRecovery:
     def __init__(self) -> None:
         self._monitors: tuple[Monitor, ...] = ()
         self._results: Mapping[str, CheckResult] = {}
-        self._maintenance: upkeep.Entries = {}
+        self._maintenance: upkeep.MaintenanceRecords = {}
         self._reported: set[str] = set()
         self._was_good: set[str] = set()
         self._budgets: defaultdict[str, RestartBudget] = defaultdict(RestartBudget)
         self._running: dict[str, _Attempt] = {}  # by monitor, while its script runs
         self._paused_until: dict[str, float] = {}  # by monitor, after a step
         self._effects: list[HostEffect] = []
-        self._handlers = handlers(HostEvent, "on_", self)
+        self._handlers = build_dispatch_table(HostEvent, "on_", self)
 
     @property
     def failed_monitors(self) -> tuple[str, ...]:
@@ -111,7 +111,7 @@ class HostRecovery:
         """The time at which a Tick is needed, or None."""
         return min(self._paused_until.values()) if self._paused_until else None
 
-    def step(self, now: float, event: HostEvent, records: upkeep.Entries) -> list[HostEffect]:
+    def step(self, now: float, event: HostEvent, records: upkeep.MaintenanceRecords) -> list[HostEffect]:
         """Process an event under the ledger's current maintenance records, and return the effects in order."""
         self._maintenance = records
         self._handlers[type(event)](now, event)
@@ -161,17 +161,17 @@ class HostRecovery:
             result = self._results.get(name) if name in configured else _REMOVED
             if result is not None and result.state == GOOD:
                 self._reported.discard(name)
-                self._log("HOST-MONITOR-GOOD", "notice", name, result.said)
+                self._log("HOST-MONITOR-GOOD", "notice", name, result.message)
         for name in self._failing():
             if name not in self._reported:
                 self._reported.add(name)
-                self._log("HOST-MONITOR-BAD", "error", name, self._results[name].said)
+                self._log("HOST-MONITOR-BAD", "error", name, self._results[name].message)
 
     def _recover(self, now: float) -> None:
         self._paused_until = {name: until for name, until in self._paused_until.items() if now < until}
         for name, monitor in self._recoverable().items():
             if name not in self._running and name not in self._paused_until:
-                self._begin(now, monitor, self._results[name].said)
+                self._begin(now, monitor, self._results[name].message)
 
     def _begin(self, now: float, monitor: Monitor, reason: str) -> None:
         """Take the next recovery step for a failing monitor."""
@@ -205,4 +205,4 @@ class HostRecovery:
 
     def _log(self, code: str, severity: str, monitor: str, detail: str) -> None:
         cause = Cause(RESOURCE_FAILED, monitor=monitor, detail=detail)
-        self._effects.append(Journal(code, severity, f"monitor {monitor}: {detail}", cause=cause))
+        self._effects.append(JournalMessage(code, severity, f"monitor {monitor}: {detail}", cause=cause))

@@ -9,9 +9,9 @@ from sundog.core.ledger import upkeep
 HOST = ""
 
 
-def actionable_monitors(monitors: Sequence[Monitor], entries: upkeep.Entries, group: str) -> list[Monitor]:
+def actionable_monitors(monitors: Sequence[Monitor], entries: upkeep.MaintenanceRecords, group: str) -> list[Monitor]:
     """Return the monitors whose failure starts recovery. Frozen monitors and members of `any` or `all` do not."""
-    idle = {name for monitor in monitors for name in monitor.members} | upkeep.parts(entries, group)
+    idle = {name for monitor in monitors for name in monitor.members} | upkeep.suspended_parts(entries, group)
     return [monitor for monitor in monitors if monitor.name not in idle]
 
 

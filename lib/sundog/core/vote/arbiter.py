@@ -27,7 +27,7 @@ _GAP_BEATS = 1.5
 
 #: ARP may query an address only once a second (RFC 1122, 2.3.2.1). When a network returns, the other node may therefore
 #: be found this much later than a ping target.
-_FOUND_LATER_S = 1.0
+_ARP_DELAY_S = 1.0
 
 #: Vote states in a heartbeat. NONE: the sender has no vote. ALONE: it has changed the ledger without the other node.
 #: LED_ALONE: it has also led in this run of its coordinator. GAVE_WAY: it has since yielded to the other node.
@@ -35,15 +35,15 @@ NONE = "none"
 ALONE = "alone"
 LED_ALONE = "led-alone"
 GAVE_WAY = "gave-way"
-FORKED = (ALONE, LED_ALONE, GAVE_WAY)
+DIVERGED = (ALONE, LED_ALONE, GAVE_WAY)
 
 
-def entitled(reached_at: float, silent_from: float) -> bool:
+def is_entitled(reached_at: float, silent_from: float) -> bool:
     """Return whether the round of pings began after the other node had been silent for long enough (rule 9)."""
     return reached_at >= silent_from
 
 
-def is_shared(last_timeout_s: float, timeout_s: float) -> bool:
+def is_timeout_shared(last_timeout_s: float, timeout_s: float) -> bool:
     """Return whether the last leader used our timeout (rule 9).
 
     If not, the other node may still use the old timeout, and would then seem silent while it runs. The first leader
@@ -57,7 +57,7 @@ def is_fresh(now: float, reached_at: float, promise_s: float) -> bool:
     return now < reached_at + promise_s
 
 
-def counts_from(now: float, reached_at: float) -> float:
+def acknowledgement_time(now: float, reached_at: float) -> float:
     """Return the time from which the arbiter's vote counts for a write sent now.
 
     The vote is as old as the pings (rule 9).
@@ -73,15 +73,17 @@ def may_choose(ledger: Optional[Ledger], me: str, committed: int) -> bool:
     other node would still count on it when it returns.
     """
     removes_arbiter = ledger is not None and bool(ledger.next_voters) and ARBITER not in ledger.next_voters
-    return ledger is not None and (ledger.alone == me and not removes_arbiter or 0 < ledger.version <= committed)
+    return ledger is not None and (
+        ledger.chosen_alone_by == me and not removes_arbiter or 0 < ledger.version <= committed
+    )
 
 
-def marked(ledger: Ledger, me: str) -> Ledger:
+def mark_alone(ledger: Ledger, me: str) -> Ledger:
     """Return the ledger marked as made alone by `me`. Adding the mark makes a new version."""
-    return ledger if ledger.alone == me else replace(ledger, alone=me, version=ledger.version + 1)
+    return ledger if ledger.chosen_alone_by == me else replace(ledger, chosen_alone_by=me, version=ledger.version + 1)
 
 
-class Arbiter:
+class ArbiterTracker:
     """Tracks the ping results and the other node's silence.
 
     `absent` is true if the other node has been silent and has acknowledged nothing since.
@@ -106,7 +108,7 @@ class Arbiter:
         if self._started_at is None:
             self._started_at = now
 
-    def reached(self, now: float, began_at: float) -> None:
+    def record_round(self, now: float, began_at: float) -> None:
         """Record a round of pings that reached the targets.
 
         Rounds that began while the network was down have waited for ARP, and may all be answered at once when it
@@ -115,7 +117,7 @@ class Arbiter:
         gap_s = _GAP_BEATS * self._timing.beat_s
         if began_at > self.reached_at + gap_s:
             at_once = self._started_at is not None and now <= self._started_at + gap_s
-            self._found_by = now if at_once else now + _FOUND_LATER_S
+            self._found_by = now if at_once else now + _ARP_DELAY_S
         self.reached_at = max(self.reached_at, began_at)
 
     def silent_from(self) -> float:
@@ -127,7 +129,7 @@ class Arbiter:
         since = NEVER if self._started_at is None else self._started_at
         return max(since, self._peers.last_heard(self.other), self._found_by) + SILENT_BEATS * self._timing.beat_s
 
-    def promises(self, now: float, leads: bool, voteless: bool) -> Optional[float]:
+    def try_promise(self, now: float, leads: bool, voteless: bool) -> Optional[float]:
         """Decide whether the arbiter promises a new ballot.
 
         Return the latest time until which the other node may have led, or None if there is no promise. `voteless` means
@@ -135,19 +137,19 @@ class Arbiter:
         """
         if not self.other or not is_fresh(now, self.reached_at, self._timing.promise_s):
             return None
-        if entitled(self.reached_at, self.silent_from()):
+        if is_entitled(self.reached_at, self.silent_from()):
             # Before the targets came within our reach, the other node may have reached them and held leases by their
             # vote.
             return self.silent_from()
         self.absent = self.absent and leads
         return now if voteless or self.absent else None
 
-    def acknowledges(self, now: float, voteless: bool) -> bool:
+    def try_acknowledge(self, now: float, voteless: bool) -> bool:
         """Return whether the arbiter acknowledges a write sent now.
 
         The acknowledgement is as old as the last round of pings.
         """
         if not self.other or not is_fresh(now, self.reached_at, self._timing.promise_s):
             return False
-        self.absent = self.absent or voteless or entitled(self.reached_at, self.silent_from())
+        self.absent = self.absent or voteless or is_entitled(self.reached_at, self.silent_from())
         return self.absent

@@ -18,7 +18,7 @@ from sundog.core.ledger.frames import Ballot, Block
 from sundog.core.vote import paxos
 
 
-def refuses_for(now: float, same_leader: bool, acknowledged_at: float, promise_s: float) -> float:
+def refusal_remaining_s(now: float, same_leader: bool, acknowledged_at: float, promise_s: float) -> float:
     """Return how much longer a voter refuses this ballot because it recently acknowledged another leader (rule 2).
 
     `same_leader` means that the writer is the same node and boot that was acknowledged. `acknowledged_at` is the
@@ -36,14 +36,14 @@ def disk_free_at(moved_at: float, promise_s: float) -> float:
     return moved_at + promise_s
 
 
-def outlasts(blocks: Iterable[Block], timeout_s: float) -> float:
+def extra_lease_s(blocks: Iterable[Block], timeout_s: float) -> float:
     """Return by how much the last leader's leases may outlast leases based on our timeout (rule 2).
 
     Nodes with different timeouts do not hear each other. That happens if a node was missed when the timeout changed, or
     is the only one with the new value. The blocks that such a leader left with the voters are then the only evidence of
     its leases.
     """
-    last = paxos.newest(blocks)
+    last = paxos.newest_block(blocks)
     return 0.0 if last is None or has_timeouts(last) else max(0.0, last.timeout_s - timeout_s)
 
 
@@ -54,15 +54,15 @@ def has_timeouts(block: Block) -> bool:
     return block.ledger is not None and block.ledger.timeouts is not None
 
 
-def promised_by(blocks: Iterable[Block], configured: Timing) -> Timing:
-    """Return the timing on which the last leader relies for a voter's promise, where `outlasts` does not cover it (rule
-    2).
+def promise_timing(blocks: Iterable[Block], configured: Timing) -> Timing:
+    """Return the timing on which the last leader relies for a voter's promise, where `extra_lease_s` does not cover it
+    (rule 2).
     """
-    last = paxos.newest(blocks)
+    last = paxos.newest_block(blocks)
     return Timing(last.timeout_s) if last is not None and has_timeouts(last) else configured
 
 
-def until(sent_at: float, authority_s: float) -> float:
+def authority_end(sent_at: float, authority_s: float) -> float:
     """Return when a leader's authority ends.
 
     `sent_at` is the send time of its newest write that a majority acknowledged.

@@ -23,16 +23,16 @@ from sundog.core.vote import voters
 IDLE = "idle"
 PREPARING = "preparing"
 WRITING = "writing"
-_REMEMBERED = 64
+_MAX_PENDING_WRITES = 64
 
 
-def newest(blocks: Iterable[Block]) -> Optional[Block]:
+def newest_block(blocks: Iterable[Block]) -> Optional[Block]:
     """Return the block whose ledger the next ballot must inherit, given the blocks of a majority of voters (rule 1)."""
     written = [block for block in blocks if block.bal != NO_BALLOT]
     return max(written, key=lambda block: (block.bal, block.version), default=None)
 
 
-def merged(kept: Optional[Block], block: Block) -> Block:
+def merge_blocks(kept: Optional[Block], block: Block) -> Block:
     """Return the block that a voter stores when `block` is written over `kept`.
 
     The ledger never becomes older and the ballot never lower. A writer that has lost its own store no longer knows what
@@ -45,14 +45,14 @@ def merged(kept: Optional[Block], block: Block) -> Block:
     return replace(block, mbal=kept.mbal, begun_timeout_s=kept.begun_timeout_s) if kept.mbal > block.mbal else block
 
 
-def required(blocks: Iterable[Block], before: voters.Lives) -> tuple[voters.Lives, ...]:
+def required_sets(blocks: Iterable[Block], before: voters.VoterSet) -> tuple[voters.VoterSet, ...]:
     """Return the voter sets in each of which a candidate needs a majority: those of the newest ledger found so far."""
-    block = newest(blocks)
-    return voters.in_force(block.ledger if block is not None else None, before)
+    block = newest_block(blocks)
+    return voters.active_sets(block.ledger if block is not None else None, before)
 
 
 @dataclass(frozen=True)
-class Sent:
+class SentWrite:
     """A write in flight. `at` is a time on the writer's clock, read before the write was sent."""
 
     at: float
@@ -70,27 +70,27 @@ class Promise:
 
     newest: Optional[Block]
     led_at: float
-    life: str = ""
+    store_id: str = ""
 
 
 @dataclass(frozen=True)
-class Acknowledged:
+class Acknowledgement:
     """The newest write of our ballot that one store of a voter has acknowledged.
 
     `at` is the write's send time. Requests from number `known_from` on were sent after this store's first
     acknowledgement had arrived.
     """
 
-    life: str
+    store_id: str
     at: float
     version: int
     known_from: int
 
 
-class Writer:
+class PaxosWriter:
     """The state of this node's current ballot. `configured` is the voter set while no ledger names one."""
 
-    def __init__(self, name: str, configured: voters.Lives, own: Block, request: int, timeout_s: float) -> None:
+    def __init__(self, name: str, configured: voters.VoterSet, own: Block, request: int, timeout_s: float) -> None:
         self.name = name
         self.configured = configured
         self.timeout_s = timeout_s
@@ -102,14 +102,14 @@ class Writer:
         self.committed = 0  # the highest version known to be chosen
         self.confirmed: Ballot = NO_BALLOT  # the last ballot under which a majority accepted a ledger
         self.promises: dict[str, Promise] = {}
-        self.acknowledged: dict[str, Acknowledged] = {}
+        self.acknowledged: dict[str, Acknowledgement] = {}
         self.has_ledger: dict[str, int] = {}  # voter -> the ledger version that it has under this ballot
         self._request = request
-        self._sent: dict[int, Sent] = {}
+        self._sent: dict[int, SentWrite] = {}
 
     # ---- phases
 
-    def begin(self, now: float, ballot: Ballot) -> None:
+    def begin_ballot(self, now: float, ballot: Ballot) -> None:
         """Begin phase 1 of a new ballot."""
         self.phase = PREPARING
         self.ballot = ballot
@@ -120,32 +120,32 @@ class Writer:
         self.has_ledger = {}
 
     @property
-    def sets(self) -> tuple[voters.Lives, ...]:
+    def voter_sets(self) -> tuple[voters.VoterSet, ...]:
         """The voter sets whose majorities are needed.
 
         In phase 2 they are those of the ledger being written. In phase 1 they are those of the newest ledger in the
         promises so far.
         """
         if self.phase == WRITING:
-            return voters.in_force(self.own.ledger, self.configured)
+            return voters.active_sets(self.own.ledger, self.configured)
         blocks = [promise.newest for promise in self.promises.values() if promise.newest is not None]
-        return required(blocks, self.configured)
+        return required_sets(blocks, self.configured)
 
-    def promised(self, voter: str, promise: Promise) -> None:
+    def record_promise(self, voter: str, promise: Promise) -> None:
         self.promises[voter] = promise
 
-    def elected(self, own: Promise) -> bool:
+    def has_majority_with(self, own: Promise) -> bool:
         """Return whether phase 1 is complete once this node's own promise `own` is added."""
         promises = {**self.promises, self.name: own}
         blocks = [promise.newest for promise in promises.values() if promise.newest is not None]
-        if newest(blocks) is None and not promises.keys() >= self.configured.keys() - {voters.ARBITER}:
+        if newest_block(blocks) is None and not promises.keys() >= self.configured.keys() - {voters.ARBITER}:
             return False  # a new cluster needs all voters: a missing one may know an older ledger
-        sets = required(blocks, self.configured)
-        return voters.agree(sets, {voter: promise.life for voter, promise in promises.items()})
+        sets = required_sets(blocks, self.configured)
+        return voters.has_quorum(sets, {voter: promise.store_id for voter, promise in promises.items()})
 
-    def carried_on(self) -> Ledger:
+    def inherited_ledger(self) -> Ledger:
         """Return the ledger that phase 2 must write first."""
-        block = newest(promise.newest for promise in self.promises.values() if promise.newest is not None)
+        block = newest_block(promise.newest for promise in self.promises.values() if promise.newest is not None)
         return block.ledger if block is not None and block.ledger is not None else Ledger()
 
     def led_at(self) -> float:
@@ -154,7 +154,7 @@ class Writer:
         """
         return max(promise.led_at for promise in self.promises.values())
 
-    def is_succeeded(self) -> bool:
+    def has_successor(self) -> bool:
         """Return whether another node has written a ledger under a higher ballot than the one under which we led.
 
         If so, this node had lost its majority in between.
@@ -179,13 +179,13 @@ class Writer:
         self.phase = IDLE
 
     @property
-    def busy(self) -> bool:
+    def is_busy(self) -> bool:
         """Whether a change is still being chosen, or a new ballot has not been confirmed by a majority yet."""
         return self.phase != WRITING or self.own.version != self.committed or self.confirmed != self.ballot
 
     # ---- writes and replies
 
-    def block(self, leads: bool, beats: bool = True) -> Block:
+    def next_block(self, leads: bool, beats: bool = True) -> Block:
         """Return our block for the next write. Its counter, the disk heartbeat, advances only if `beats` is true."""
         if beats:
             self.counter += 1
@@ -206,37 +206,41 @@ class Writer:
             own.begun_timeout_s,
         )
 
-    def sending(self, now: float, block: Block) -> int:
+    def register_write(self, now: float, block: Block) -> int:
         """Record a round of writes, and return its request number."""
         self._request += 1
-        self._sent[self._request] = Sent(now, block.mbal, block.bal, block.version)
-        if len(self._sent) > _REMEMBERED:
+        self._sent[self._request] = SentWrite(now, block.mbal, block.bal, block.version)
+        if len(self._sent) > _MAX_PENDING_WRITES:
             del self._sent[next(iter(self._sent))]
         return self._request
 
-    def sent(self, request: int) -> Optional[Sent]:
+    def find_write(self, request: int) -> Optional[SentWrite]:
         """Return the write with this request number, or None if it does not belong to the current ballot."""
         sent = self._sent.get(request)
         return sent if sent is not None and self.phase != IDLE and sent.mbal == self.ballot else None
 
-    def accepted(self, voter: str, store_id: str, sent: Sent) -> None:
+    def record_acknowledgement(self, voter: str, store_id: str, sent: SentWrite) -> None:
         """Record that a voter has acknowledged a phase 2 write."""
         known = self.acknowledged.get(voter)
-        if known is None or known.life != store_id:
-            known = Acknowledged(store_id, sent.at, sent.version, self._request + 1)
-        self.acknowledged[voter] = Acknowledged(
+        if known is None or known.store_id != store_id:
+            known = Acknowledgement(store_id, sent.at, sent.version, self._request + 1)
+        self.acknowledged[voter] = Acknowledgement(
             store_id, max(known.at, sent.at), max(known.version, sent.version), known.known_from
         )
         self.has_ledger[voter] = self.acknowledged[voter].version
 
-    def answering(self, since: float) -> Mapping[str, str]:
+    def responding_voters(self, since: float) -> Mapping[str, str]:
         """Return the store ID of each voter that has acknowledged a write sent at or after `since`."""
-        return {voter: ack.life for voter, ack in self.acknowledged.items() if ack.at >= since}
+        return {voter: ack.store_id for voter, ack in self.acknowledged.items() if ack.at >= since}
 
     def acknowledged_at(self) -> Optional[float]:
         """Return the send time of the newest write that a majority of every set has acknowledged."""
-        return voters.reached(self.sets, {voter: (ack.life, ack.at) for voter, ack in self.acknowledged.items()})
+        return voters.majority_value(
+            self.voter_sets, {voter: (ack.store_id, ack.at) for voter, ack in self.acknowledged.items()}
+        )
 
     def chosen_version(self) -> Optional[int]:
         """Return the highest version that a majority of every set has accepted under our ballot."""
-        return voters.reached(self.sets, {voter: (ack.life, ack.version) for voter, ack in self.acknowledged.items()})
+        return voters.majority_value(
+            self.voter_sets, {voter: (ack.store_id, ack.version) for voter, ack in self.acknowledged.items()}
+        )

@@ -10,22 +10,22 @@ from typing import Any, Container, Iterable, Mapping, Optional, TypeVar
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
 
-Lives = Mapping[str, str]  # voter -> store ID
+VoterSet = Mapping[str, str]  # voter -> store ID
 Value = TypeVar("Value")
 
 #: The store ID in the configuration's voter set, which applies until a ledger names store IDs.
-ANY = "*"
+ANY_STORE = "*"
 #: The store ID of a voter that has not responded yet. It counts towards the size of the set, but cannot vote.
-NOBODY = ""
+NO_STORE = ""
 #: The name of the ping arbiter's vote, and its only store ID: it stores nothing that could be lost
 #: (core/vote/arbiter.py).
 ARBITER = "arbiter"
 PING = "ping"
 #: The suffix of a store ID that replaced a lost store. Such a store votes only if the ledger names it.
-AFTER_LOSS = "+"
+AFTER_LOSS_SUFFIX = "+"
 
 
-def wanted(cluster: Cluster) -> tuple[str, ...]:
+def configured_names(cluster: Cluster) -> tuple[str, ...]:
     """Return the configuration's voters: the voting nodes by name, then the quorum devices by name, then
     the arbiter.
     """
@@ -36,12 +36,12 @@ def wanted(cluster: Cluster) -> tuple[str, ...]:
     )
 
 
-def configured(cluster: Cluster) -> Lives:
+def configured_set(cluster: Cluster) -> VoterSet:
     """Return the voter set of a new cluster, whose ledger names none yet."""
-    return dict.fromkeys(wanted(cluster), ANY)
+    return dict.fromkeys(configured_names(cluster), ANY_STORE)
 
 
-def in_force(ledger: Optional[Ledger], before: Lives) -> tuple[Lives, ...]:
+def active_sets(ledger: Optional[Ledger], before: VoterSet) -> tuple[VoterSet, ...]:
     """Return the voter sets in each of which a majority must accept `ledger`. `before` applies while no ledger names a
     set.
 
@@ -53,16 +53,16 @@ def in_force(ledger: Optional[Ledger], before: Lives) -> tuple[Lives, ...]:
     return (ledger.voters, ledger.next_voters) if ledger.next_voters else (ledger.voters,)
 
 
-def counts(named: str, store_id: str) -> bool:
+def is_valid_store(named: str, store_id: str) -> bool:
     """Return whether a reply from this store ID is a vote, if the voter set has the store ID `named` for the voter."""
-    return not store_id.endswith(AFTER_LOSS) if named == ANY else named == store_id != NOBODY
+    return not store_id.endswith(AFTER_LOSS_SUFFIX) if named == ANY_STORE else named == store_id != NO_STORE
 
 
-def majority(voters: Lives) -> int:
+def majority(voters: VoterSet) -> int:
     return len(voters) // 2 + 1
 
 
-def reached(sets: Iterable[Lives], values: Mapping[str, tuple[str, Value]]) -> Optional[Value]:
+def majority_value(sets: Iterable[VoterSet], values: Mapping[str, tuple[str, Value]]) -> Optional[Value]:
     """Return the highest value that a majority of every set has reached, or None if some set has no majority.
 
     `values` maps each voter to the store ID that replied and its value.
@@ -73,7 +73,7 @@ def reached(sets: Iterable[Lives], values: Mapping[str, tuple[str, Value]]) -> O
             (
                 values[voter][1]
                 for voter, named in voters.items()
-                if voter in values and counts(named, values[voter][0])
+                if voter in values and is_valid_store(named, values[voter][0])
             ),
             reverse=True,
         )
@@ -85,28 +85,28 @@ def reached(sets: Iterable[Lives], values: Mapping[str, tuple[str, Value]]) -> O
     return result
 
 
-def agree(sets: Iterable[Lives], store_ids: Lives) -> bool:
+def has_quorum(sets: Iterable[VoterSet], store_ids: VoterSet) -> bool:
     """Return whether these voters, with their store IDs, are a majority of every set."""
-    return reached(sets, {voter: (store_id, 0) for voter, store_id in store_ids.items()}) is not None
+    return majority_value(sets, {voter: (store_id, 0) for voter, store_id in store_ids.items()}) is not None
 
 
-def possible(sets: Iterable[Lives], without: Iterable[str]) -> bool:
+def can_reach_quorum(sets: Iterable[VoterSet], without: Iterable[str]) -> bool:
     """Return whether every set can still reach a majority without these voters."""
     out = set(without)
     return all(len(set(voters) - out) >= majority(voters) for voters in sets)
 
 
-def needs(sets: Iterable[Lives], names: Container[str]) -> bool:
+def is_any_required(sets: Iterable[VoterSet], names: Container[str]) -> bool:
     """Return whether, in some set, every majority includes at least one of these voters."""
     return any(sum(voter not in names for voter in voter_set) < majority(voter_set) for voter_set in sets)
 
 
-def votes(sets: Iterable[Lives], voter: str, store_id: str) -> bool:
+def has_vote(sets: Iterable[VoterSet], voter: str, store_id: str) -> bool:
     """Return whether this store ID of the voter has a vote in any of the sets."""
-    return any(voter in voters and counts(voters[voter], store_id) for voters in sets)
+    return any(voter in voters and is_valid_store(voters[voter], store_id) for voters in sets)
 
 
-def signature(node: str, store_id: str) -> str:
+def ballot_owner(node: str, store_id: str) -> str:
     """Return the name under which a node begins ballots.
 
     The name includes the store ID, so that a node that has lost its store never reuses a ballot.

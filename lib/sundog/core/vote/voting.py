@@ -17,19 +17,19 @@ from typing import Optional
 
 from sundog.config.model import Cluster
 from sundog.core.ledger import generations
-from sundog.core.ledger.effects import Effect, Send, Stored, WriteDisk
-from sundog.core.ledger.events import Boot, DiskAnswered
+from sundog.core.ledger.effects import Effect, Send, VoteState, WriteDisk
+from sundog.core.ledger.events import Boot, DiskReplied
 from sundog.core.ledger.frames import Ballot, Block, Blocks, Write
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
 from sundog.core.vote import authority, candidacy, paxos, voters, watching
-from sundog.core.vote.alone import Alone
-from sundog.core.vote.holder import Holder
-from sundog.core.vote.lives import Memories
-from sundog.core.vote.paxos import IDLE, PREPARING, WRITING, Promise, Sent, Writer
-from sundog.core.vote.roll import Roll
+from sundog.core.vote.alone import ArbiterVote
+from sundog.core.vote.holder import Acceptor
+from sundog.core.vote.lives import StoreIds
+from sundog.core.vote.paxos import IDLE, PREPARING, WRITING, PaxosWriter, Promise, SentWrite
+from sundog.core.vote.roll import VoterView
 
-_NUMBERS = 100_000_000  # request numbers and counter values reserved for one run of the coordinator
+_NUMBERS_PER_INCARNATION = 100_000_000  # request numbers and counter values reserved for one run of the coordinator
 _PATIENCE_BEATS = 3
 
 
@@ -37,34 +37,34 @@ class Voting:
     """Drives the Paxos writer, the local voter and the quorum devices."""
 
     def __init__(
-        self, cluster: Cluster, name: str, boot: Boot, stored: Stored, peers: Membership, out: list[Effect]
+        self, cluster: Cluster, name: str, boot: Boot, stored: VoteState, peers: Membership, out: list[Effect]
     ) -> None:
         self.name = name
         self.run = (name, boot.boot_id)
         self._out = out
         self._timing = cluster.timing
         self._configured = cluster
-        self.life = stored.life
+        self.store_id = stored.store_id
         self._peers = peers
-        self.memories = Memories()
-        self.writer = Writer(
+        self.store_ids = StoreIds()
+        self.writer = PaxosWriter(
             name,
-            voters.configured(cluster),
+            voters.configured_set(cluster),
             stored.blocks.get(name, Block(name)),
-            boot.incarnation * _NUMBERS,
+            boot.incarnation * _NUMBERS_PER_INCARNATION,
             cluster.timing.timeout_s,
         )
-        self.roll = Roll(cluster, boot, stored, peers, self.writer, out)
-        self.arbiter, self.disks, self.electorate = self.roll.arbiter, self.roll.disks, self.roll.electorate
-        self.alone = Alone(self.roll, self.writer, peers, self.memories, lambda: self.blocks)
-        self.highest: Ballot = stored.highest  # the highest ballot that we have begun
-        self._seen: Ballot = stored.highest  # the highest ballot that any node has begun
-        self.generation = generations.of_ballot(stored.highest)  # the latest that this node has heard of
+        self.roll = VoterView(cluster, boot, stored, peers, self.writer, out)
+        self.arbiter, self.disks, self.electorate = self.roll.arbiter, self.roll.disks, self.roll.voter_sets
+        self.alone = ArbiterVote(self.roll, self.writer, peers, self.store_ids, lambda: self.blocks)
+        self.highest: Ballot = stored.highest_ballot  # the highest ballot that we have begun
+        self._seen: Ballot = stored.highest_ballot  # the highest ballot that any node has begun
+        self.generation = generations.ballot_generation(stored.highest_ballot)  # the latest that this node has heard of
         self.blocks = stored.blocks
-        self._holder: Optional[Holder] = None
+        self._acceptor: Optional[Acceptor] = None
         self._refused: set[str] = set()
         self._overtaken = False  # a voter that refused us has promised a higher ballot
-        self._turn = candidacy.Turn(cluster.timing)
+        self._turn = candidacy.CandidacyTimer(cluster.timing)
         self._renewed_at = float("-inf")  # when we last began a new ballot while leading
         self.leader_seen_at = float("-inf")  # when the node last heard of another leader
         self.leads_until = float("-inf")
@@ -72,20 +72,20 @@ class Voting:
         self.acknowledged_at = float("-inf")  # send time of the newest probe that a majority acknowledged
         self.led_at = float("-inf")  # last acknowledgement of any earlier leader, on our clock
         self.leads = self.elected = False
-        self.alive = False  # true while we hold a lease, or run groups that need one
+        self.sends_disk_heartbeat = False  # true while we hold a lease, or run groups that need one
         self.chosen: Optional[Ledger] = None
 
-    def leading(self, now: float) -> bool:
+    def is_leading(self, now: float) -> bool:
         """Return whether this node is the leader and its authority has not run out."""
         return self.leads and now < self.leads_until
 
     def start(self, now: float) -> None:
         """Begin to act as a voter at the first step. Later calls do nothing."""
         self.arbiter.start(now)
-        if self._holder is None:
-            self._holder = Holder(now, self.blocks, self._configured.timing, self.life)
-            self._turn.comes_at = now  # a node without a vote also waits from its own start
-            self.roll.say_distrust()
+        if self._acceptor is None:
+            self._acceptor = Acceptor(now, self.blocks, self._configured.timing, self.store_id)
+            self._turn.ready_at = now  # a node without a vote also waits from its own start
+            self.roll.log_distrust()
 
     def configure(self, configured: Cluster, paced: Cluster) -> None:
         """Switch to a configuration. `paced` is the same configuration with the timing that is currently active."""
@@ -98,23 +98,23 @@ class Voting:
 
     # ---- as a voter
 
-    def write(self, now: float, sender: str, boot_id: str, body: Write) -> None:
+    def handle_write(self, now: float, sender: str, boot_id: str, body: Write) -> None:
         """Handle another node's write of its block to this voter."""
-        if self._holder is None or self.roll.distrust or body.block.writer != sender or self.alone.forked:
+        if self._acceptor is None or self.roll.distrust or body.block.writer != sender or self.alone.has_diverged:
             return
         self._seen = max(self._seen, body.block.mbal)
-        answer = self._holder.write(now, (sender, boot_id), body.request, body.block)
-        self.blocks = self._holder.blocks
+        answer = self._acceptor.write(now, (sender, boot_id), body.request, body.block)
+        self.blocks = self._acceptor.blocks
         if answer is not None:
             if answer.accepted and body.block.mbal != body.block.bal:
-                self._turn.yields(now)  # the sender is a candidate, and now has our promise
+                self._turn.yield_to_candidate(now)  # the sender is a candidate, and now has our promise
             self._out.append(Send(sender, answer))
 
-    def _own(self, now: float, block: Block) -> Optional[Blocks]:
+    def _write_locally(self, now: float, block: Block) -> Optional[Blocks]:
         """Write our own block to our own voter, under the same rules as for any other writer."""
-        assert self._holder is not None
-        answer = self._holder.write(now, self.run, 0, block)
-        self.blocks = self._holder.blocks
+        assert self._acceptor is not None
+        answer = self._acceptor.write(now, self.run, 0, block)
+        self.blocks = self._acceptor.blocks
         return answer
 
     # ---- as a candidate
@@ -124,57 +124,59 @@ class Voting:
         """The earliest time for a candidacy, given when another leader was last heard."""
         return self.leader_seen_at + self._timing.promise_s
 
-    def stand_at(self) -> float:
+    def candidacy_at(self) -> float:
         """Return when this node will become a candidate, if nothing changes until then."""
-        if self.roll.distrust or self._holder is None or self.roll.is_out or self.writer.phase != IDLE:
+        if self.roll.distrust or self._acceptor is None or self.roll.is_removed or self.writer.phase != IDLE:
             return float("inf")
         if self.is_superseded:
             return float("inf")
         free_at = max(
-            self._holder.free_at(self.run, self.writer.timeout_s),
-            self.disks.let_in_at(self.electorate(), self._peers.peers, self.alone.is_current),
+            self._acceptor.free_at(self.run, self.writer.timeout_s),
+            self.disks.majority_free_at(self.electorate(), self._peers.peers, self.alone.has_current_timeout),
         )
-        return max(free_at, self.quiet_until, self._turn.comes_at) + self.roll.stagger_s
+        return max(free_at, self.quiet_until, self._turn.ready_at) + self.roll.stagger_s
 
-    def _stand(self, now: float) -> None:
+    def _begin_ballot(self, now: float) -> None:
         """Begin phase 1 at all other voters. Our own voter promises last."""
-        self.highest = authority.next_ballot(voters.signature(self.name, self.life), self._seen, self.highest)
+        self.highest = authority.next_ballot(voters.ballot_owner(self.name, self.store_id), self._seen, self.highest)
         self._seen = self.highest
-        self.writer.begin(now, self.highest)
+        self.writer.begin_ballot(now, self.highest)
         self._refused = set()
         self._overtaken = False
-        self._round(now)
-        self.alone.arbitrate(now, self.leading(now))
-        self._prepared(now)
+        self._write_to_voters(now)
+        self.alone.cast_vote(now, self.is_leading(now))
+        self._finish_phase_one(now)
 
-    def _prepared(self, now: float) -> None:
+    def _finish_phase_one(self, now: float) -> None:
         """If only our own promise is missing for a majority, give it and continue with phase 2."""
         writer = self.writer
-        if writer.phase != PREPARING or not writer.elected(Promise(paxos.newest(self.blocks.values()), now, self.life)):
+        if writer.phase != PREPARING or not writer.has_majority_with(
+            Promise(paxos.newest_block(self.blocks.values()), now, self.store_id)
+        ):
             return
-        answer = self._own(now, writer.block(self.leads))
+        answer = self._write_locally(now, writer.next_block(self.leads))
         if answer is None or not answer.accepted:
-            self._abandon(now, 0.0)
+            self._abandon_ballot(now, 0.0)
             return
-        newest = paxos.newest(answer.blocks)
-        writer.promised(self.name, Promise(newest, now - (answer.leader_age_s or 0.0), self.life))
-        if writer.carried_on().version < self.roll.ledger.version:
+        newest = paxos.newest_block(answer.blocks)
+        writer.record_promise(self.name, Promise(newest, now - (answer.leader_age_s or 0.0), self.store_id))
+        if writer.inherited_ledger().version < self.roll.ledger.version:
             # The majority has lost a ledger that this node knows to be chosen, so its state is unsafe to build on.
-            self._abandon(now, 0.0)
+            self._abandon_ballot(now, 0.0)
             return
-        if not self.leads or writer.is_succeeded():  # another node led during a pause that no clock shows
+        if not self.leads or writer.has_successor():  # another node led during a pause that no clock shows
             self.resign(now)
             self.led_at = writer.led_at()
         writer.begun_at = now
-        self.propose(now, self.alone.marked(writer.carried_on()))
+        self.propose(now, self.alone.mark_if_needed(writer.inherited_ledger()))
 
-    def _abandon(self, now: float, for_s: float) -> None:
+    def _abandon_ballot(self, now: float, for_s: float) -> None:
         """Give up this ballot and try again later.
 
         Any remaining authority from earlier acknowledgements just runs out.
         """
         self.writer.stop()
-        self._turn.gives_up(now, for_s, self.leader_seen_at)
+        self._turn.back_off(now, for_s, self.leader_seen_at)
 
     # ---- writes
 
@@ -189,201 +191,211 @@ class Voting:
         self.leads_until = min(self.leads_until, now + timing.authority_s)
         self._proposed_s, self.authority_s = timing.authority_s, min(self.authority_s, timing.authority_s)
         self.writer.propose(ledger, timing.timeout_s)
-        self._round(now)
+        self._write_to_voters(now)
 
-    def _round(self, now: float) -> None:
+    def _write_to_voters(self, now: float) -> None:
         """Send one write to every voter.
 
         Our own store comes first, so that no voter has a block that we could forget.
         """
         writer = self.writer
         if writer.phase == WRITING:
-            answer = self._own(now, writer.own)
+            answer = self._write_locally(now, writer.own)
             if answer is None or not answer.accepted:
-                self._abandon(now, 0.0)
+                self._abandon_ballot(now, 0.0)
                 return
-            writer.accepted(self.name, self.life, Sent(now, writer.own.mbal, writer.own.bal, writer.own.version))
+            writer.record_acknowledgement(
+                self.name, self.store_id, SentWrite(now, writer.own.mbal, writer.own.bal, writer.own.version)
+            )
         leads = self.leads or writer.phase == WRITING
-        block = writer.block(leads, leads or self.alive)
-        request = writer.sending(now, block)
+        block = writer.next_block(leads, leads or self.sends_disk_heartbeat)
+        request = writer.register_write(now, block)
         bare = block.with_ledger(None)
         if writer.phase == WRITING:
             self._out += [
                 Send(node, Write(request, bare if writer.has_ledger.get(node) == block.version else block))
-                for node in self.roll.nodes()
+                for node in self.roll.write_targets()
             ]
         else:  # possible candidates without a vote get it too, so that they wait
             self._out += [
-                Send(node, Write(request, block)) for node in self.roll.rivals() if node not in writer.promises
+                Send(node, Write(request, block))
+                for node in self.roll.other_candidates()
+                if node not in writer.promises
             ]
         for disk in self.disks.by_name:
-            if writer.phase == WRITING or (disk not in writer.promises and not self.disks.refuses_for(now, disk)):
-                self._order(now, WriteDisk(disk, request, block))
+            if writer.phase == WRITING or (
+                disk not in writer.promises and not self.disks.refusal_remaining_s(now, disk)
+            ):
+                self._send_to_device(now, WriteDisk(disk, request, block))
             elif disk not in writer.promises:
-                self._order(now, WriteDisk(disk, 0, None))  # only read; `disk_answered` writes if the device is free
+                self._send_to_device(
+                    now, WriteDisk(disk, 0, None)
+                )  # only read; `handle_device_reply` writes if the device is free
         if writer.phase == WRITING:
-            self.alone.arbitrate(now, self.leading(now))
-            self._settle(now)
+            self.alone.cast_vote(now, self.is_leading(now))
+            self._count_acknowledgements(now)
 
-    def beat(self, now: float) -> None:
+    def run_interval(self, now: float) -> None:
         """Do the work of one heartbeat interval: probe, repeat unanswered writes, or poll the quorum devices."""
         writer = self.writer
         trying = writer.phase == PREPARING or (writer.phase == WRITING and not self.leads)
         if trying and now > writer.begun_at + _PATIENCE_BEATS * self._timing.beat_s:
-            self._abandon(now, 0.0)
+            self._abandon_ballot(now, 0.0)
         if self._overtaken and writer.phase == WRITING and not self.leads:
-            self._stand(now)  # a voter that has promised a higher ballot accepts only a still higher one
+            self._begin_ballot(now)  # a voter that has promised a higher ballot accepts only a still higher one
         elif writer.phase != IDLE:
-            self._round(now)
-        elif not self.roll.is_out:
+            self._write_to_voters(now)
+        elif not self.roll.is_removed:
             for name in self.disks.by_name:
-                self._look(now, name)
+                self._poll_device(now, name)
 
-    def _look(self, now: float, name: str) -> None:
+    def _poll_device(self, now: float, name: str) -> None:
         """Write the disk heartbeat to a quorum device, or read the device, while this node is neither leader nor
         candidate.
         """
         mode = self.roll.idle.get(name, watching.PULSE)
         beat_s = self._timing.beat_s
         if mode == watching.PULSE:
-            block = self.writer.block(self.leads, self.alive)
-            self._order(now, WriteDisk(name, self.writer.sending(now, block), block))
-        elif watching.reads(mode, now, self.disks.by_name[name].read_at, self.leader_seen_at, beat_s):
-            self._order(now, WriteDisk(name, 0, None))
+            block = self.writer.next_block(self.leads, self.sends_disk_heartbeat)
+            self._send_to_device(now, WriteDisk(name, self.writer.register_write(now, block), block))
+        elif watching.should_read(mode, now, self.disks.by_name[name].read_at, self.leader_seen_at, beat_s):
+            self._send_to_device(now, WriteDisk(name, 0, None))
 
-    def _order(self, now: float, order: WriteDisk) -> None:
+    def _send_to_device(self, now: float, order: WriteDisk) -> None:
         """Send a request to a quorum device.
 
         Only the leader repeats a request that a slow device has not answered yet. For any other node, the next step of
         an election would queue behind the repeat.
         """
-        if self.leads or self.disks.note_order(now, order, _PATIENCE_BEATS * self._timing.beat_s):
+        if self.leads or self.disks.register_request(now, order, _PATIENCE_BEATS * self._timing.beat_s):
             self._out.append(order)
 
-    def check(self, now: float) -> None:
+    def check_timers(self, now: float) -> None:
         """Step down if the authority has run out, and become a candidate if it is time."""
         if self.leads and now >= self.leads_until:
             self.resign(now)
-        if self.leads and self.roll.is_out:
+        if self.leads and self.roll.is_removed:
             self.resign(now)  # the remaining nodes ignore it, but quorum devices alone could keep it in office
         if (
             now >= self.quiet_until
-            and now >= self.stand_at()
-            and self._turn.has_come(now, self.roll.stagger_s, self.roll.could_win(now))
+            and now >= self.candidacy_at()
+            and self._turn.take_turn(now, self.roll.stagger_s, self.roll.could_win(now))
         ):
-            self._stand(now)
+            self._begin_ballot(now)
 
     def resign(self, now: float) -> None:
         """Stop leading, because a majority has not acknowledged us in time or another node leads."""
         self.leads = False
         self.leads_until = min(self.leads_until, now)
         if self.writer.phase == WRITING:
-            self._abandon(now, 0.0)
+            self._abandon_ballot(now, 0.0)
 
     def step_aside(self, now: float) -> None:
         """Stop leading, and let the other nodes become candidates first."""
         self.resign(now)
-        self._turn.comes_at = now + self._timing.promise_s + 2 * self._timing.beat_s
+        self._turn.ready_at = now + self._timing.promise_s + 2 * self._timing.beat_s
 
-    def stand_late(self) -> None:
+    def defer_candidacy(self) -> None:
         """Let the other nodes become candidates first when the current leader is gone."""
-        self._turn.comes_at = max(self._turn.comes_at, self.quiet_until + 2 * self._timing.beat_s)
+        self._turn.ready_at = max(self._turn.ready_at, self.quiet_until + 2 * self._timing.beat_s)
 
-    def doubt(self, now: float) -> None:
+    def handle_clock_jump(self, now: float) -> None:
         """Give up the ballot, because the age of our probes is now unknown, and become a candidate again at once (rule
         12).
         """
         if self.leads or self.writer.phase != IDLE:
-            self._abandon(now, 0.0)
-            self._turn.comes_at = now
+            self._abandon_ballot(now, 0.0)
+            self._turn.ready_at = now
         self.resign(now)
 
     # ---- replies
 
-    def answered(self, now: float, voter: str, body: Blocks) -> None:
+    def handle_reply(self, now: float, voter: str, body: Blocks) -> None:
         """Handle another node's reply to one of our writes."""
-        sent = self.writer.sent(body.request)
+        sent = self.writer.find_write(body.request)
         above = max((block.mbal for block in body.blocks), default=self._seen)
         self._seen = max(self._seen, above)
-        self._out += self.memories.answered(voter, body.life, self.electorate())
-        if sent is None or self.memories.is_suspect(voter, body.life):
+        self._out += self.store_ids.record_reply(voter, body.store_id, self.electorate())
+        if sent is None or self.store_ids.is_suspect(voter, body.store_id):
             return
         if body.need_ledger:
-            self._forgot(voter, body)
+            self._detect_lost_write(voter, body)
             self.writer.has_ledger.pop(voter, None)
-            block = self.writer.block(True)
-            self._out.append(Send(voter, Write(self.writer.sending(now, block), block)))
+            block = self.writer.next_block(True)
+            self._out.append(Send(voter, Write(self.writer.register_write(now, block), block)))
         elif not body.accepted:
-            self._refuse(now, voter, above, body.refused_for_s)
+            self._handle_refusal(now, voter, above, body.refused_for_s)
         else:
             led_at = now - (body.leader_age_s or 0.0)
-            self._accept(now, voter, sent, Promise(paxos.newest(body.blocks), led_at, body.life))
+            self._handle_acceptance(now, voter, sent, Promise(paxos.newest_block(body.blocks), led_at, body.store_id))
 
-    def disk_answered(self, now: float, event: DiskAnswered) -> list[str]:
+    def handle_device_reply(self, now: float, event: DiskReplied) -> list[str]:
         """Handle the result of a write and read on a quorum device.
 
         Return the nodes whose disk heartbeat has advanced.
         """
-        self.disks.answered(event.holder, event.request)
-        if event.blocks is None or event.holder not in self.disks.by_name:
+        self.disks.complete_request(event.device, event.request)
+        if event.blocks is None or event.device not in self.disks.by_name:
             return []
-        first = self.disks.by_name[event.holder].read_at is None
-        refused_for_s = self.disks.refuses_for(now, event.holder)
-        moved = self.disks.read(now, event.holder, event.life, event.blocks)
-        self._out += self.memories.answered(event.holder, event.life, self.electorate())
+        first = self.disks.by_name[event.device].read_at is None
+        refused_for_s = self.disks.refusal_remaining_s(now, event.device)
+        moved = self.disks.record_read(now, event.device, event.store_id, event.blocks)
+        self._out += self.store_ids.record_reply(event.device, event.store_id, self.electorate())
         # Include our own slot: before losing its store, this node may have begun a ballot that it no longer knows.
-        above = max((block.mbal for block in event.blocks), default=self.disks.highest(event.holder))
+        above = max((block.mbal for block in event.blocks), default=self.disks.highest_ballot(event.device))
         self._seen = max(self._seen, above)
-        sent = self.writer.sent(event.request)
+        sent = self.writer.find_write(event.request)
         if sent is not None:
             # The leader's counter must also have stood still in this read, which follows our own write.
-            refused_for_s = max(refused_for_s, self.disks.refuses_for(now, event.holder))
+            refused_for_s = max(refused_for_s, self.disks.refusal_remaining_s(now, event.device))
             if above > self.writer.ballot or (sent.bal != sent.mbal and refused_for_s > 0):
-                self._refuse(now, event.holder, above, refused_for_s)
+                self._handle_refusal(now, event.device, above, refused_for_s)
             else:
-                promise = Promise(paxos.newest(event.blocks), self.disks.led_at(now, event.holder), event.life)
-                self._accept(now, event.holder, sent, promise)
+                promise = Promise(
+                    paxos.newest_block(event.blocks), self.disks.led_at(now, event.device), event.store_id
+                )
+                self._handle_acceptance(now, event.device, sent, promise)
         if first and self.writer.phase == PREPARING:
-            self._round(now)
+            self._write_to_voters(now)
         return [writer for writer in moved if writer != self.name]
 
-    def _refuse(self, now: float, voter: str, above: Ballot, for_s: float) -> None:
+    def _handle_refusal(self, now: float, voter: str, above: Ballot, for_s: float) -> None:
         writer = self.writer
-        if self.leading(now) and writer.phase == WRITING:
+        if self.is_leading(now) and writer.phase == WRITING:
             if above > writer.ballot and now > self._renewed_at + _PATIENCE_BEATS * self._timing.beat_s:
                 # A failed candidate has reached this voter, and only a higher ballot wins the voter back.
                 self._renewed_at = now
-                self._stand(now)
+                self._begin_ballot(now)
             return
         self._refused.add(voter)
         self._overtaken = self._overtaken or above > writer.ballot
-        lost = not voters.possible(self.electorate(), self._refused)
+        lost = not voters.can_reach_quorum(self.electorate(), self._refused)
         # In phase 2 the other voters may still choose the ledger. If two candidates yielded to each other, neither
         # would be elected.
         if lost and above > writer.ballot and for_s <= 0 and writer.phase == WRITING:
-            self._stand(now)
+            self._begin_ballot(now)
         elif lost or (self._overtaken and writer.phase == PREPARING):
-            self._abandon(now, for_s)
+            self._abandon_ballot(now, for_s)
 
-    def _forgot(self, voter: str, body: Blocks) -> None:
+    def _detect_lost_write(self, voter: str, body: Blocks) -> None:
         """Mark a store as suspect if it asks for a ledger that it had acknowledged before we sent this request."""
         known = self.writer.acknowledged.get(voter)
-        if known is not None and known.life == body.life != "" and body.request >= known.known_from:
-            self.memories.suspect(voter, body.life)
+        if known is not None and known.store_id == body.store_id != "" and body.request >= known.known_from:
+            self.store_ids.mark_suspect(voter, body.store_id)
             del self.writer.acknowledged[voter]
 
-    def _accept(self, now: float, voter: str, sent: Sent, promise: Promise) -> None:
+    def _handle_acceptance(self, now: float, voter: str, sent: SentWrite, promise: Promise) -> None:
         writer = self.writer
         self._refused.discard(voter)  # an earlier refusal only meant that it was still bound to another leader
-        self.alone.accepted(voter, sent, promise.life)
+        self.alone.note_accepted(voter, sent, promise.store_id)
         if writer.phase == PREPARING and sent.bal != sent.mbal:
-            writer.promised(voter, promise)
-            self._prepared(now)
+            writer.record_promise(voter, promise)
+            self._finish_phase_one(now)
         elif writer.phase == WRITING and sent.bal == sent.mbal:
-            writer.accepted(voter, promise.life, sent)
-            self._settle(now)
+            writer.record_acknowledgement(voter, promise.store_id, sent)
+            self._count_acknowledgements(now)
 
-    def _settle(self, now: float) -> None:
+    def _count_acknowledgements(self, now: float) -> None:
         """Mark the ledger as chosen if majorities have it, and extend the authority.
 
         The authority is extended even while slow voters are still storing a new ledger.
@@ -399,9 +411,9 @@ class Voting:
                 writer.committed = writer.own.version
                 self.chosen = writer.own.ledger
         self.acknowledged_at = max(self.acknowledged_at, acknowledged_at)
-        self.leads_until = max(self.leads_until, authority.until(self.acknowledged_at, self.authority_s))
+        self.leads_until = max(self.leads_until, authority.authority_end(self.acknowledged_at, self.authority_s))
         if not self.leads and now < self.leads_until:
-            self.leads = self.elected = self.alone.led = True
+            self.leads = self.elected = self.alone.has_led = True
             self._turn.attempts = 0
 
     # ---- after a forced quorum
@@ -440,24 +452,24 @@ class Voting:
                 begun_timeout_s=self.writer.timeout_s,
             )
         self.blocks = {} if own.ledger is None else {self.name: own}
-        self._holder = Holder(now, self.blocks, self._configured.timing, self.life)
+        self._acceptor = Acceptor(now, self.blocks, self._configured.timing, self.store_id)
         self.writer.own = own
         self.writer.committed = own.version
-        self.memories.suspects.clear()
+        self.store_ids.suspects.clear()
         self.arbiter.absent = False
-        if survives or self.alone.gave_way:
-            self.alone.go_on()  # any writes that this store has lost belonged to another generation
+        if survives or self.alone.has_yielded:
+            self.alone.restore_vote()  # any writes that this store has lost belonged to another generation
 
     # ---- with a ping arbiter
 
-    def arbitrated(self, now: float, began_at: float) -> None:
+    def handle_ping_round(self, now: float, began_at: float) -> None:
         """Handle a round of pings that reached the targets."""
-        self.arbiter.reached(now, began_at)
-        self.alone.arbitrate(now, self.leading(now))
+        self.arbiter.record_round(now, began_at)
+        self.alone.cast_vote(now, self.is_leading(now))
         if self.writer.phase == WRITING:
-            self._settle(now)
+            self._count_acknowledgements(now)
         else:
-            self._prepared(now)
+            self._finish_phase_one(now)
 
     def may_start(self, now: float) -> bool:
         """Return whether this node may start the groups that its ledger assigns to it (rule 9).
@@ -468,13 +480,13 @@ class Voting:
         return (
             not self.leads
             or now >= self.led_at + self.roll.ledger.wait_s(self._timing)
-            or not voters.votes(self.electorate(), voters.ARBITER, voters.PING)
+            or not voters.has_vote(self.electorate(), voters.ARBITER, voters.PING)
         )
 
-    def give_way(self, now: float, reason: str) -> None:
+    def yield_to_peer(self, now: float, reason: str) -> None:
         """Stop leading and voting until this store is discarded, because the other node's ledger has won a
         split brain.
         """
-        self.alone.give_way(reason)
+        self.alone.withdraw_vote(reason)
         self.resign(now)
         self.writer.stop()

@@ -20,6 +20,6 @@ WATCH = "watch"
 WAIT = "wait"
 
 
-def reads(idle: str, now: float, read_at: Optional[float], leader_seen_at: float, beat_s: float) -> bool:
+def should_read(idle: str, now: float, read_at: Optional[float], leader_seen_at: float, beat_s: float) -> bool:
     """Return whether an idle node should read the device now. `idle` is the device's polling mode (config/model.py)."""
     return idle != WAIT or read_at is None or now > leader_seen_at + _HEARD_FOR_BEATS * beat_s

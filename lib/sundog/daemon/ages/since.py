@@ -47,7 +47,7 @@ class Since:
             if entry is before.get(name):
                 rows[name] = self._rows[name]
                 continue
-            new = Row(f"{entry.state} {entry.owner} {entry.epoch}", entry.why, now, clock, clock, late, late)
+            new = Row(f"{entry.state} {entry.owner} {entry.epoch}", entry.reason, now, clock, clock, late, late)
             previous = self._rows.get(name, new)
             if previous.state != new.state:
                 rows[name] = new

@@ -36,7 +36,7 @@ async def matrix(daemon: Coordinator) -> LinkMatrix:
 
 
 def _row(daemon: Coordinator, reported: dict[str, dict[str, float]], node: str, peer: str, link: str) -> LinkDirection:
-    silent = daemon.node.links.silent(daemon.loop.time()) if node == daemon.name else reported.get(node, {})
+    silent = daemon.node.links.silent_links(daemon.loop.time()) if node == daemon.name else reported.get(node, {})
     for_s = silent.get(f"{peer}/{link}")
     if node == daemon.name:
         state = _seen_here(daemon, peer, link)

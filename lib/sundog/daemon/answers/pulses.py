@@ -48,7 +48,11 @@ class Pulses:
             return
         self._look_at = now + cluster.timing.timeout_s / _LOOKS
         disks = links(cluster)
-        heard = {peer: self.node.heard(peer) for peer in cluster.nodes if peer != self.node.name} if disks else {}
+        heard = (
+            {peer: self.node.last_heard_by_link(peer) for peer in cluster.nodes if peer != self.node.name}
+            if disks
+            else {}
+        )
         due = [peer for peer, at in heard.items() if self._due(now, peer, at)]
         reads = [link for link in disks if self._reads(now, link, cluster.timing.timeout_s)]
         self._due_since = {peer: self._due_since.get(peer, now) for peer in due}
@@ -63,7 +67,7 @@ class Pulses:
                 unseen[peer_link] = at
                 self._missed(now, peer_link, at, patience_s)
         self._lost &= unseen.keys()
-        self.node.links.unseen = unseen
+        self.node.links.lost_disk_heartbeats = unseen
 
     def _due(self, now: float, peer: str, heard: Mapping[str, float]) -> bool:
         """Return whether the peer has a lease, as far as this node knows, and is heard on a link other than a disk."""

@@ -34,7 +34,7 @@ async def quorum(daemon: Coordinator) -> QuorumStatus:
             leader = None
     else:
         waits = missed(daemon)
-    names = sorted({*ledger.voters, *ledger.next_voters, *voters.wanted(daemon.cluster)})
+    names = sorted({*ledger.voters, *ledger.next_voters, *voters.configured_names(daemon.cluster)})
     voter_sets = [voter_set for voter_set in (ledger.voters, ledger.next_voters) if voter_set]
     return {
         "leader": leader,
@@ -46,7 +46,11 @@ async def quorum(daemon: Coordinator) -> QuorumStatus:
         "waits": waits,
         "holders": {name: _holder(daemon, name, heard.get(name), leader) for name in names},
         "forced": _forced(ledger),
-        "this_node": {"life": node.voting.life, "votes": node.voting.roll.votes, "distrust": node.voting.roll.distrust},
+        "this_node": {
+            "life": node.voting.store_id,
+            "votes": node.voting.roll.has_vote,
+            "distrust": node.voting.roll.distrust,
+        },
     }
 
 
@@ -74,8 +78,8 @@ def missed(daemon: Coordinator) -> str:
         return daemon.settlement.outside
     if daemon.node.ledger.version:
         return _outvoted(daemon)
-    answered = {daemon.name, voters.ARBITER, *daemon.node.voting.memories.lives}
-    silent = [name for name in voters.wanted(daemon.cluster) if name not in answered]
+    answered = {daemon.name, voters.ARBITER, *daemon.node.voting.store_ids.by_voter}
+    silent = [name for name in voters.configured_names(daemon.cluster) if name not in answered]
     reason = "a new cluster starts when all voters have responded"
     if not silent:
         return reason
@@ -93,7 +97,7 @@ def _outvoted(daemon: Coordinator) -> str:
         for name in votes
         if name in daemon.cluster.nodes
         and name != daemon.name
-        and max(daemon.node.heard(name).values(), default=float("-inf")) < since
+        and max(daemon.node.last_heard_by_link(name).values(), default=float("-inf")) < since
     ]
     if not silent:
         return ""
@@ -106,11 +110,11 @@ def _outvoted(daemon: Coordinator) -> str:
 def _holder(daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]) -> VoterStatus:
     ledger = daemon.node.ledger
     ledger_store_id = ledger.next_voters.get(name, ledger.voters.get(name, ""))
-    seen_store_id = daemon.node.voting.memories.lives.get(name, "")
+    seen_store_id = daemon.node.voting.store_ids.by_voter.get(name, "")
     if heard is not None and heard[1]:
         seen_store_id = heard[1]
     elif name == daemon.name:
-        seen_store_id = daemon.node.voting.life
+        seen_store_id = daemon.node.voting.store_id
     elif leader not in (None, daemon.name) and seen_store_id not in (ledger_store_id, ledger.distrusted.get(name)):
         seen_store_id = ""  # a follower remembers the store IDs from its last election, which may be outdated
     is_responding, state = _state(daemon, name, ledger_store_id, seen_store_id, heard, leader, ledger)
@@ -119,7 +123,7 @@ def _holder(daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], 
         "life": ledger_store_id,
         "seen_life": seen_store_id,
         "votes": name in ledger.voters,
-        "wanted": name in voters.wanted(daemon.cluster),
+        "wanted": name in voters.configured_names(daemon.cluster),
         "answered_s": None if heard is None else round(heard[0], 3),
         "answers": is_responding,
         "state": state,
@@ -163,7 +167,7 @@ def _arbiter(daemon: Coordinator) -> tuple[bool, str]:
     if not daemon.pinger.state().get("reached"):
         return False, f"too few ping targets respond on this node: {daemon.pinger.line()}"
     other = daemon.node.voting.arbiter.other
-    if not daemon.node.voting.alone.is_current:
+    if not daemon.node.voting.alone.has_current_timeout:
         return False, (
             f"stands by until {other} has answered: timing.timeout was changed, and {other} might not know of it"
         )
@@ -200,8 +204,8 @@ def _state(
         return False, "is to be added"
     if leader is None:
         return False, "unknown: no leader"
-    if ledger_store_id == voters.NOBODY or heard is None:
+    if ledger_store_id == voters.NO_STORE or heard is None:
         return False, "has not answered yet"
     is_responding = heard[0] <= daemon.cluster.timing.timeout_s
     state = "answers" if is_responding else "silent"
-    return is_responding, state if name in voters.wanted(daemon.cluster) else f"{state}; is to be removed"
+    return is_responding, state if name in voters.configured_names(daemon.cluster) else f"{state}; is to be removed"

@@ -54,6 +54,6 @@ class Requests:
         return reply
 
     def answered(self, effect: effects.AnswerRequest) -> None:
-        future = self._answers.pop(effect.ask, None)
+        future = self._answers.pop(effect.request_id, None)
         if future is not None and not future.done():
             future.set_result(effect)

@@ -16,12 +16,12 @@ from sundog.control.replies.groups import (
 )
 from sundog.control.replies.status import ClusterState, NodeLiveness
 from sundog.core.cause.codes import Cause
-from sundog.core.group.load import Load
-from sundog.core.group.objections import misplaced
-from sundog.core.group.placement import Candidate, as_it_is
+from sundog.core.group.load import LoadIndex
+from sundog.core.group.objections import violated_constraint
+from sundog.core.group.placement import Candidate, with_current_owner
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.requests import QueryPlacement
-from sundog.core.ledger.whys import illness
+from sundog.core.ledger.whys import render_unhealthy
 from sundog.core.vote import voters
 from sundog.daemon.answers import pulses, upkeep
 from sundog.daemon.answers.progress import under_way
@@ -45,7 +45,7 @@ def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callab
     now = daemon.loop.time()
     ledger = node.ledger
     lease_until = node.lease_until
-    load = Load(daemon.settlement.cluster).follow(ledger.groups)
+    load = LoadIndex(daemon.settlement.cluster).update(ledger.groups)
     serving = groups.serving(assessment.evidence, assessment.problems)
     return {
         "cluster": daemon.cluster.name,
@@ -67,7 +67,9 @@ def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callab
             name: _group(daemon, group, load, assessment.evidence, untrusted_probes(group), serving[name])
             for name, group in daemon.settlement.cluster.groups.items()
         },
-        "arbiter": daemon.pinger.state() if voters.ARBITER in {*ledger.voters, *voters.wanted(daemon.cluster)} else {},
+        "arbiter": daemon.pinger.state()
+        if voters.ARBITER in {*ledger.voters, *voters.configured_names(daemon.cluster)}
+        else {},
         "host": {
             **daemon.health.said(),
             "identity": daemon.identity or "well",
@@ -100,7 +102,7 @@ def _node(daemon: Coordinator, name: str, now: float) -> NodeLiveness:
             "links": {},
             "since_s": daemon.presence.since_s(name, True, now),
         }
-    heard_at = max(daemon.node.heard(name).values(), default=float("-inf"))
+    heard_at = max(daemon.node.last_heard_by_link(name).values(), default=float("-inf"))
     # The other nodes do not talk to a host that was removed from the cluster.
     is_member = member is not None and not daemon.settlement.outside
     if now - heard_at <= timeout_s:
@@ -133,7 +135,7 @@ def _node(daemon: Coordinator, name: str, now: float) -> NodeLiveness:
 def _group(
     daemon: Coordinator,
     group: Group,
-    load: Load,
+    load: LoadIndex,
     evidence: Evidence,
     untrusted_probes: list[str],
     serving: Optional[bool],
@@ -150,15 +152,15 @@ def _group(
         "owner": entry.owner,
         "epoch": entry.epoch,
         "wanted": entry.wanted,
-        "why": entry.why,
+        "why": entry.reason,
         **daemon.since.told(daemon.loop.time(), name),
         **under_way(daemon.execution, name),
         **_stale_pools(entry),
         "cause": _cause(entry.cause),
         **extras,
-        "ill": illness(entry),
+        "ill": render_unhealthy(entry),
         "waits_for_groups": list(entry.waits_for),
-        "misplaced": misplaced(group, load),
+        "misplaced": violated_constraint(group, load),
         "strays": _strays(entry),
         "watch": daemon.watched.told(group),
         "monitors": daemon.watched.answers(group),
@@ -232,12 +234,12 @@ async def explain(daemon: Coordinator, group: str) -> GroupExplanation:
         except NotPermitted:
             seen_by = None
     entry = daemon.node.ledger.groups.get(group, GroupEntry())
-    candidates = as_it_is((Candidate(*pair) for pair in verdicts.items()), entry)
+    candidates = with_current_owner((Candidate(*pair) for pair in verdicts.items()), entry)
     return {
         "group": group,
         "owner": entry.owner,
         "state": entry.state,
-        "why": entry.why,
+        "why": entry.reason,
         "seen_by": seen_by,
         "cause": _cause(entry.cause),
         **daemon.since.told(daemon.loop.time(), group),

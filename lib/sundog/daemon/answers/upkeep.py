@@ -6,7 +6,7 @@ from sundog.config.model import Timing
 from sundog.control.replies.status import ActiveTimeouts, MaintenanceEntry, MaintenanceScope, NodeSoftware
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.timeouts import subject
+from sundog.core.ledger.timeouts import describe_subject
 from sundog.version import VERSION
 
 
@@ -18,16 +18,16 @@ def suspensions(ledger: Ledger) -> list[MaintenanceEntry]:
     """Return the suspensions and drains, as rows of `maintenance`."""
     return [
         {
-            "what": upkeep.subject(name),
-            "done": upkeep.done(name),
+            "what": upkeep.describe_subject(name),
+            "done": upkeep.describe_state(name),
             "reason": maintenance.reason,
             "by": maintenance.by,
             "since": maintenance.since,
             "until": maintenance.until or None,
             "fail_over": maintenance.fails_over,
-            "scope": cast(MaintenanceScope, upkeep.scope(name)),
+            "scope": cast(MaintenanceScope, upkeep.parse_key(name)),
         }
-        for name, maintenance in sorted(ledger.upkeep.items())
+        for name, maintenance in sorted(ledger.maintenance.items())
     ]
 
 
@@ -35,7 +35,7 @@ def stretches(ledger: Ledger) -> list[MaintenanceEntry]:
     """Return the timeout multipliers, as rows of `maintenance`."""
     return [
         {
-            "what": subject(group),
+            "what": describe_subject(group),
             "done": f"stretched {multiplier.factor:g} times",
             "reason": multiplier.reason,
             "by": multiplier.by,

@@ -41,8 +41,8 @@ class Change:
         self.verification: Verification = Verification(daemon, undone.verification.ignored if undone else {})
         if plan.conflict is not None:
             raise plan.conflict
-        self._failures = {name: probation.failures(ledger.groups[name]) for name in plan.live_groups}
-        refusal = None if stop else requests.still_active(plan.resources_to_stop, ledger)
+        self._failures = {name: probation.failure_keys(ledger.groups[name]) for name in plan.live_groups}
+        refusal = None if stop else requests.refuse_if_active(plan.resources_to_stop, ledger)
         if refusal is not None:
             raise ConfigProblem(refusal.text, refusal.remedy)
         # With a leader of an earlier version, nodes first give up their groups through an intermediate configuration
@@ -124,7 +124,7 @@ class Change:
         replaced = [name for name in self.plan.diff.changed if name not in self.plan.live_groups or name in cleared]
         await restart.applied(version, {*replaced, *self.plan.own_groups.intersection(restart.homes)})
         for name in cleared:
-            self._failures[name] &= probation.failures(self.daemon.node.ledger.groups[name])
+            self._failures[name] &= probation.failure_keys(self.daemon.node.ledger.groups[name])
         return await self._started(version)
 
     async def give_up(self) -> None:
@@ -167,7 +167,7 @@ class Change:
         daemon = self.daemon
         until = daemon.loop.time() + _RELEASED_WITHIN * daemon.cluster.timing.timeout_s
         while daemon.loop.time() < until and any(
-            daemon.node.ledger.groups[name].holds != self.plan.new.groups[name].holds
+            daemon.node.ledger.groups[name].exclusive_resources != self.plan.new.groups[name].holds
             for name in self.plan.resources_to_stop
         ):
             await asyncio.sleep(_POLL_S)

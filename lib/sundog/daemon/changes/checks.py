@@ -13,9 +13,9 @@ from sundog import alert
 from sundog.config.model import Cluster, Group, Resource, ZooKeeperHolder
 from sundog.config.survival import no_redundancy_warnings
 from sundog.core.cause import legacy
-from sundog.core.group.ills import needed
+from sundog.core.group.ills import transitive_dependencies
 from sundog.core.lead import whole
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.daemon.changes.impact import altered, owner
 from sundog.daemon.groups.findings import needing
 from sundog.daemon.loop import Daemon
@@ -104,7 +104,7 @@ async def on_this_host(daemon: Daemon, source: str, files: Mapping[str, str]) ->
 
 async def dry_start(daemon: Daemon, cluster: Cluster, groups: list[Group]) -> dict[str, list[str]]:
     """Return, by group, the problems that would keep it from starting on this node. Raises SundogError."""
-    identities = {group.name: daemon.node.known(group.name) for group in groups}
+    identities = {group.name: daemon.node.resource_identities(group.name) for group in groups}
     return dict(
         await _in_time(daemon, partial(daemon.execution.smf.dry_start, cluster, daemon.name, groups, identities))
     )
@@ -150,7 +150,7 @@ def _plans(daemon: Daemon, new: Cluster, groups: list[Group]) -> list[Planned]:
     unwritten = [name for name, text in new.files.items() if old.files.get(name) != text]
     # A resource that the cluster already knows may be active without a permit. That is not for this check to report.
     claimed = {held for group in old.groups.values() for held in group.holds}
-    claimed.update(held for entry in daemon.node.ledger.groups.values() for held in entry.holds)
+    claimed.update(held for entry in daemon.node.ledger.groups.values() for held in entry.exclusive_resources)
     plans = []
     for reduced in groups:
         group = new.groups[reduced.name]
@@ -183,7 +183,10 @@ def _is_supported(group: Group, resource: Resource, online: set[str]) -> bool:
     """
     implicit = {other.name for other in group.resources if any(held.startswith(_FOUNDATIONS) for held in other.holds)}
     dependents = needing(group, resource.name)
-    return bool(online or group.rules.is_independent) and (needed(group, resource) | implicit) - dependents <= online
+    return (
+        bool(online or group.rules.is_independent)
+        and (transitive_dependencies(group, resource) | implicit) - dependents <= online
+    )
 
 
 def _with_preflight(groups: list[Group], plans: list[Planned]) -> list[Group]:
@@ -199,8 +202,8 @@ def _refuse_homeless(daemon: Daemon, new: Cluster, results: Mapping[str, Verdict
     """Add an error for each group that is meant to start, but could start on none of its nodes."""
     ledger = daemon.node.ledger
     for name, group in new.groups.items():
-        entry = ledger.groups.get(name, NEW)
-        wanted = entry.wanted if name in daemon.settlement.cluster.groups else whole.wanted(ledger)
+        entry = ledger.groups.get(name, NEW_ENTRY)
+        wanted = entry.wanted if name in daemon.settlement.cluster.groups else whole.default_wanted_state(ledger)
         if (
             wanted == ONLINE
             and entry.state == OFFLINE

@@ -89,6 +89,6 @@ def _judge_check(group: Group, name: str, row: Seen, online_s: float, has_starte
         tries_s = min((monitor.tries - 1) * monitor.watch.every_s, _NEW_MONITOR_S)
         if row["for_s"] >= tries_s and (not has_started or online_s >= monitor.start_wait_s):
             return failed
-    if online_s >= COMES_UP_S + recovery.shown_within_s(group, resource):
+    if online_s >= COMES_UP_S + recovery.verification_period_s(group, resource):
         return failed
     return Health(pending=f"{check} has no good result yet")

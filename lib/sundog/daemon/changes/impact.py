@@ -6,11 +6,11 @@ from typing import Collection, Iterator, Mapping, NamedTuple, Optional
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster, Group
 from sundog.config.textdiff import unified_diff
-from sundog.core.group.objections import Nodes
+from sundog.core.group.objections import NodeConditions
 from sundog.core.lead import failback, upkeep, whole
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.place import restarts
-from sundog.core.place.forecast import played, played_in_steps
+from sundog.core.place.forecast import run_forecast, run_forecast_with_stops
 from sundog.incident.experience import Times
 
 STOP, RESTART, MOVE, EXTEND, START, KEEP = ACTIONS = "stop", "restart", "move", "extend", "start", "keep"
@@ -73,20 +73,20 @@ def impacts(
         for name, group in new.groups.items()
         if owner(ledger, name) not in (None, *group.nodes) and (name in stopped or owner(ledger, name) in change.going)
     ]
-    freed = {name: GroupEntry(wanted=whole.wanted(ledger), reconfigured=True) for name in change.added}
-    entries = failback.reconfigured(old, ledger).groups
+    freed = {name: GroupEntry(wanted=whole.default_wanted_state(ledger), reconfigured=True) for name in change.added}
+    entries = failback.mark_reconfigured(old, ledger).groups
     freed.update(
-        (name, restarts.due(entries[name]))
+        (name, restarts.request_start(entries[name]))
         for name in (*displaced, *stopped, *waiting)
         if entries[name].wanted == ONLINE
     )
     freed.update(
-        (name, replace(freed.get(name, entries[name]), failures=(), holds=new.groups[name].holds))
+        (name, replace(freed.get(name, entries[name]), failures=(), exclusive_resources=new.groups[name].holds))
         for name in change.changed
         if name in entries and name not in extended
     )
-    unchanged, _ = played(old, _nodes(old, ledger), ledger)
-    later, stop_reasons, placement_reasons = played_in_steps(
+    unchanged, _ = run_forecast(old, _nodes(old, ledger), ledger)
+    later, stop_reasons, placement_reasons = run_forecast_with_stops(
         new, _nodes(new, ledger), replace(ledger, groups={**entries, **freed})
     )
 
@@ -115,9 +115,9 @@ def impacts(
                     durations.away_s,
                     *(tuple(item.name for item in cluster.groups[name].resources) for cluster in (old, new)),
                 )
-            reason += f"; it cannot start on {node} again" if to else f"; {later.groups[name].why}"
+            reason += f"; it cannot start on {node} again" if to else f"; {later.groups[name].reason}"
             return Impact(name, MOVE if to else STOP, node, to, reason, durations.away_s if to else durations.stop_s)
-        if entries.get(name, NEW).state == ONLINE and to != node == owner(unchanged, name):
+        if entries.get(name, NEW_ENTRY).state == ONLINE and to != node == owner(unchanged, name):
             return Impact(
                 name,
                 MOVE if to else STOP,
@@ -143,13 +143,16 @@ def _partial_restart(old: Cluster, new: Cluster, name: str, node: Optional[str],
     return Impact(name, RESTART, node, node, reason, None, stops, starts, keeps)
 
 
-def _nodes(cluster: Cluster, ledger: Ledger) -> Nodes:
+def _nodes(cluster: Cluster, ledger: Ledger) -> NodeConditions:
     down = {
         name: "it is not in the cluster now"
         for name in cluster.nodes
         if name not in ledger.members or not ledger.members[name].joined
     }
-    return Nodes({**down, **upkeep.away(ledger, cluster.nodes)}, held=upkeep.keeps(ledger, cluster.groups))
+    return NodeConditions(
+        {**down, **upkeep.unavailable_nodes(ledger, cluster.nodes)},
+        blocked_groups=upkeep.held_groups(ledger, cluster.groups),
+    )
 
 
 def altered(old: Cluster, new: Cluster, group: Group) -> list[str]:

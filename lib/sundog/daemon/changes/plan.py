@@ -80,7 +80,7 @@ class ChangePlan:
 
     def busy_nodes(self) -> dict[str, str]:
         """Return the nodes to be removed that still have a group or a vote, each with the reason."""
-        reasons = {node: requests.ties(node, self.ledger) for node in self.diff.going}
+        reasons = {node: requests.removal_obstacle(node, self.ledger) for node in self.diff.going}
         return {node: reason for node, reason in reasons.items() if reason}
 
 
@@ -105,7 +105,7 @@ async def submit(
     plan = plan.updated(settlement)
     if plan.invalid is not None:
         raise plan.invalid
-    refused = requests.still_active(impact.must_stop(plan.diff, plan.ledger, plan.live_groups), plan.ledger)
+    refused = requests.refuse_if_active(impact.must_stop(plan.diff, plan.ledger, plan.live_groups), plan.ledger)
     if refused is not None and not stops_later:
         raise ConfigProblem(refused.text, refused.remedy)
     leaving = plan.busy_nodes()
@@ -184,13 +184,13 @@ def _find_blocker(
     except SundogError as error:
         return error
     for name in (*groups, *resources):
-        if upkeep.suspended(ledger.upkeep, name) is not None:
+        if upkeep.find_suspension(ledger.maintenance, name) is not None:
             return ConfigProblem(
                 f"group {name} is suspended, and the change would stop it",
                 f"resume it, or first run 'sundog group offline {name}'",
             )
     for name, stopping in resources.items():
-        suspended = upkeep.parts(ledger.upkeep, name).intersection(stopping)
+        suspended = upkeep.suspended_parts(ledger.maintenance, name).intersection(stopping)
         if suspended:
             resource = min(suspended)
             return ConfigProblem(

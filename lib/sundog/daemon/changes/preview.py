@@ -8,14 +8,14 @@ from typing import Any, Collection, Optional, Sequence
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.group.load import Load
-from sundog.core.group.placement import FITTING, Nodes, nodes_by_ledger, place
+from sundog.core.group.load import LoadIndex
+from sundog.core.group.placement import ELIGIBLE_VERDICTS, NodeConditions, conditions_from_ledger, place_group
 from sundog.core.lead import requests, upkeep
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.requests import GroupRequest, MoveGroup, OfflineGroup, OnlineGroup
-from sundog.core.ledger.upkeep import suspended
-from sundog.core.place.forecast import played
-from sundog.core.place.stops import taken_along
+from sundog.core.ledger.upkeep import find_suspension
+from sundog.core.place.forecast import run_forecast
+from sundog.core.place.stops import propagate_stops
 from sundog.daemon.changes import past
 from sundog.daemon.changes.impact import owner
 from sundog.daemon.groups.attend import ANSWER_WITHIN_S, Attendant
@@ -37,19 +37,21 @@ async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Prev
     if cluster.groups.get(group.name) is not group:
         raise SundogError("the configuration has just changed", "try again")
     source = owner(ledger, group.name)
-    nodes = nodes_by_ledger(
-        cluster, ledger, {name: {group.name: verdict} for name, verdict in verdicts.items() if verdict not in FITTING}
+    nodes = conditions_from_ledger(
+        cluster,
+        ledger,
+        {name: {group.name: verdict} for name, verdict in verdicts.items() if verdict not in ELIGIBLE_VERDICTS},
     )
-    outcome = requests.carry_out(_group_request(request, group.name, node), ledger, group, nodes)
-    requested = taken_along(cluster.groups, ledger, outcome.ledger)
+    outcome = requests.handle_group_request(_group_request(request, group.name, node), ledger, group, nodes)
+    requested = propagate_stops(cluster.groups, ledger, outcome.ledger)
     async with daemon.forecasting:
         before, after = await in_thread(
-            daemon.loop, lambda: [played(cluster, nodes, item)[0] for item in (ledger, requested)]
+            daemon.loop, lambda: [run_forecast(cluster, nodes, item)[0] for item in (ledger, requested)]
         )
     target = owner(after, group.name) if outcome.ok else source
     refusal = None if outcome.ok else outcome.text
     if outcome.ok and target is None and request != "offline":
-        refusal = after.groups[group.name].why
+        refusal = after.groups[group.name].reason
     others = [name for name in cluster.groups if name != group.name and owner(before, name) != owner(after, name)]
     stopping = [group.name, *others] if target != source else others
     times = await past.times(daemon, [group.name, *others])
@@ -72,7 +74,7 @@ def _group_request(name: str, group: str, node: str) -> GroupRequest:
     return OnlineGroup(group, node) if name == "online" else MoveGroup(group, node)
 
 
-async def of_drain(daemon: Daemon, node: str, nodes: Nodes) -> list[Preview]:
+async def of_drain(daemon: Daemon, node: str, nodes: NodeConditions) -> list[Preview]:
     """Preview a drain. Return the node's groups in the order in which they would leave, then those that would stay."""
     cluster = daemon.settlement.cluster
     ledger = daemon.node.ledger
@@ -89,24 +91,24 @@ async def of_drain(daemon: Daemon, node: str, nodes: Nodes) -> list[Preview]:
 
 
 def drained(
-    cluster: Cluster, nodes: Nodes, ledger: Ledger, node: str
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, node: str
 ) -> tuple[dict[str, Optional[str]], dict[str, str]]:
     """Return the target of each group that leaves the node, and the reason why each other group stays. Pure."""
-    nodes = replace(nodes, down={**nodes.down, node: "it is drained"}, load=Load(cluster))
+    nodes = replace(nodes, down={**nodes.down, node: "it is drained"}, load=LoadIndex(cluster))
     local_groups = [name for name in cluster.groups if owner(ledger, name) == node]
     targets: dict[str, Optional[str]] = {}
     for _ in range(len(local_groups) + 1):
-        ledger = played(cluster, nodes, ledger)[0]
+        ledger = run_forecast(cluster, nodes, ledger)[0]
         targets.update((name, owner(ledger, name)) for name in local_groups if owner(ledger, name) != node)
-        ledger = taken_along(
+        ledger = propagate_stops(
             cluster.groups,
             ledger,
-            upkeep.next_leaves(cluster, nodes, ledger, node, Cause(codes.DRAINED, node), lambda name: False),
+            upkeep.move_next_group(cluster, nodes, ledger, node, Cause(codes.DRAINED, node), lambda name: False),
         )
     return targets, {
         name: "it is suspended"
-        if suspended(ledger.upkeep, name)
-        else place(cluster.groups[name], nodes, ledger).reasons
+        if find_suspension(ledger.maintenance, name)
+        else place_group(cluster.groups[name], nodes, ledger).reasons
         for name in local_groups
         if name not in targets
     }

@@ -45,7 +45,7 @@ async def has_current_leader(daemon: Daemon) -> bool:
 
 def must_be_fenced(going: Sequence[str], ledger: Ledger) -> None:
     """Raise NotPermitted if a node to be removed is down and may still run groups."""
-    refused = departure.unfenced(going, ledger)
+    refused = departure.refuse_if_unfenced(going, ledger)
     if refused is not None:
         raise NotPermitted(f"nothing was applied: {refused.text}", refused.remedy)
 
@@ -99,7 +99,7 @@ class Removal:
             return {}
         daemon = self._daemon
         entries = self._daemon.node.ledger.groups
-        refusal = None if may_stop else requests.still_active(stopped, daemon.node.ledger)
+        refusal = None if may_stop else requests.refuse_if_active(stopped, daemon.node.ledger)
         if refusal is not None:
             raise ConfigProblem(refusal.text, refusal.remedy)
         self._stopped = tuple(name for name in stopped if entries[name].owner in self._going)
@@ -118,7 +118,7 @@ class Removal:
 
     async def _ask(self) -> str:
         answer = await self._daemon.request(
-            PrepareRemoval(self._going, tuple(self._new.nodes), voters.wanted(self._new), self._stopped)
+            PrepareRemoval(self._going, tuple(self._new.nodes), voters.configured_names(self._new), self._stopped)
         )
         return str(answer["text"])
 

@@ -22,7 +22,7 @@ from sundog.core.ledger.requests import (
     OnlineGroup,
     OnlineGroups,
 )
-from sundog.core.ledger.upkeep import held
+from sundog.core.ledger.upkeep import find_failover_block
 from sundog.daemon.loop import Daemon
 from sundog.errors import NotPermitted, SundogError
 
@@ -95,7 +95,7 @@ class Restart:
             for name, entry in down.items()
             if name in replaced
             and entries[name].wanted == ONLINE
-            and held(self._daemon.node.ledger.upkeep, name) is None
+            and find_failover_block(self._daemon.node.ledger.maintenance, name) is None
         }
         await self._arrived(version)
         await self._ask_all(
@@ -226,11 +226,11 @@ def _is_down_by_failures(entry: GroupEntry) -> bool:
 def _stopped(entry: GroupEntry) -> Optional[str]:
     if entry.state == OFFLINE and entry.wanted != ONLINE:
         return None
-    return entry.why if entry.state == STOP_FAILED or entry.wanted == ONLINE else ""
+    return entry.reason if entry.state == STOP_FAILED or entry.wanted == ONLINE else ""
 
 
 def _started(entry: GroupEntry) -> Optional[str]:
     if entry.state == ONLINE and entry.cause.code != codes.WAITS_FOR_FENCE:
         return None
     hopeless = entry.wanted != ONLINE or entry.cause.code in codes.UNPLACED
-    return entry.why if entry.state == STOP_FAILED or entry.state == OFFLINE and hopeless else ""
+    return entry.reason if entry.state == STOP_FAILED or entry.state == OFFLINE and hopeless else ""

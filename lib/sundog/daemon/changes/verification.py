@@ -13,9 +13,9 @@ from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.lead import probation
 from sundog.core.ledger import formats, whys
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
 from sundog.core.ledger.requests import BeginProbation, EndProbation
-from sundog.core.ledger.upkeep import suspended
+from sundog.core.ledger.upkeep import find_suspension
 from sundog.daemon.changes import health
 from sundog.daemon.loop import Daemon
 from sundog.errors import NotPermitted
@@ -61,9 +61,9 @@ class Verification:
         online = [
             name
             for name in groups
-            if ledger.groups.get(name, NEW).state == ONLINE
+            if ledger.groups.get(name, NEW_ENTRY).state == ONLINE
             and not ledger.groups[name].is_unhealthy
-            and suspended(ledger.upkeep, name) is None
+            and find_suspension(ledger.maintenance, name) is None
         ]
         statuses = await _seen_by_owners(daemon, online)
         edited = {
@@ -85,7 +85,7 @@ class Verification:
         In a partly upgraded cluster there is no probation, and recovery works as usual.
         """
         if self._progress and self._daemon.node.ledger.format >= formats.THIRD:
-            self._mark = probation.mark(self._daemon.name, base_version)
+            self._mark = probation.make_mark(self._daemon.name, base_version)
             await self._daemon.request(BeginProbation(tuple(self.ignored), self._mark))
 
     async def end(self) -> None:
@@ -105,7 +105,7 @@ class Verification:
     def note_failures(self) -> None:
         """Remember the current failures, so that they are not blamed on the coming start."""
         for name, progress in self._progress.items():
-            progress.failures = probation.failures(self._entry(name))
+            progress.failures = probation.failure_keys(self._entry(name))
 
     async def outcome(self, new: Cluster, started: Collection[str]) -> dict[str, str]:
         """Wait until all groups are healthy, and return {}. As soon as one fails, return the reasons by group.
@@ -130,27 +130,27 @@ class Verification:
         return {name: f"after {timeout_s:g} s {item.pending}" for name, item in self._progress.items()}
 
     def _entry(self, name: str) -> GroupEntry:
-        return self._daemon.node.ledger.groups.get(name, NEW)
+        return self._daemon.node.ledger.groups.get(name, NEW_ENTRY)
 
     def _by_ledger(self, name: str) -> str:
         """Return why the group has failed according to the ledger, or ""."""
         entry = self._entry(name)
         progress = self._progress[name]
         now = self._daemon.loop.time()
-        progress.failures &= probation.failures(entry)
+        progress.failures &= probation.failure_keys(entry)
         for failure in entry.failures:
             if (failure.node, failure.count) not in progress.failures:
-                return entry.why if entry.restarter else f"failed on {failure.node}: {failure.reason}"
+                return entry.reason if entry.restarter else f"failed on {failure.node}: {failure.reason}"
         if entry.wanted != ONLINE and not entry.restarter:
             del self._progress[name]  # an operator has taken it offline
             return ""
         if entry.state != ONLINE:
             progress.online_at = progress.healthy_at = None
-            progress.pending = f"it is {entry.state}: {entry.why}"
+            progress.pending = f"it is {entry.state}: {entry.reason}"
         if entry.state == STOP_FAILED:
-            return entry.why
+            return entry.reason
         has_no_node = entry.state == OFFLINE and entry.cause.code in codes.UNPLACED
-        problem = entry.why if has_no_node else whys.illness(entry)
+        problem = entry.reason if has_no_node else whys.render_unhealthy(entry)
         progress.troubled_at = (progress.troubled_at or now) if problem else None
         confirm_s = _LASTS * self._daemon.cluster.timing.timeout_s
         return problem if now >= (progress.troubled_at or now) + confirm_s else ""
@@ -169,7 +169,7 @@ class Verification:
             # Only the owner's error names the cause of a failed start.
             return f"on {entry.owner}, {status.get('start_error') or result.failure}"
         if result.pending or entry.is_unhealthy:
-            progress.pending = result.pending or whys.illness(entry)
+            progress.pending = result.pending or whys.render_unhealthy(entry)
             progress.healthy_at = None
         elif progress.healthy_at is None:
             progress.healthy_at = now
@@ -184,7 +184,7 @@ async def _seen_by_owners(daemon: Daemon, groups: Iterable[str]) -> dict[str, he
     It is empty if the owner's version is too old.
     """
     entries = daemon.node.ledger.groups
-    owners = {name: entries[name].owner or "" for name in groups if entries.get(name, NEW).state == ONLINE}
+    owners = {name: entries[name].owner or "" for name in groups if entries.get(name, NEW_ENTRY).state == ONLINE}
     answers: dict[str, Any] = await daemon.peers.ask_all({"op": "status"}, sorted(set(owners.values())))
     if daemon.name in owners.values():
         answers[daemon.name] = {"ok": True, "status": daemon.status()}

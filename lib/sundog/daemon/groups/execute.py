@@ -229,12 +229,12 @@ class Execution:
             if track.phase == IDLE:  # a running group is also held if svccfg has failed
                 self.happen(Deactivated(order.group, order.epoch, True))
                 return
-        if track.phase == PAUSED and order.gentle:
+        if track.phase == PAUSED and order.graceful:
             # An aborted stop would start instances that are being rewritten.
-            self.happen(Deactivated(order.group, order.epoch, False, "its resources are being changed", kept=True))
+            self.happen(Deactivated(order.group, order.epoch, False, "its resources are being changed", aborted=True))
             return
         step = steps.stop(track.group, order.cause)
-        if track.phase == ACTIVE and (order.gentle or step is not None):
+        if track.phase == ACTIVE and (order.graceful or step is not None):
             self._attend(track, self._prepare(track, order, step))
             self._preparations[order.group] = self._attends[order.group]
         else:
@@ -243,7 +243,7 @@ class Execution:
     def _stop(self, track: Track, order: Deactivate) -> None:
         if order.group in self._confirming:
             self._confirming.pop(order.group).cancel()
-        self._svcadm(order.group, self._disable, track.deactivate(order.epoch, order.gentle))
+        self._svcadm(order.group, self._disable, track.deactivate(order.epoch, order.graceful))
         self._attend(track)
 
     async def _prepare(self, track: Track, order: Deactivate, step: Optional[steps.Step]) -> None:
@@ -252,7 +252,7 @@ class Execution:
         A graceful stop does not begin if it is known that it would fail.
         """
         await steps.before(self.loop, self.tell, step)
-        obstacles = await self._attendant.before(track.group) if order.gentle else Obstacles("", [])
+        obstacles = await self._attendant.before(track.group) if order.graceful else Obstacles("", [])
         if obstacles.lost:
             self._found(track, track.lost(order.epoch, obstacles.lost))
         elif obstacles.holders:

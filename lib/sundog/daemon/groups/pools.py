@@ -12,7 +12,7 @@ from sundog.core.group import mirrors
 from sundog.core.ledger import formats
 from sundog.core.ledger.devices import PoolDevices
 from sundog.core.ledger.events import DevicesChecked, Event
-from sundog.core.ledger.ledger import NEW, OFFLINE, GroupEntry, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.groups.findings import ONLINE
 from sundog.daemon.tasks import in_thread
@@ -91,7 +91,7 @@ class PoolWatch:
             await asyncio.sleep(_POLL_S)
 
     def _entry(self, group: str) -> GroupEntry:
-        return self._ledger().groups.get(group, NEW)
+        return self._ledger().groups.get(group, NEW_ENTRY)
 
     def _is_pending(self, pool: WatchedPool) -> bool:
         entry = self._entry(pool.group)
@@ -165,7 +165,7 @@ class PoolWatch:
             pool.is_warned = False
             self._happen(DevicesChecked(pool.group, pool.epoch, pool.thing, devices))
         else:
-            self._warn(pool, f"the ledger has room for only {mirrors.most_devices(self._ledger())} devices")
+            self._warn(pool, f"the ledger has room for only {mirrors.max_devices(self._ledger())} devices")
 
     def _report(self, pool: WatchedPool) -> None:
         """Resubmit a result until the ledger has it. Only then may the journal report it as recorded."""

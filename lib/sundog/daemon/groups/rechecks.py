@@ -65,7 +65,7 @@ class Rechecks:
             if self._ledger() is not seen:
                 seen = self._ledger()
                 before = due
-                due = rechecks.due(seen, self._node)
+                due = rechecks.failures_to_recheck(seen, self._node)
                 if any(name not in before or before[name].epoch != one.epoch for name, one in due.items()):
                     self.check_soon()
             if due and self._loop.time() >= self._next_at:
@@ -82,11 +82,11 @@ class Rechecks:
         entries = self._ledger().groups
         bad_monitors = self._bad_monitors()
         resources = {
-            name: rechecks.covered(cluster.groups[name], failure.resource)
+            name: rechecks.resources_to_recheck(cluster.groups[name], failure.resource)
             for name, failure in due.items()
             if name in cluster.groups
         }
-        identities = {name: mirrors.known(entries[name]) for name in resources}
+        identities = {name: mirrors.identities_with_devices(entries[name]) for name in resources}
         failing = await in_thread(self._loop, partial(self._failing, cluster, resources, identities))
         before = self._results
         self._results = {name: Recheck(due[name].epoch, name not in failing, bad_monitors) for name in resources}

@@ -7,8 +7,8 @@ from typing import Callable, NamedTuple, Optional
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.cause.sentences import sentence
-from sundog.core.group.recovery import steps
+from sundog.core.cause.sentences import render_cause
+from sundog.core.group.recovery import recovery_settings
 from sundog.core.ledger.effects import Restart
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -35,19 +35,19 @@ class Step(NamedTuple):
 
 
 def restart(group: Group, order: Restart) -> Optional[Step]:
-    return _heard(RESTART, group, order.resource, order.monitor, order.why)
+    return _heard(RESTART, group, order.resource, order.monitor, order.reason)
 
 
 def stop(group: Group, cause: Cause) -> Optional[Step]:
     """Return the script call for a stop of the group, or None if the stop is not a recovery action or has no script."""
     if cause.code not in _STOPS:
         return None
-    reason = sentence(cause.recoded(codes.RESOURCE_FAILED))
+    reason = render_cause(cause.with_code(codes.RESOURCE_FAILED))
     return _heard(_STOPS[cause.code], group, cause.resource, cause.monitor, reason)
 
 
 def _heard(name: str, group: Group, resource: str, monitor: str, reason: str) -> Optional[Step]:
-    script = steps(group, resource, monitor).script
+    script = recovery_settings(group, resource, monitor).script
     return Step(name, group.name, resource, reason, script) if script else None
 
 

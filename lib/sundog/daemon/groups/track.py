@@ -368,7 +368,7 @@ class Track(Instances):
         if self.states[self.group.instance].state == DISABLED:  # the operator requested the stop by disabling it
             self.epoch, self._restarts, self._scope = epoch, "", self._fmris
             return self._return(reason)
-        return [events.Deactivated(self.group.name, epoch, False, reason, kept=True)]
+        return [events.Deactivated(self.group.name, epoch, False, reason, aborted=True)]
 
     def lost(self, epoch: int, reason: str) -> list[Finding]:
         """Fail a stop before it begins, because the group can no longer stop on this host."""
@@ -448,7 +448,7 @@ class Track(Instances):
             self._told.update(() if ok else ("failed",))
             return [events.Restarted(name, epoch, self._restarts, ok and not abort_reason, abort_reason or reason)]
         # The next poll reports any resource that has not started again, as a failure of the active group.
-        return [events.Deactivated(name, epoch, False, abort_reason, kept=True)]
+        return [events.Deactivated(name, epoch, False, abort_reason, aborted=True)]
 
     def _look_adding(self) -> list[Finding]:
         findings: list[Finding] = []

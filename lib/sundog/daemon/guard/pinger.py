@@ -16,7 +16,7 @@ from typing import Callable, Iterable, Mapping, Optional
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ArbiterStatus
-from sundog.core.ledger.events import Arbitrated
+from sundog.core.ledger.events import PingTargetsReached
 
 _ROUNDS = 8  # rounds whose replies still count
 _ANSWERED_BEATS = 5  # an address counts as responding for this many heartbeat intervals after its last reply
@@ -75,7 +75,7 @@ class Pinger:
         self,
         loop: asyncio.AbstractEventLoop,
         cluster: Cluster,
-        submit: Callable[[Arbitrated], None],
+        submit: Callable[[PingTargetsReached], None],
         log: Tell,
         silent: Callable[[], bool],
         here: Callable[[], Iterable[str]],
@@ -208,7 +208,7 @@ class Pinger:
         answered.add(address)
         if len(answered) == arbiter.threshold:
             self.reached_at = began_at
-            self.happen(Arbitrated(began_at, self.answering()))
+            self.happen(PingTargetsReached(began_at, self.answering()))
 
     # ---- results
 

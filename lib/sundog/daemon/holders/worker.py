@@ -6,7 +6,7 @@ exceeds its timeout is reported as failed, and its late result is dropped. The t
 exiting, unless the kernel holds one in a read or write of a hung raw disk.
 
 The worker reads this node's existing block from the device before its first write, and never replaces that block with
-an older one (paxos.merged).
+an older one (paxos.merge_blocks).
 """
 
 import asyncio
@@ -15,14 +15,14 @@ import threading
 from typing import Callable, Optional
 
 from sundog.core.ledger.effects import WriteDisk
-from sundog.core.ledger.events import DiskAnswered
+from sundog.core.ledger.events import DiskReplied
 from sundog.core.ledger.frames import Block
 from sundog.core.vote import paxos
 from sundog.daemon.holders.aliases import Aliases
 from sundog.errors import SundogError
 from sundog.link.holder import HolderRefused, Passive
 
-Answer = Callable[[DiskAnswered], None]
+Answer = Callable[[DiskReplied], None]
 Tell = Callable[[str, str, str], None]  # code, severity, text
 Outcome = tuple[Optional[tuple[Block, ...]], Optional[SundogError]]
 
@@ -120,7 +120,9 @@ class HolderWorker:
         self._known = False  # a worker that is refused now must read again before it writes
         with self.aliases.using(self.holder, self.passive.life):
             self._known = True
-            return blocks if block is None else self._learned(self.passive.exchange(paxos.merged(self._kept, block)))
+            return (
+                blocks if block is None else self._learned(self.passive.exchange(paxos.merge_blocks(self._kept, block)))
+            )
 
     def _learned(self, blocks: tuple[Block, ...]) -> tuple[Block, ...]:
         self._known = True
@@ -166,10 +168,10 @@ class HolderWorker:
         if waiting is not None:
             self.write(waiting)
         if not answered:
-            self.answer(DiskAnswered(self.holder, order.request, blocks, str(error or ""), store_id))
+            self.answer(DiskReplied(self.holder, order.request, blocks, str(error or ""), store_id))
 
     def _failed(self, order: WriteDisk, reason: str) -> None:
-        self.answer(DiskAnswered(self.holder, order.request, None, reason))
+        self.answer(DiskReplied(self.holder, order.request, None, reason))
 
     def _say(self, error: Optional[SundogError]) -> None:
         message = str(error or "")

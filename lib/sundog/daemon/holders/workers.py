@@ -81,13 +81,13 @@ class Holders:
         self._needed: Collection[str] = ()
 
     def write(self, order: WriteDisk) -> None:
-        device = self.racks.known[order.holder]
-        entry = self._workers.get(order.holder)
+        device = self.racks.known[order.device]
+        entry = self._workers.get(order.device)
         if entry is None or entry[0] != device:
-            self._end(order.holder)
-            if self._in_use(order.holder, device):
+            self._end(order.device)
+            if self._in_use(order.device, device):
                 return  # an earlier write may still complete, and would overwrite a newer one
-            entry = self._workers[order.holder] = (device, self._make(device))
+            entry = self._workers[order.device] = (device, self._make(device))
         entry[1].write(order)
 
     def configured(self, cluster: Cluster) -> None:

@@ -30,7 +30,7 @@ class Around(NamedTuple):
 
     name: str
     nodes: AbstractSet[str]
-    sets: Sequence[voters.Lives]
+    sets: Sequence[voters.VoterSet]
     silent: AbstractSet[str]
     owners: AbstractSet[str]
 
@@ -45,7 +45,7 @@ def is_needed(view: Around) -> bool:
     return (
         bool(view.others)
         and any(view.name in voter_set for voter_set in view.sets)
-        and not voters.possible(view.sets, {view.name, *view.silent})
+        and not voters.can_reach_quorum(view.sets, {view.name, *view.silent})
     )
 
 
@@ -112,7 +112,7 @@ def _around(daemon: Coordinator) -> Around:
     silent = {
         name
         for name in daemon.cluster.nodes
-        if name != daemon.name and max(daemon.node.heard(name).values(), default=0.0) < since
+        if name != daemon.name and max(daemon.node.last_heard_by_link(name).values(), default=0.0) < since
     }
     owners = {entry.owner or "" for entry in daemon.node.ledger.groups.values() if entry.state != OFFLINE}
     return Around(daemon.name, set(daemon.cluster.nodes), daemon.node.voting.electorate(), silent, owners)

@@ -14,7 +14,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.ledger import whys
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry
 from sundog.core.ledger.requests import HandOverGroup
-from sundog.core.ledger.upkeep import suspended
+from sundog.core.ledger.upkeep import find_suspension
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.leaving.detached import detach, runs_on
 from sundog.errors import NotPermitted
@@ -55,15 +55,17 @@ async def hand_over(daemon: Coordinator) -> None:
     pause_s = _FIRST_PAUSE_S
     last_logged = ""
     while not runs_on(daemon):
-        groups = sorted(daemon.node.ledger.held(daemon.name, daemon.boot.boot_id))
+        groups = sorted(daemon.node.ledger.groups_assigned_to(daemon.name, daemon.boot.boot_id))
         if not groups or not all(await asyncio.gather(*(_let_go(daemon, group) for group in groups))):
             break
         await detach(daemon)
         if runs_on(daemon):
             break
-        held = daemon.node.ledger.held(daemon.name, daemon.boot.boot_id)
+        held = daemon.node.ledger.groups_assigned_to(daemon.name, daemon.boot.boot_id)
         blocked = [
-            f"{name}: {_suspended(daemon, name) or entry.why}" for name, entry in sorted(held.items()) if name in groups
+            f"{name}: {_suspended(daemon, name) or entry.reason}"
+            for name, entry in sorted(held.items())
+            if name in groups
         ]
         if blocked and daemon.leaving:
             break  # none of them runs here, and failfast is no longer contacted
@@ -130,7 +132,7 @@ async def _let_go(daemon: Coordinator, group: str) -> bool:
     current_at = daemon.loop.time() + _KNOWN_AFTER_S
     while True:
         entry = _entry(daemon, group)
-        if not entry.is_with(daemon.name, daemon.boot.boot_id):
+        if not entry.is_assigned_to(daemon.name, daemon.boot.boot_id):
             return True
         if entry.state == STOP_FAILED:
             return not daemon.execution.goes_down.is_set()
@@ -156,10 +158,10 @@ async def _ask(daemon: Coordinator, group: str) -> None:
 
 def _suspended(daemon: Coordinator, group: str) -> str:
     """Return the suspension that keeps a group running here, or "". It does not count if the host shuts down."""
-    suspension = suspended(daemon.node.ledger.upkeep, group)
+    suspension = find_suspension(daemon.node.ledger.maintenance, group)
     if suspension is None or daemon.leaving or daemon.execution.goes_down.is_set():
         return ""
-    return whys.objection(Cause(codes.SUSPENDED, detail=str(suspension)))
+    return whys.render_unplaced(Cause(codes.SUSPENDED, detail=str(suspension)))
 
 
 def _entry(daemon: Coordinator, group: str) -> GroupEntry:

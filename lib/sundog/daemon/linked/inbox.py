@@ -12,7 +12,7 @@ from typing import Optional
 
 from sundog.config.model import Reaction
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
-from sundog.core.ledger.upkeep import parts, suspended
+from sundog.core.ledger.upkeep import find_suspension, suspended_parts
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups.track import ACTIVE
 from sundog.daemon.linked.records import Record, Records
@@ -112,9 +112,9 @@ class Inbox:
             raise SundogError(f"{daemon.name} has a different configuration")
         if daemon.leaving or not daemon.node.leader or self._responsible(group) != daemon.name:
             raise SundogError(f"{daemon.name} cannot act for group {group} now")
-        if entry.state != OFFLINE and suspended(daemon.node.ledger.upkeep, group):
+        if entry.state != OFFLINE and find_suspension(daemon.node.ledger.maintenance, group):
             raise SundogError(f"group {group} is suspended")
-        if entry.state != OFFLINE and reaction.restart in parts(daemon.node.ledger.upkeep, group):
+        if entry.state != OFFLINE and reaction.restart in suspended_parts(daemon.node.ledger.maintenance, group):
             raise SundogError(f"{group}.{reaction.restart} is suspended")
         if entry.state != OFFLINE and (entry.state != ONLINE or track is None or track.phase != ACTIVE):
             raise SundogError(f"group {group} is starting or stopping")

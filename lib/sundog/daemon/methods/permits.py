@@ -20,7 +20,7 @@ class Permits:
         self._waiting: dict[int, "asyncio.Future[effects.AnswerPermit]"] = {}
 
     def answered(self, effect: effects.AnswerPermit) -> None:
-        self._waiting[effect.ask].set_result(effect)
+        self._waiting[effect.request_id].set_result(effect)
 
     async def permit(self, group: str, resource: str) -> effects.Permit:
         """Return a permit to start the resource. Raises NotPermitted."""
@@ -53,7 +53,7 @@ class Permits:
             request_id = self._asks
             answered: "asyncio.Future[effects.AnswerPermit]" = self._daemon.loop.create_future()
             self._waiting[request_id] = answered
-            self._daemon.happen(events.PermitAsked(request_id, group, resource))
+            self._daemon.happen(events.PermitRequested(request_id, group, resource))
             # No timeout is needed: the core answers every request within the cluster's timeout.
             answer = await answered
             del self._waiting[request_id]

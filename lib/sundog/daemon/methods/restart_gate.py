@@ -19,7 +19,7 @@ from sundog.errors import NotPermitted, SundogError
 from sundog.resource import by_hook
 from sundog.solaris.smf import Restarter
 
-_REASONS = {effects.SUSPENDED: HAS_STOPPED, effects.USED_UP: RESTARTS_USED_UP}
+_REASONS = {effects.SUSPENDED: HAS_STOPPED, effects.RESTART_LIMIT_REACHED: RESTARTS_USED_UP}
 
 
 class RestartGate:
@@ -69,7 +69,7 @@ class RestartGate:
     def count(self, group: str, name: str) -> str:
         """Have the core count one restart. Return the reason if the core refuses the restart, otherwise ""."""
         self._answer = None
-        self._daemon.happen(events.RestartAsked(group, name))
+        self._daemon.happen(events.RestartRequested(group, name))
         # The core gives no answer only on a host that is about to be reset, and such a host grants no permit either.
         return _REASONS.get(self._answer.refusal, "") if self._answer is not None else ""
 

@@ -8,7 +8,7 @@ from typing import Optional
 from sundog.config.install import write_atomically
 from sundog.config.model import Cluster
 from sundog.control.connection import TIMEOUT_MULTIPLIER_FILE
-from sundog.core.ledger.timeouts import factor
+from sundog.core.ledger.timeouts import effective_factor
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups.host import Surroundings
 from sundog.errors import SundogError
@@ -38,7 +38,7 @@ class Stretching:
         """Apply the current multipliers. Called when the ledger or the configuration has changed."""
         daemon = self._daemon
         stretches = self._daemon.node.ledger.stretches
-        factors = {name: factor(stretches, name) for name in daemon.cluster.groups} if stretches else {}
+        factors = {name: effective_factor(stretches, name) for name in daemon.cluster.groups} if stretches else {}
         wanted = (daemon.cluster.digest, factors) if factors else _PLAIN
         if wanted != self._wanted:
             self._wanted = wanted

@@ -29,10 +29,10 @@ class Suspensions:
         ledger = self._daemon.node.ledger
         if ledger is self._ledger and daemon.node.cluster is self._cluster:
             return
-        was_quiet = self._ledger is not None and not self._ledger.upkeep
+        was_quiet = self._ledger is not None and not self._ledger.maintenance
         self._ledger = ledger
         self._cluster = daemon.node.cluster
-        if was_quiet and not ledger.upkeep:
+        if was_quiet and not ledger.maintenance:
             return
         held: set[str] = set()
         for track in daemon.execution.tracks.values():
@@ -45,11 +45,15 @@ class Suspensions:
         if (
             entry is None
             or entry.state not in (ONLINE, STOPPING)
-            or not entry.is_with(self._daemon.name, self._daemon.boot.boot_id)
+            or not entry.is_assigned_to(self._daemon.name, self._daemon.boot.boot_id)
         ):
             return set()
         names = {one.name for one in group.resources}
-        return names if upkeep.suspended(ledger.upkeep, group.name) else names & upkeep.parts(ledger.upkeep, group.name)
+        return (
+            names
+            if upkeep.find_suspension(ledger.maintenance, group.name)
+            else names & upkeep.suspended_parts(ledger.maintenance, group.name)
+        )
 
     def _write(self, held: set[str]) -> None:
         """Update the hold files.

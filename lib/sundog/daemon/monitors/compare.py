@@ -48,7 +48,7 @@ async def compare(
                 return
         else:
             interim = replace(
-                interim, warning=f"{failure.said}; no other node has a better result, so there is no failover"
+                interim, warning=f"{failure.message}; no other node has a better result, so there is no failover"
             )
             report(interim)
         await asyncio.sleep(monitor.watch.every_s)

@@ -10,7 +10,7 @@ from sundog.config.model import Monitor
 from sundog.core.cause import legacy
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.check_result import CheckResult
-from sundog.core.ledger.effects import Journal
+from sundog.core.ledger.effects import JournalMessage
 from sundog.core.ledger.events import Tick
 from sundog.core.recovery.host import (
     HostChecked,
@@ -41,7 +41,7 @@ class OwnMonitors:
     def __init__(
         self,
         loop: asyncio.AbstractEventLoop,
-        entries: Callable[[], upkeep.Entries],
+        entries: Callable[[], upkeep.MaintenanceRecords],
         log: Callable[..., None],
         begin: Callable[[Coroutine[Any, Any, None]], object],
         condemn: Callable[[], None],
@@ -111,7 +111,7 @@ class OwnMonitors:
     def _keep(self, name: str, result: CheckResult) -> None:
         before, since = self._found.get(name, (CheckResult(WAITING, ""), 0.0))
         self._found[name] = result, since if before.state == result.state else self._loop.time()
-        if result.warning and result.kind_of_warning != before.kind_of_warning:
+        if result.warning and result.warning_key != before.warning_key:
             self._tell(
                 "RESOURCE-WARNING",
                 "warning",
@@ -132,7 +132,7 @@ class OwnMonitors:
         self._timer = None if at is None else self._loop.call_at(at, self._submit, Tick())
 
     def _carry_out(self, effect: HostEffect) -> None:
-        if isinstance(effect, Journal):
+        if isinstance(effect, JournalMessage):
             self._tell(effect.code, effect.severity, effect.text, fields=effect.fields)
         elif isinstance(effect, RunHostScript):
             self._begin(self._run_script(effect))

@@ -18,7 +18,7 @@ def status_row(result: CheckResult, for_s: float) -> Plain:
     """Return a result as the status shows it. `for_s` is how long the check has been in this state."""
     return {
         "state": result.state,
-        "said": result.said,
+        "said": result.message,
         "for_s": round(for_s, 1),
         **({"warning": result.warning} if result.warning else {}),
         **({"unverified": True} if result.unverified else {}),
@@ -48,14 +48,17 @@ def specs(monitors: Sequence[Monitor]) -> Plain:
 
 
 def combinations(
-    monitors: Sequence[Monitor], entries: upkeep.Entries, group: str, result_of: Callable[[str], Optional[CheckResult]]
+    monitors: Sequence[Monitor],
+    entries: upkeep.MaintenanceRecords,
+    group: str,
+    result_of: Callable[[str], Optional[CheckResult]],
 ) -> dict[str, CheckResult]:
     """Return the result of each `any` and `all` monitor. A suspended member never counts as bad."""
-    suspended = upkeep.parts(entries, group)
+    suspended = upkeep.suspended_parts(entries, group)
 
     def member(name: str) -> "tuple[str, str]":
         one = result_of(name)
-        return (UNKNOWN, "") if one is None or (name in suspended and one.state == BAD) else (one.state, one.said)
+        return (UNKNOWN, "") if one is None or (name in suspended and one.state == BAD) else (one.state, one.message)
 
     return {
         one.name: CheckResult(*combined(one, {name: member(name) for name in one.members}))

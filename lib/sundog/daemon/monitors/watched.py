@@ -17,13 +17,13 @@ from sundog.core.ledger.events import (
     Configured,
     Deactivated,
     Event,
-    Identified,
-    ResourceIll,
-    ResourceWell,
+    IdentitiesFound,
+    ResourceHealthy,
+    ResourceUnhealthy,
     Restarted,
 )
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.timeouts import Stretch, factor
+from sundog.core.ledger.timeouts import TimeoutMultiplier, effective_factor
 from sundog.core.recovery.monitors import HOST, actionable_monitors, unchanged_monitors
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.groups.findings import needing
@@ -79,7 +79,7 @@ class Ill(NamedTuple):
         """Return whether `other` reports this failure already. A changed warning or identity is not a new failure."""
         if other is None or (other.epoch, other.run, other.by) != (self.epoch, self.run, self.by):
             return False
-        return (other.result.said, other.result.cure) == (self.result.said, self.result.cure)
+        return (other.result.message, other.result.action) == (self.result.message, self.result.action)
 
 
 class Watched:
@@ -122,7 +122,7 @@ class Watched:
         self._changed_at = loop.time()  # when monitord last connected or disconnected
         # by GROUP.MONITOR: durations of its last and slowest check
         self.timings: Mapping[str, tuple[float, float]] = {}
-        self._upkeep: upkeep.Entries = {}
+        self._upkeep: upkeep.MaintenanceRecords = {}
         self._own: Optional[OwnMonitors] = None
         self.verified: Optional[VerifiedQuestions] = None
         self._tasks = Tasks(loop, "the recovery for a monitor")
@@ -137,7 +137,7 @@ class Watched:
     ) -> None:
         """Provide the means to test a monitor on other nodes and to reset this host, and set up the host monitors."""
         self._try_on = try_on
-        self._own = OwnMonitors(self._loop, lambda: self._ledger().upkeep, self._tell, self._tasks.begin, condemn)
+        self._own = OwnMonitors(self._loop, lambda: self._ledger().maintenance, self._tell, self._tasks.begin, condemn)
         self._own.recall(journal)
         self._own.configure(cluster.monitors)
 
@@ -164,7 +164,7 @@ class Watched:
             self._own.configure(event.cluster.monitors)
             for changed in self._monitors:
                 changed.set()
-        if isinstance(event, Configured) or self._ledger().upkeep != self._upkeep:
+        if isinstance(event, Configured) or self._ledger().maintenance != self._upkeep:
             self._judge_all()
 
     def retimed(self) -> None:
@@ -337,7 +337,7 @@ class Watched:
         """Record a result from monitord. `resource` is the name of a resource or of a monitor."""
         self.liveness.checked(group, resource)
         if result.state == GOOD and self.verified is not None:
-            self.verified.record_good(result.question)
+            self.verified.record_good(result.definition_key)
         if group == HOST and self._own is not None:
             self._own.found(resource, result)
         online = self._online.get(group)
@@ -391,14 +391,14 @@ class Watched:
         self._warn(key, result)
         if result.state == GOOD:
             self._first_answers.good(*key)
-        if result.known and (before is None or before.known != result.known):
-            self._happen(Identified(online.group.name, result.known))
+        if result.identities and (before is None or before.identities != result.identities):
+            self._happen(IdentitiesFound(online.group.name, result.identities))
         resource = next((one.resource for one in online.group.monitors if one.name == name), name)
         self._judge(online, resource, name if result.state == GOOD else "")
 
     def _judge_all(self) -> None:
         """Re-evaluate all resources, because a suspension or the configuration has changed which results count."""
-        self._upkeep = self._ledger().upkeep
+        self._upkeep = self._ledger().maintenance
         for online in list(self._online.values()):
             self._combine(online)
             for resource in online.group.resources:
@@ -437,11 +437,11 @@ class Watched:
                 self._deferred = self._loop.call_later(_RECONSIDER_S, self._judge_deferred)
         elif failure is not None and not failure.is_same_failure(reported):
             self._ill[key] = failure
-            self._happen(ResourceIll(*key, failure.result, failure.by if failure.by in monitors else ""))
+            self._happen(ResourceUnhealthy(*key, failure.result, failure.by if failure.by in monitors else ""))
         elif failure is None and reported is not None and reported.by == good_check:
             del self._ill[key]
             if reported.epoch == online.epoch:
-                self._happen(ResourceWell(*key))
+                self._happen(ResourceHealthy(*key))
 
     def failing_for_s(self, group: str, resource: str) -> float:
         """Return the seconds since the check that makes a resource unhealthy was last good, or 0 if there is no such
@@ -495,7 +495,7 @@ class Watched:
         return (result, since) if run == online.run else (None, 0.0)
 
     def _warn(self, key: tuple[str, str], result: CheckResult) -> None:
-        kind = result.kind_of_warning
+        kind = result.warning_key
         if kind and kind != self._warned.get(key):
             self._tell(
                 "RESOURCE-WARNING",
@@ -553,12 +553,12 @@ def looked_at(group: Group) -> set[str]:
     return {one.name for one in group.resources if one.watch.on} | {one.name for one in group.monitors}
 
 
-def stretched(groups: Plain, stretches: Mapping[str, Stretch]) -> Plain:
+def stretched(groups: Plain, stretches: Mapping[str, TimeoutMultiplier]) -> Plain:
     """Multiply the timeouts of all checks in `groups` in place, and return `groups`."""
     for name, group in groups.items() if stretches else ():
         for check in (*group["resources"].values(), *group.get("monitors", {}).values()):
             for limit in check.keys() & {"within_s", "start_wait_s"}:
-                check[limit] *= factor(stretches, name)
+                check[limit] *= effective_factor(stretches, name)
     return groups
 
 

@@ -3,10 +3,10 @@
 import time
 
 from sundog.control.operations import EXPLAIN_REQUEST, BadRequest
-from sundog.core.ledger.findings import Findings, as_text
+from sundog.core.ledger.findings import Findings, encode_findings
 from sundog.core.ledger.request_codec import parse_command
 from sundog.core.ledger.requests import AcceptIdentity, BeginMaintenance, EndMaintenance, QueryPlacement
-from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.daemon.operations import Answer, Call, one_line
 from sundog.daemon.operations.backups import accept_everywhere
 from sundog.daemon.operations.suspending import await_owners
@@ -23,7 +23,7 @@ async def note(call: Call, text: str, severity: str, group: str, by: str) -> Ans
 async def request(call: Call, request: str, group: str, node: str, by: str) -> Answer:
     if request == EXPLAIN_REQUEST:
         verdicts = (await call.daemon.request(QueryPlacement(group)))["verdicts"]
-        return {"ok": True, "text": as_text(request, Findings(verdicts))}
+        return {"ok": True, "text": encode_findings(request, Findings(verdicts))}
     call.asked(by, f"{request} {group} {node}", group)
     if request != "accept":
         note = await call.daemon.check_strays_before(request, group)
@@ -32,7 +32,7 @@ async def request(call: Call, request: str, group: str, node: str, by: str) -> A
     before = call.daemon.node.ledger.groups.get(group)
     reply = await call.daemon.request(AcceptIdentity(group))
     released = await accept_everywhere(call, group)
-    return {**reply, "changed": released or bool(before and before.known)}
+    return {**reply, "changed": released or bool(before and before.identities)}
 
 
 async def maintain(
@@ -41,7 +41,9 @@ async def maintain(
     verb = "drain" if node and request == "suspend" else request
     call.asked(by, f"{verb} {f'node {node}' if node else group or 'the cluster'}", group)
     now = int(time.time())
-    entry = Upkeep(one_line(reason), one_line(by) or "a program", now, now + for_s if for_s else 0, fail_over)
+    entry = MaintenanceRecord(
+        one_line(reason), one_line(by) or "a program", now, now + for_s if for_s else 0, fail_over
+    )
     note = await call.daemon.check_strays_before(request, group)
     if request == "resume":
         return _with_note(await call.daemon.request(EndMaintenance(group, node, record=entry)), note)

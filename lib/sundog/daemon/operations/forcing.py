@@ -10,9 +10,9 @@ import time
 from typing import Optional, Sequence
 
 from sundog.core.lead import forcing
-from sundog.core.lead.forcing import Objection, Survivor
+from sundog.core.lead.forcing import ForceRefusal, Survivor
 from sundog.core.ledger import events, upkeep
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.vote import voters
 from sundog.daemon.loop import Daemon
 from sundog.daemon.operations import Answer, Call
@@ -25,7 +25,7 @@ _LONGEST_NAME = 50  # characters of the operator's name in the ledger
 
 
 async def survivor(call: Call) -> Answer:
-    packed = codec.pack(call.daemon.node.survivor(call.daemon.loop.time()))
+    packed = codec.pack(call.daemon.node.build_survivor_report(call.daemon.loop.time()))
     return {"ok": True, "survivor": base64.b64encode(packed).decode()}
 
 
@@ -33,11 +33,11 @@ async def force(call: Call, dry_run: bool, lost: Optional[list[str]], by: str) -
     daemon = call.daemon
     others = [] if daemon.node.leader is not None else await call.unless_gone(_other_survivors(daemon))
     # Nothing is awaited from here on, so this node's report still holds when the ledger is stored.
-    survivors = [daemon.node.survivor(daemon.loop.time()), *others]
-    objection = forcing.objection(daemon.cluster, survivors)
+    survivors = [daemon.node.build_survivor_report(daemon.loop.time()), *others]
+    objection = forcing.check_force(daemon.cluster, survivors)
     if objection is not None and objection.cause == forcing.LISTENING:
         return {"ok": True, "wait_s": round(objection.seconds, 3), "changed": False}
-    lost_now = forcing.lost_nodes(daemon.cluster, forcing.newest(survivors)[0], survivors)
+    lost_now = forcing.lost_nodes(daemon.cluster, forcing.newest_ledger(survivors)[0], survivors)
     if not dry_run:
         call.asked(by, "quorum force" + (f" without {', '.join(lost_now)}" if lost_now and objection is None else ""))
     if objection is not None:
@@ -48,7 +48,7 @@ async def force(call: Call, dry_run: bool, lost: Optional[list[str]], by: str) -
             "run 'sundog quorum force' again",
         )
     operator = clean(by, _LONGEST_NAME) or "a program"
-    ledger = forcing.first_ledger(daemon.cluster, survivors, time.time_ns() // 1000, operator)
+    ledger = forcing.build_first_ledger(daemon.cluster, survivors, time.time_ns() // 1000, operator)
     plan = _plan(daemon, survivors, ledger, lost_now)
     if not dry_run:
         daemon.happen(events.QuorumForced(ledger))
@@ -84,7 +84,7 @@ def _unpacked(node: str, reply: Answer) -> Survivor:
     return report
 
 
-def _refusal(objection: Objection, lost: Sequence[str]) -> NotPermitted:
+def _refusal(objection: ForceRefusal, lost: Sequence[str]) -> NotPermitted:
     node = objection.node
     if objection.cause == forcing.HAS_QUORUM:
         return NotPermitted(
@@ -116,8 +116,8 @@ def _listed(names: Sequence[str], separator: str = ", ") -> str:
 
 def _plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger, lost: Sequence[str]) -> Answer:
     """Describe the consequences of the forced ledger for the operator."""
-    old, source = forcing.newest(survivors)
-    voted = {name for item in voters.in_force(old, voters.configured(daemon.cluster)) for name in item}
+    old, source = forcing.newest_ledger(survivors)
+    voted = {name for item in voters.active_sets(old, voters.configured_set(daemon.cluster)) for name in item}
     answering = {name for item in survivors for name in (item.node, *item.answering)}
     return {
         "survivors": sorted(item.node for item in survivors),
@@ -141,14 +141,14 @@ def _groups(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict[str, An
     """Return the previous owner of each group, and what happens to the group."""
     groups = {}
     for name, group in daemon.cluster.groups.items():
-        entry = ledger.groups.get(name, NEW)
+        entry = ledger.groups.get(name, NEW_ENTRY)
         if entry.state != OFFLINE and entry.owner not in lost and not entry.force:
             outcome = "runs"
         elif entry.wanted != ONLINE:
             outcome = "offline"
-        elif upkeep.held(ledger.upkeep, name) is not None:
+        elif upkeep.find_failover_block(ledger.maintenance, name) is not None:
             outcome = "suspended"
-        elif all(node in lost or upkeep.drained(ledger.upkeep, node) for node in group.nodes):
+        elif all(node in lost or upkeep.find_drain(ledger.maintenance, node) for node in group.nodes):
             outcome = "no-node"
         else:
             outcome = "manual" if group.rules.start == "manual" else "starts"

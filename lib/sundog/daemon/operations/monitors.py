@@ -76,7 +76,7 @@ async def _rows(call: Call, only: str) -> Answer:
     groups = daemon.settlement.cluster.groups
     for group in [only] if only else [*groups, ""]:
         states = daemon.watched.answers(groups[group]) if group else daemon.watched.of_host()
-        suspended = upkeep.parts(daemon.node.ledger.upkeep, group)
+        suspended = upkeep.suspended_parts(daemon.node.ledger.maintenance, group)
         for monitor in (monitor for monitor in _configured(call, group) if monitor.name in states):
             is_running = states[monitor.name]["state"] != OFF
             took_s, slowest_s = (daemon.watched.timings if is_running else {}).get(
@@ -264,9 +264,9 @@ async def freeze(call: Call, request: str, group: str, name: str, reason: str, f
     _bounded("for_s", for_s, request == "suspend", YEAR_S)
     if request == "suspend" and not one_line(reason):
         raise BadRequest("the reason is missing", "give a reason, which the status shows during the suspension")
-    call.asked(by, f"{request} {upkeep.subject(upkeep.key(f'{group}.{name}'))}", group)
+    call.asked(by, f"{request} {upkeep.describe_subject(upkeep.record_key(f'{group}.{name}'))}", group)
     now = int(time.time())
-    entry = upkeep.Upkeep(one_line(reason), one_line(by) or "a program", now, now + for_s)
+    entry = upkeep.MaintenanceRecord(one_line(reason), one_line(by) or "a program", now, now + for_s)
     if group:
         await call.daemon.check_strays_before(request, group)
     if request == "resume":

@@ -5,7 +5,7 @@ The leader reports which nodes can run each group, and this node computes the re
 
 import asyncio
 
-from sundog.core.group.objections import Nodes
+from sundog.core.group.objections import NodeConditions
 from sundog.core.lead import upkeep
 from sundog.core.ledger import formats
 from sundog.core.ledger.requests import QueryFitness, QueryLinks, QueryQuorum
@@ -18,14 +18,14 @@ from sundog.errors import NotPermitted
 
 async def simulate(call: Call, fail: str) -> Answer:
     daemon = call.daemon
-    failing = list(outage.kinds(call.daemon.cluster, fail.replace(",", " ").split()))
+    failing = list(outage.classify_names(call.daemon.cluster, fail.replace(",", " ").split()))
     nodes = await _nodes(call)
     present = await _present(call)
     async with daemon.forecasting:
         return {
             "ok": True,
             "simulate": await asyncio.to_thread(
-                whatif.simulated, daemon.cluster, nodes, daemon.node.ledger, present, failing
+                whatif.simulate_failures, daemon.cluster, nodes, daemon.node.ledger, present, failing
             ),
         }
 
@@ -36,7 +36,7 @@ async def balance(call: Call) -> Answer:
     async with daemon.forecasting:
         return {
             "ok": True,
-            "balance": await asyncio.to_thread(whatif.balanced, daemon.cluster, nodes, daemon.node.ledger),
+            "balance": await asyncio.to_thread(whatif.balance_report, daemon.cluster, nodes, daemon.node.ledger),
         }
 
 
@@ -44,7 +44,7 @@ async def preview_drain(call: Call, node: str) -> Answer:
     return {"ok": True, "previews": await preview.of_drain(call.daemon, node, await _nodes(call))}
 
 
-async def _nodes(call: Call) -> Nodes:
+async def _nodes(call: Call) -> NodeConditions:
     daemon = call.daemon
     if daemon.node.leader is None:
         raise NotPermitted(
@@ -53,13 +53,15 @@ async def _nodes(call: Call) -> Nodes:
         )
     if daemon.node.ledger.format < formats.SECOND:
         raise NotPermitted(
-            "not every node is known to run a Sundog version that supports forecasts", upkeep.TOO_EARLY[1]
+            "not every node is known to run a Sundog version that supports forecasts", upkeep.VERSION_REFUSAL[1]
         )
     reply = await daemon.request(QueryFitness())
-    return Nodes(reply["verdicts"], reply["unfit"], held=upkeep.keeps(daemon.node.ledger, daemon.cluster.groups))
+    return NodeConditions(
+        reply["verdicts"], reply["unfit"], blocked_groups=upkeep.held_groups(daemon.node.ledger, daemon.cluster.groups)
+    )
 
 
-async def _present(call: Call) -> outage.Present:
+async def _present(call: Call) -> outage.ClusterCondition:
     daemon = call.daemon
     responses = (await daemon.request(QueryQuorum()))["holders"]
     silent = (await daemon.request(QueryLinks()))["silent"]
@@ -72,7 +74,7 @@ async def _present(call: Call) -> outage.Present:
     if voters.ARBITER in store_ids and daemon.pinger.state().get("reached"):
         answering.add(voters.ARBITER)
     peer_links = ((node, *peer_link.partition("/")) for node, peer_links in silent.items() for peer_link in peer_links)
-    return outage.Present(
+    return outage.ClusterCondition(
         daemon.node.leader,
         frozenset(store_ids.keys() - answering),
         frozenset((node, peer, link) for node, peer, _, link in peer_links),

@@ -53,10 +53,10 @@ def _rows(daemon: Daemon, group: Group, owner: Optional[str], group_status: Mapp
 
     That is empty if the owner did not respond.
     """
-    entries = daemon.node.ledger.upkeep
+    entries = daemon.node.ledger.maintenance
     rows = []
-    group_is_suspended = upkeep.suspended(entries, group.name) is not None
-    suspended = upkeep.parts(entries, group.name)
+    group_is_suspended = upkeep.find_suspension(entries, group.name) is not None
+    suspended = upkeep.suspended_parts(entries, group.name)
     for resource in group.resources:
         check = group_status.get("watch", {}).get(resource.name, {}) if owner else {}
         state = group_status.get("resources", {}).get(resource.name, "unknown")
@@ -145,9 +145,9 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
     entry = ledger.groups.get(group, GroupEntry())
     if entry.state != ONLINE or not entry.owner:
         raise NotPermitted(f"group {group} is {entry.state}, not online", f"see 'sundog explain {group}'")
-    if upkeep.suspended(ledger.upkeep, group) is not None:
+    if upkeep.find_suspension(ledger.maintenance, group) is not None:
         raise NotPermitted(f"group {group} is suspended", f"see 'sundog status {group}', and resume it first")
-    suspended = sorted(needing(configured, resource).intersection(upkeep.parts(ledger.upkeep, group)))
+    suspended = sorted(needing(configured, resource).intersection(upkeep.suspended_parts(ledger.maintenance, group)))
     if suspended:
         raise NotPermitted(
             f"the restart would stop {group}.{suspended[0]}, which is suspended",

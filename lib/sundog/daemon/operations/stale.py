@@ -6,7 +6,7 @@ from typing import Any, Callable, Mapping
 
 from sundog.config.model import Group
 from sundog.core.group import mirrors, staleness
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.requests import AcceptDataLoss
 from sundog.daemon.answers.status import UnknownGroup, utc
 from sundog.daemon.loop import Daemon
@@ -38,7 +38,9 @@ def _survey(run: Run, entry: GroupEntry) -> Answer:
     `usable` says whether this host sees devices of every recorded pool, stale or not.
     """
     verdicts = {
-        identity_key: poolcheck.PoolCheck(run, identity_key.removeprefix("pool "), mirrors.known(entry)).survey()
+        identity_key: poolcheck.PoolCheck(
+            run, identity_key.removeprefix("pool "), mirrors.identities_with_devices(entry)
+        ).survey()
         for identity_key in entry.devices
     }
     stale = [
@@ -46,7 +48,7 @@ def _survey(run: Run, entry: GroupEntry) -> Answer:
             "pool": identity_key.removeprefix("pool "),
             "devices": poolcheck.disk_names(verdict.stale),
             "last_written": utc(poolcheck.written_at(verdict.stale)),
-            "tags": staleness.accepting(entry.devices[identity_key].current, verdict),
+            "tags": staleness.tags_after_accepting(entry.devices[identity_key].current, verdict),
         }
         for identity_key, verdict in verdicts.items()
         if verdict.stale
@@ -127,7 +129,7 @@ def _group(daemon: Daemon, name: str) -> Group:
 
 
 def _entry(daemon: Daemon, group: str) -> GroupEntry:
-    return daemon.node.ledger.groups.get(group, NEW)
+    return daemon.node.ledger.groups.get(group, NEW_ENTRY)
 
 
 async def _until(daemon: Daemon, condition: Callable[[], bool]) -> None:

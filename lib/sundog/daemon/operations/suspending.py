@@ -16,10 +16,10 @@ async def await_owners(daemon: Daemon, group: str) -> None:
 
     `group` is a group, GROUP.NAME, or empty for all groups.
     """
-    key = upkeep.key(group)
+    key = upkeep.record_key(group)
     name = group.partition(".")[0]
     deadline = daemon.loop.time() + _BEATS * daemon.cluster.timing.beat_s
-    while key not in daemon.node.ledger.upkeep and daemon.loop.time() < deadline:
+    while key not in daemon.node.ledger.maintenance and daemon.loop.time() < deadline:
         await asyncio.sleep(_PAUSE_S)
     owners = {entry.owner for item, entry in daemon.node.ledger.groups.items() if not group or item == name}
     waiting = [node for node in daemon.peers.up() if node in owners]
@@ -29,7 +29,7 @@ async def await_owners(daemon: Daemon, group: str) -> None:
             node
             for node, reply in replies.items()
             if reply.get("ok")
-            and all(item["what"] != upkeep.subject(key) for item in reply["status"].get("maintenance", ()))
+            and all(item["what"] != upkeep.describe_subject(key) for item in reply["status"].get("maintenance", ()))
         ]
         if waiting:
             await asyncio.sleep(_PAUSE_S)

@@ -3,10 +3,10 @@
 import time
 
 from sundog.control.operations import BadRequest
-from sundog.core.lead.upkeep import TOO_EARLY
+from sundog.core.lead.upkeep import VERSION_REFUSAL
 from sundog.core.ledger import formats
 from sundog.core.ledger.requests import ResetTimeouts, StretchTimeouts
-from sundog.core.ledger.timeouts import MOST_STRETCH, Stretch
+from sundog.core.ledger.timeouts import MAX_MULTIPLIER, TimeoutMultiplier
 from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.operations import Answer, Call, one_line
 from sundog.errors import NotPermitted
@@ -15,20 +15,20 @@ _LONGEST_S = 366 * 86400
 
 
 async def stretch(call: Call, factor: float, for_s: int, group: str, reason: str, by: str) -> Answer:
-    if not 1 <= factor <= MOST_STRETCH:
-        raise BadRequest(f"factor must be from 1 to {MOST_STRETCH}")
+    if not 1 <= factor <= MAX_MULTIPLIER:
+        raise BadRequest(f"factor must be from 1 to {MAX_MULTIPLIER}")
     if factor > 1 and not 1 <= for_s <= _LONGEST_S:
         raise BadRequest("for_s must be from one second to one year")
     if group and group not in call.daemon.cluster.groups:
         raise UnknownGroup(f"there is no group {one_line(group)}", "see 'sundog group list'")
     if call.daemon.node.ledger.format < formats.SECOND:
-        raise NotPermitted(*TOO_EARLY)
+        raise NotPermitted(*VERSION_REFUSAL)
     subject = f"timeouts of {group}" if group else "timeouts"
     call.asked(by, f"reset {subject}" if factor == 1 else f"stretch {subject} {factor:g} times", group)
     if factor == 1:
         return await call.daemon.request(ResetTimeouts(group))
     now = int(time.time())
-    multiplier = Stretch(
+    multiplier = TimeoutMultiplier(
         float(factor), one_line(reason) or "no reason given", one_line(by) or "a program", now, now + for_s
     )
     return await call.daemon.request(StretchTimeouts(multiplier, group))

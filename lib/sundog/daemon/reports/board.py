@@ -11,7 +11,7 @@ from typing import Any, Mapping, NamedTuple, Optional, cast
 
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
-from sundog.core.group.objections import Nodes
+from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.answers.quorum import missed
 from sundog.daemon.coordinator import Coordinator
@@ -157,7 +157,7 @@ class Board:
             return observe.cluster_view(node, now)
         return None if view is None else view.view
 
-    def _without_standby(self, cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Mapping[str, str]:
+    def _without_standby(self, cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Mapping[str, str]:
         """Return the groups without a standby.
 
         A node whose failfast hangs starts no group, though its heartbeats do not show that.

@@ -8,7 +8,7 @@ import time
 from typing import Callable, Mapping
 
 from sundog.config.model import Cluster
-from sundog.core.group.objections import Nodes
+from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger.ledger import Ledger
 from sundog.health.observe import groups_without_standby
 
@@ -28,10 +28,10 @@ class StandbySearch:
         self._found: Mapping[str, str] = {}
         self._paused_until = float("-inf")
 
-    def find(self, cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Mapping[str, str]:
+    def find(self, cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Mapping[str, str]:
         """Return the result of `groups_without_standby`, from the cache if possible."""
-        unfit = {node: dict(groups) for node, groups in nodes.unfit.items()}
-        inputs = cluster, ledger, nodes.down, unfit, nodes.awaited, nodes.held
+        unfit = {node: dict(groups) for node, groups in nodes.not_ready.items()}
+        inputs = cluster, ledger, nodes.down, unfit, nodes.awaited, nodes.blocked_groups
         if self._clock() >= self._paused_until and inputs != self._inputs:
             began = self._cpu_clock()
             self._found = groups_without_standby(cluster, nodes, ledger)

@@ -10,7 +10,7 @@ from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster
 from sundog.config.sections import paths
 from sundog.core.lead.links import UP
-from sundog.core.lead.upkeep import TOO_EARLY
+from sundog.core.lead.upkeep import VERSION_REFUSAL
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem
@@ -23,11 +23,11 @@ def must_stay_in_touch(old: Cluster, new: Cluster, change: ConfigDiff, ledger: L
     sections = ", ".join(change.heartbeat_sections)
     if sections and ledger.format < formats.SECOND:
         raise ConfigProblem(
-            f"{sections}: cannot change while the cluster runs until all nodes have this version", TOO_EARLY[1]
+            f"{sections}: cannot change while the cluster runs until all nodes have this version", VERSION_REFUSAL[1]
         )
-    if sections and ledger.alone:
+    if sections and ledger.chosen_alone_by:
         raise ConfigProblem(
-            f"{sections}: cannot change while {ledger.alone} runs without the other node",
+            f"{sections}: cannot change while {ledger.chosen_alone_by} runs without the other node",
             "bring the other node back first",
         )
     if change.heartbeat_sections in ((), ("timing",)):

@@ -4,7 +4,7 @@ from typing import Iterable, Iterator, Union
 
 from sundog.config.model import Alert, Cluster, Monitor
 from sundog.config.sections import alerts
-from sundog.core.lead.upkeep import TOO_EARLY
+from sundog.core.lead.upkeep import VERSION_REFUSAL
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem
@@ -18,7 +18,7 @@ def must_be_readable_by_all(new: Cluster, ledger: Ledger) -> None:
     """Raise ConfigProblem if a member may run an earlier version, which would refuse the configuration."""
     key = next(_new_keys(new), "") if ledger.format < formats.THIRD else ""
     if key:
-        raise ConfigProblem(f"{key}: not every node is known to run a version that has this", TOO_EARLY[1])
+        raise ConfigProblem(f"{key}: not every node is known to run a version that has this", VERSION_REFUSAL[1])
 
 
 def _new_type_keys(family: Family, section: str, items: Iterable[Union[Monitor, Alert]]) -> Iterator[str]:

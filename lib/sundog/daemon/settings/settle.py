@@ -31,7 +31,7 @@ from sundog.config.smf_values import length_problem
 from sundog.control.client import STOP_COMMAND
 from sundog.core.cause import codes
 from sundog.core.group import holdings
-from sundog.core.lead.upkeep import TOO_EARLY
+from sundog.core.lead.upkeep import VERSION_REFUSAL
 from sundog.core.ledger import formats
 from sundog.core.ledger.effects import FetchConfig
 from sundog.core.ledger.events import Configured, Event
@@ -281,7 +281,7 @@ class Settlement:
 
     def extensible(self, change: ConfigDiff, new: Cluster) -> dict[str, tuple[str, ...]]:
         """Return the groups that stay online while their resources change, for `ApplyConfiguration.live_groups`."""
-        return holdings.live(change, new, self.ledger())
+        return holdings.live_groups(change, new, self.ledger())
 
     def must_be_based_on(self, version: Optional[int], new: Cluster) -> None:
         """Raise Outdated unless `version` is the active version, or None.
@@ -329,7 +329,7 @@ class Settlement:
             return {"ok": True, "text": "this configuration is already active", "version": ledger.config_version}
         self._asked.add(bundle.digest)
         self.shelf.put(bundle)
-        voter_names = voters.wanted(new)
+        voter_names = voters.configured_names(new)
         request = ApplyConfiguration(bundle.digest, change.removed + change.changed, live_groups=extends)
         if change.coming or change.going:
             reply = await self._ask_for_nodes(
@@ -337,7 +337,7 @@ class Settlement:
             )
         else:
             reply = await self.ask(
-                replace(request, voters=voter_names if voter_names != voters.wanted(self.cluster) else ())
+                replace(request, voters=voter_names if voter_names != voters.configured_names(self.cluster) else ())
             )
         version = await self.agreed(bundle.digest)
         if self.ledger().config_digest != bundle.digest:
@@ -391,12 +391,14 @@ class Settlement:
         must_stay_in_touch(self.cluster, new, change, self.ledger(), self.link_states)
         feature = _second_format_feature(new)
         if feature and self.ledger().format < formats.SECOND:
-            raise ConfigProblem(f"{feature}, and not every node is known to run a version that has them", TOO_EARLY[1])
+            raise ConfigProblem(
+                f"{feature}, and not every node is known to run a version that has them", VERSION_REFUSAL[1]
+            )
         if self.ledger().format < formats.THIRD and any(
             not resource.watch.standby for group in new.groups.values() for resource in group.resources
         ):
             raise ConfigProblem(
-                "watch.standby is set, and not every node is known to run a version that has it", TOO_EARLY[1]
+                "watch.standby is set, and not every node is known to run a version that has it", VERSION_REFUSAL[1]
             )
         for old in {**self.cluster.retired, **self.cluster.holders}.values():
             new_name = next(
@@ -555,7 +557,7 @@ class Settlement:
             )
         active = set(self.execution.active())
         live = change.changed if self.ledger().format >= formats.THIRD else change.extended
-        extended = {name for name in active.intersection(live) if holdings.covers(self.ledger(), new.groups[name])}
+        extended = {name for name in active.intersection(live) if holdings.holds_all(self.ledger(), new.groups[name])}
         replaced = [name for name in change.removed + change.changed if name not in extended]
         running = [name for name in replaced if name in active]
         if running:

@@ -8,7 +8,7 @@ from typing import Any, Coroutine, Optional
 
 from sundog.config.model import Group, Resource
 from sundog.core.group import moves
-from sundog.core.ledger.ledger import NEW, ONLINE
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups import doing
 from sundog.daemon.groups.track import IDLE
@@ -116,7 +116,7 @@ class StopConfirmer:
         If a failed stop resets the host, the operator gets the whole stop timeout to intervene.
         """
         daemon = self._daemon
-        resets = not gentle and moves.fences(daemon.cluster.recovery.on_stop_failed)
+        resets = not gentle and moves.should_self_fence(daemon.cluster.recovery.on_stop_failed)
         is_set = getattr(one.params, "stop_timeout", None) is not None
         if daemon.execution.goes_down.is_set() or not (resets or is_set):
             return min(PATIENCE_S, doing.killed_after_s(one))
@@ -133,5 +133,5 @@ class StopConfirmer:
         return is_positive
 
     def _is_online_here(self, group: str) -> bool:
-        entry = self._daemon.node.ledger.groups.get(group, NEW)
-        return entry.state == ONLINE and entry.is_with(self._daemon.name, self._daemon.boot.boot_id)
+        entry = self._daemon.node.ledger.groups.get(group, NEW_ENTRY)
+        return entry.state == ONLINE and entry.is_assigned_to(self._daemon.name, self._daemon.boot.boot_id)

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any, Iterable, Optional
 
 from sundog.config.model import Group, Resource
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups.host import Surroundings
 from sundog.daemon.groups.track import ACTIVE
@@ -215,11 +215,11 @@ class StandbyProbes:
         return reply["online"] is True
 
     def _entry(self, group: str) -> GroupEntry:
-        return self._daemon.node.ledger.groups.get(group, NEW)
+        return self._daemon.node.ledger.groups.get(group, NEW_ENTRY)
 
     def _is_alone(self, group: str) -> bool:
         entry = self._entry(group)
-        return entry.state == OFFLINE or entry.is_with(self._daemon.name, self._daemon.boot.boot_id)
+        return entry.state == OFFLINE or entry.is_assigned_to(self._daemon.name, self._daemon.boot.boot_id)
 
     def _is_online_here(self, group: str) -> bool:
         track = self._daemon.execution.tracks.get(group)

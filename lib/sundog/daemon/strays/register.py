@@ -11,7 +11,7 @@ from typing import Callable, Mapping, NamedTuple, Optional
 
 from sundog.config.model import Group
 from sundog.core.ledger.frames import StrayReport
-from sundog.core.ledger.ledger import shortened
+from sundog.core.ledger.ledger import truncate_reason
 from sundog.daemon.groups.findings import stop_order
 from sundog.kinds import Activity
 
@@ -128,7 +128,7 @@ class StrayRegister:
             ]
             sightings.sort(key=lambda one: (not one.overlapped, one.adoptable))
             if sightings:
-                text = shortened(str(sightings[0]), _LONGEST_TEXT) if count < _TEXTS else ""
+                text = truncate_reason(str(sightings[0]), _LONGEST_TEXT) if count < _TEXTS else ""
                 reports.append(StrayReport(group, all(one.adoptable for one in sightings), text))
         return tuple(reports)
 

@@ -12,10 +12,10 @@ from typing import Any, Callable, Collection, Coroutine, Iterable, Optional
 
 from sundog.config.model import Group, Resource
 from sundog.core.group import mirrors
-from sundog.core.group.objections import is_lost
+from sundog.core.group.objections import is_owner_lost
 from sundog.core.ledger.events import StraysFound
 from sundog.core.ledger.frames import StrayReport
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups.host import Surroundings
 from sundog.daemon.groups.track import IDLE
@@ -115,7 +115,7 @@ class StrayScanner:
         entries = self._daemon.node.ledger.groups
         due = self.register.groups() if tick % _STRAYS_EACH == 0 else set()
         for name, group in groups.items():
-            entry = entries.get(name, NEW)
+            entry = entries.get(name, NEW_ENTRY)
             if self._states.get(name, ())[:2] != (entry.state, entry.epoch):
                 self._states[name] = (entry.state, entry.epoch, tick)
             age = tick - self._states[name][2]
@@ -150,7 +150,7 @@ class StrayScanner:
         if self._daemon.name in group.nodes:
             return has_check(one) or bool(probe_command(one))
         # Before its first start a pool is known only by name, and a local pool of this host may have the same name.
-        has_run = bool(self._daemon.node.ledger.groups.get(group.name, NEW).epoch)
+        has_run = bool(self._daemon.node.ledger.groups.get(group.name, NEW_ENTRY).epoch)
         return has_run and has_check(one) and bool(trait(one.type, "CLUSTER_WIDE"))
 
     def _is_stopped(self, key: Key) -> bool:
@@ -192,7 +192,7 @@ class StrayScanner:
     async def _check_batch(self, batch: list[Target], began_at: float) -> Collection[int]:
         """Run the checks, and return the positions of those that gave a result."""
         daemon = self._daemon
-        entries = [daemon.node.ledger.groups.get(group, NEW) for group, _ in batch]
+        entries = [daemon.node.ledger.groups.get(group, NEW_ENTRY) for group, _ in batch]
         starts = [self._starts(group) for group, _ in batch]
         group, one = batch[0]
         if probe_command(one):
@@ -204,7 +204,7 @@ class StrayScanner:
                 if runs is not None:
                     self.record_probe(group, one, runs)
             return () if is_positive is None else (0,)
-        questions = [(one, mirrors.known(entry)) for (_, one), entry in zip(batch, entries)]
+        questions = [(one, mirrors.identities_with_devices(entry)) for (_, one), entry in zip(batch, entries)]
         results = await in_thread(daemon.loop, partial(self._host.check_activity, questions))
         for position, activity in results.items():
             group, one = batch[position]
@@ -215,7 +215,7 @@ class StrayScanner:
     def _starts(self, group: str) -> tuple[int, int]:
         """Return a value that changes whenever the group is assigned to a node, or is started here."""
         track = self._daemon.execution.tracks.get(group)
-        return self._daemon.node.ledger.groups.get(group, NEW).epoch, track.epoch if track else 0
+        return self._daemon.node.ledger.groups.get(group, NEW_ENTRY).epoch, track.epoch if track else 0
 
     def _accepts(self, target: Target, starts: tuple[int, int], began_at: float) -> bool:
         """Return whether a result is still valid.
@@ -239,6 +239,6 @@ class StrayScanner:
     def _is_contested(self, group: str) -> bool:
         ledger = self._daemon.node.ledger
         me = self._daemon.name
-        entry = ledger.groups.get(group, NEW)
-        has_other_owner = entry.state != OFFLINE and entry.owner != me and not is_lost(entry, ledger)
+        entry = ledger.groups.get(group, NEW_ENTRY)
+        has_other_owner = entry.state != OFFLINE and entry.owner != me and not is_owner_lost(entry, ledger)
         return has_other_owner or any(stray.node != me for stray in entry.strays)

@@ -4,7 +4,7 @@ import asyncio
 from typing import Any, Mapping
 
 from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import NEW, OFFLINE
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.strays.scanner import StrayScanner
 from sundog.peers import PeerClient
@@ -38,7 +38,7 @@ class StraySurvey:
 
     async def before(self, request: str, group: str) -> str:
         """Run `check_all` if the request lets groups start. `group` may be GROUP.RESOURCE."""
-        is_offline = self._daemon.node.ledger.groups.get(group, NEW).state == OFFLINE
+        is_offline = self._daemon.node.ledger.groups.get(group, NEW_ENTRY).state == OFFLINE
         if request in ("resume", "start-cluster") or (request == "online" and is_offline):
             return await self.check_all(group.partition(".")[0])
         return ""
@@ -63,7 +63,7 @@ class StraySurvey:
         entries = self._daemon.node.ledger.groups
         for node, reply in replies.items():
             for name in reply.get("strays", ()):
-                nodes = [stray.node for stray in entries.get(name, NEW).strays]
+                nodes = [stray.node for stray in entries.get(name, NEW_ENTRY).strays]
                 if node not in nodes and len(nodes) < 2:
                     return False
         return True
@@ -72,7 +72,7 @@ class StraySurvey:
         entries = self._daemon.node.ledger.groups
         members = self._daemon.members()
         groups = sorted({name for reply in replies.values() for name in reply.get("strays", ())})
-        notes = [f"group {name} is {stray}" for name in groups for stray in entries.get(name, NEW).strays]
+        notes = [f"group {name} is {stray}" for name in groups for stray in entries.get(name, NEW_ENTRY).strays]
         unchecked = sorted(node for node, reply in replies.items() if node in members and not reply.get("complete"))
         if unchecked:
             notes.append(f"no fresh check of {', '.join(unchecked)} came in time, so the last report counts")

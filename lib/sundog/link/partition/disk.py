@@ -22,7 +22,7 @@ from binascii import hexlify
 from typing import Optional
 
 from sundog.core.ledger.frames import Block
-from sundog.core.vote.paxos import merged
+from sundog.core.vote.paxos import merge_blocks
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.codec import FrameError, pack, unpack
 from sundog.link.frame import cluster_id, mac
@@ -86,7 +86,7 @@ class SlotDisk(Passive):
             if self._fd is None:
                 self.open()
             if block is not None:
-                self._write(merged(self._kept, block))
+                self._write(merge_blocks(self._kept, block))
             blocks = tuple(newest[1] for newest in map(self._newest, self._slots) if newest)
             self._must_be_the_same()
             return blocks

@@ -8,7 +8,7 @@ import time
 from typing import Mapping, NamedTuple, Sequence
 
 from sundog.core.group import staleness
-from sundog.core.group.staleness import Label, Verdict
+from sundog.core.group.staleness import DeviceLabel, ImportVerdict
 from sundog.core.ledger import devices
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import own_group
@@ -35,7 +35,7 @@ class LabelUnreadable(SundogError):
 class Selection(NamedTuple):
     """The devices to import from. `has_outsiders` means that former devices are visible and must be excluded."""
 
-    labels: Sequence[Label]
+    labels: Sequence[DeviceLabel]
     has_outsiders: bool
     is_stale: bool  # the devices are stale, and an operator has accepted the loss
 
@@ -51,23 +51,25 @@ class PoolCheck:
         self._run = run
         self._pool = pool
         self._guid = known.get(f"pool {pool}", "")
-        self._record = devices.from_known(known, f"pool {pool}")
+        self._record = devices.from_identities(known, f"pool {pool}")
 
     def is_complete_in(self, directory: str) -> bool:
         """Return whether the links in a directory lead to all devices of the pool, and all of them are current."""
         labels = self._own(list(poollabels.of_disks(self._run, pooldisks.linked(directory)).values()))
         current = self._record.current
-        visible = {(label.vdev, devices.tag(label.guid)) for label in labels}
-        members = {(label.vdev, devices.tag(guid)) for label in labels for guid in staleness.leaves(label.tree)}
+        visible = {(label.vdev, devices.device_tag(label.guid)) for label in labels}
+        members = {
+            (label.vdev, devices.device_tag(guid)) for label in labels for guid in staleness.leaf_guids(label.tree)
+        }
         return (
             visible
             == members
-            == {(vdev, tag) for vdev in range(len(current)) for tag in devices.tags_of(current, vdev)}
+            == {(vdev, tag) for vdev in range(len(current)) for tag in devices.vdev_tags(current, vdev)}
         )
 
-    def survey(self) -> Verdict:
+    def survey(self) -> ImportVerdict:
         """Compare all devices of this host with the record, ignoring any accepted loss. Raises CommandFailed."""
-        return staleness.judge(self._record.current, self._own(poollabels.of_all_disks(self._run)))
+        return staleness.judge_import(self._record.current, self._own(poollabels.of_all_disks(self._run)))
 
     def select(self, with_age: bool = False) -> Selection:
         """Select the devices to import from among all devices of this host.
@@ -75,7 +77,7 @@ class PoolCheck:
         Raises PoolStale, PoolDiverged, CommandFailed.
         """
         labels = self._own(poollabels.of_all_disks(self._run))
-        assessment = staleness.judge(self._record.current, labels)
+        assessment = staleness.judge_import(self._record.current, labels)
         if assessment.stale and not self._is_accepted(labels):
             raise self._stale(assessment, with_age)
         if assessment.diverged:
@@ -112,24 +114,24 @@ class PoolCheck:
         CommandFailed.
         """
         labels = self._in_use()
-        assessment = staleness.judge(self._record.current, labels)
+        assessment = staleness.judge_import(self._record.current, labels)
         if assessment.stale and not self._is_accepted(labels):
             raise self._stale(assessment, True)
-        for guid in staleness.abandoned(assessment):
+        for guid in staleness.abandoned_guids(assessment):
             new_state = zpool.retire_device(self._run, self._pool, guid)
             log(
                 f"sundog: pool {self._pool} starts on stale devices because an operator accepted the loss; device "
                 f"{guid} is {new_state}"
             )
 
-    def judge_imported(self) -> Verdict:
+    def judge_imported(self) -> ImportVerdict:
         """Compare the imported pool's devices with the record, ignoring any accepted loss.
 
         Raises LabelUnreadable, CommandFailed.
         """
-        return staleness.judge(self._record.current, self._in_use())
+        return staleness.judge_import(self._record.current, self._in_use())
 
-    def _in_use(self) -> list[Label]:
+    def _in_use(self) -> list[DeviceLabel]:
         status = poolstatus.of_pools(self._run, [self._pool], zpool.LOOK_S).get(self._pool)
         working = [row.name for row in status.devices if row.state in zpool.WORKING] if status else []
         by_name = poollabels.of_disks(self._run, working)
@@ -142,25 +144,27 @@ class PoolCheck:
             )
         return labels
 
-    def _own(self, labels: Sequence[Label]) -> list[Label]:
+    def _own(self, labels: Sequence[DeviceLabel]) -> list[DeviceLabel]:
         """Return the labels of this pool. Without a GUID, as after `sundog group accept`, match them by the record."""
         if self._guid:
             return [label for label in labels if label.pool_guid == self._guid]
         return [
-            label for label in labels if label.pool == self._pool and staleness.belongs(label, self._record.current)
+            label
+            for label in labels
+            if label.pool == self._pool and staleness.belongs_to_pool(label, self._record.current)
         ]
 
-    def _is_accepted(self, labels: Sequence[Label]) -> bool:
+    def _is_accepted(self, labels: Sequence[DeviceLabel]) -> bool:
         """Return whether an operator has accepted these devices.
 
         A device that appeared later must be accepted again.
         """
         if not self._record.accepted:
             return False
-        assessment = staleness.judge(self._record.accepted, labels)
+        assessment = staleness.judge_import(self._record.accepted, labels)
         return not assessment.stale and not assessment.diverged
 
-    def _stale(self, assessment: Verdict, with_age: bool) -> PoolStale:
+    def _stale(self, assessment: ImportVerdict, with_age: bool) -> PoolStale:
         """Return the error for stale devices. A preflight omits the age, or its result would change all the time.
 
         The ledger keeps the text up to the first semicolon.
@@ -174,21 +178,21 @@ class PoolCheck:
         )
 
 
-def disk_names(labels: Sequence[Label]) -> list[str]:
+def disk_names(labels: Sequence[DeviceLabel]) -> list[str]:
     return [os.path.basename(label.path) for label in labels]
 
 
-def names(labels: Sequence[Label]) -> str:
+def names(labels: Sequence[DeviceLabel]) -> str:
     more = f" and {len(labels) - _NAMED} more" if len(labels) > _NAMED else ""
     return ", ".join(disk_names(labels[:_NAMED])) + more
 
 
-def written_at(labels: Sequence[Label]) -> int:
+def written_at(labels: Sequence[DeviceLabel]) -> int:
     """Return the time up to which the data is complete: that of the oldest vdev, each by its newest device."""
     return min(max(other.written_at for other in labels if other.vdev == label.vdev) for label in labels)
 
 
-def last_written(labels: Sequence[Label]) -> str:
+def last_written(labels: Sequence[DeviceLabel]) -> str:
     return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(written_at(labels)))
 
 

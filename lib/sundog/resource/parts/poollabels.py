@@ -7,7 +7,7 @@ from functools import lru_cache
 from typing import Any, Sequence
 
 from sundog import version
-from sundog.core.group.staleness import Label, Vdev
+from sundog.core.group.staleness import DeviceLabel, Vdev
 from sundog.solaris.run import CommandFailed, Run
 from sundog.solaris.storage import pooldisks
 
@@ -23,12 +23,12 @@ ALL_DISKS_S = 60.0
 OWN_DISKS_S = 8.0
 
 
-def of_all_disks(run: Run) -> tuple[Label, ...]:
+def of_all_disks(run: Run) -> tuple[DeviceLabel, ...]:
     """Return the labels of all disks of this host. Raises CommandFailed."""
     return _read(run, [pooldisks.RAW], ALL_DISKS_S)
 
 
-def of_disks(run: Run, names: Sequence[str]) -> dict[str, Label]:
+def of_disks(run: Run, names: Sequence[str]) -> dict[str, DeviceLabel]:
     """Return the readable labels of these disks, by the names that `zpool status` prints. Raises CommandFailed."""
     paths = {name: pooldisks.raw_paths(name) for name in names}
     wanted = [path for choices in paths.values() for path in choices]
@@ -36,7 +36,7 @@ def of_disks(run: Run, names: Sequence[str]) -> dict[str, Label]:
     return {name: labels[path] for name, choices in paths.items() for path in reversed(choices) if path in labels}
 
 
-def _read(run: Run, paths: Sequence[str], timeout_s: float) -> tuple[Label, ...]:
+def _read(run: Run, paths: Sequence[str], timeout_s: float) -> tuple[DeviceLabel, ...]:
     """Run the label reader. A disk that does not respond in time counts as absent."""
     result = run([*READER, *paths], timeout_s=timeout_s)
     if not result.ok and not result.timed_out:
@@ -45,13 +45,13 @@ def _read(run: Run, paths: Sequence[str], timeout_s: float) -> tuple[Label, ...]
 
 
 @lru_cache(maxsize=1)
-def _parse(output: str) -> tuple[Label, ...]:
+def _parse(output: str) -> tuple[DeviceLabel, ...]:
     """Parse the reader's output, whose last line may be cut off. The preflights of all pools share the result."""
     records = (json.loads(line) for line in output.splitlines(keepends=True) if line.endswith("\n"))
     return tuple(
         sorted(
             (
-                Label(
+                DeviceLabel(
                     record["path"],
                     record["pool"],
                     str(record["pool_guid"]),

@@ -8,7 +8,7 @@ import time
 from typing import Callable, Collection, Mapping, NamedTuple, Optional
 
 from sundog.core.group import staleness
-from sundog.core.group.staleness import DeviceState, Label
+from sundog.core.group.staleness import DeviceLabel, DeviceState
 from sundog.core.ledger import devices
 from sundog.core.ledger.devices import Tags
 from sundog.errors import SundogError
@@ -38,7 +38,7 @@ class PoolSurveyor:
         self._run = run
         self._clock = clock
         self.current = current
-        self._labels: dict[str, Label] = {}
+        self._labels: dict[str, DeviceLabel] = {}
         self._layout: object = None
         self._write_errors: dict[str, str] = {}
         self._healthy_since: dict[str, float] = {}
@@ -99,7 +99,7 @@ class PoolSurveyor:
 
     def _is_current(self, name: str) -> bool:
         label = self._labels.get(name)
-        return label is not None and devices.tag(label.guid) in devices.tags_of(self.current, label.vdev)
+        return label is not None and devices.device_tag(label.guid) in devices.vdev_tags(self.current, label.vdev)
 
     def _without_removed_vdevs(self) -> Tags:
         present = {label.vdev for label in self._labels.values()}

@@ -9,7 +9,7 @@ from sundog.daemon.ages import since
 from sundog.daemon.ages.since import Since
 from sundog.terminal.show import group_rows
 
-ONLINE = GroupEntry("online", "n1", 4, why="chosen")
+ONLINE = GroupEntry("online", "n1", 4, reason="chosen")
 
 
 def test_a_state_and_its_reason_age_apart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -18,9 +18,9 @@ def test_a_state_and_its_reason_age_apart(tmp_path: Path, monkeypatch: pytest.Mo
     timestamps = Since(str(tmp_path / "since"))
     assert timestamps.told(0, "web")["since"] is None
     timestamps.follow(10, {"web": ONLINE})
-    timestamps.follow(20, {"web": GroupEntry("online", "n1", 4, why="db does not answer")})
+    timestamps.follow(20, {"web": GroupEntry("online", "n1", 4, reason="db does not answer")})
     assert timestamps.told(25, "web") == {"since_s": 15, "since": "one", "why_since": "two"}
-    timestamps.follow(30, {"web": GroupEntry("stopping", "n1", 4, why="db does not answer")})
+    timestamps.follow(30, {"web": GroupEntry("stopping", "n1", 4, reason="db does not answer")})
     assert timestamps.told(31, "web") == {"since_s": 1, "since": "three", "why_since": "three"}
 
 
@@ -54,7 +54,7 @@ def test_what_was_so_before_this_host_joined_is_not_given_the_time_of_that(tmp_p
         return " ".join(group_rows({"groups": {"web": entry}})[0])
 
     assert ">84 s" in shown() and shown().endswith("chosen")
-    timestamps.follow(20, {"web": GroupEntry("online", "n1", 4, why="db does not answer")})
+    timestamps.follow(20, {"web": GroupEntry("online", "n1", 4, reason="db does not answer")})
     assert ">84 s" in shown() and "chosen (" in shown()
     timestamps.follow(30, {"web": GroupEntry("online", "n2", 5)})
     assert " 64 s" in shown()

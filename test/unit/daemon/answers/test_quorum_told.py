@@ -27,15 +27,18 @@ def answer(
     nodes = {name: NodeSpec(name, ("10.0.0.1",)) for name in ("n1", "n2")}
     voting = SimpleNamespace(
         life=LIFE,
-        memories=SimpleNamespace(lives=dict.fromkeys(NAMES, LIFE)),
-        roll=SimpleNamespace(votes=True, distrust=of),
-        alone=SimpleNamespace(is_current=current),
+        store_ids=SimpleNamespace(by_voter=dict.fromkeys(NAMES, LIFE)),
+        roll=SimpleNamespace(has_vote=True, distrust=of),
+        alone=SimpleNamespace(has_current_timeout=current),
         arbiter=SimpleNamespace(other="n2", absent=False),
     )
     daemon: Any = SimpleNamespace(
         name="n1",
         node=SimpleNamespace(
-            leader=None, ledger=ledger, voting=voting, heard=lambda name: {} if name == silent else {"private": 99.0}
+            leader=None,
+            ledger=ledger,
+            voting=voting,
+            last_heard_by_link=lambda name: {} if name == silent else {"private": 99.0},
         ),
         loop=SimpleNamespace(time=lambda: 100.0),
         settlement=SimpleNamespace(outside=outside),
@@ -43,7 +46,7 @@ def answer(
         disks=SimpleNamespace(racks=SimpleNamespace(known=HOLDERS)),
         pinger=SimpleNamespace(state=lambda: {"reached": True}, line=lambda: "10.0.0.254 answers"),
     )
-    daemon.node.voting.memories.lives.pop(silent, None)
+    daemon.node.voting.store_ids.by_voter.pop(silent, None)
     found: dict[str, Any] = asyncio.run(quorum(daemon))
     return found
 

@@ -29,5 +29,5 @@ def test_a_vote_disk_that_was_removed_is_no_lost_link():
     ],
 )
 def test_a_group_is_ill_while_it_stays_online_and_not_when_it_has_moved_for_that(state, why, ill):
-    load = MagicMock(entries={"web": GroupEntry(state, "n1", why=why)})
+    load = MagicMock(entries={"web": GroupEntry(state, "n1", reason=why)})
     assert status._group(MagicMock(), Group("web", ("n1",), ()), load, MagicMock(), [], None)["ill"] == ill

@@ -114,7 +114,7 @@ def test_groups_restart_together_and_singly_under_an_earlier_leader(play, monkey
         assert [(one.state, one.owner, one.epoch) for one in after.groups.values()] == [
             ("online", one.owner, one.epoch + 1) for one in before.groups.values()
         ]
-        assert len(after.carried_out) - len(before.carried_out) == requests
+        assert len(after.recent_requests) - len(before.recent_requests) == requests
 
     play(190 + earlier, scene)
 
@@ -265,7 +265,7 @@ def test_several_groups_and_patterns(play):
         epoch = cluster.entry("n3").epoch
         assert (await ann.reads("group", "restart", "web"))["owner"] == "n2" and cluster.entry("n3").epoch == epoch + 1
         status, text = await ann.types("node", "drain", "n2", "--reason", "patching", "--dry-run")
-        assert status == 0 and "web2 would move from n2 to n1" in text and not cluster["n3"].run.node.ledger.upkeep
+        assert status == 0 and "web2 would move from n2 to n1" in text and not cluster["n3"].run.node.ledger.maintenance
 
     play(176, scene)
 

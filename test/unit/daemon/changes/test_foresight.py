@@ -9,8 +9,8 @@ import pytest
 
 from sundog.cli.parts.previews import format_preview
 from sundog.config.diff import diff
-from sundog.core.ledger.upkeep import Upkeep
-from sundog.core.place.forecast import settled
+from sundog.core.ledger.upkeep import MaintenanceRecord
+from sundog.core.place.forecast import stable_ledger
 from sundog.daemon.changes import preflight, preview
 from sundog.daemon.changes.impact import impacts
 from sundog.daemon.changes.plan import make_plan
@@ -21,7 +21,7 @@ TOGETHER = OLD.replace("[n2, n1], after", "[n1, n2], together")
 
 
 def in_maintenance(configured, *keys):
-    return replace(settled(configured), upkeep=dict.fromkeys(keys, Upkeep("patching", "ann", 0)))
+    return replace(stable_ledger(configured), maintenance=dict.fromkeys(keys, MaintenanceRecord("patching", "ann", 0)))
 
 
 def on_n2(configured):
@@ -30,7 +30,7 @@ def on_n2(configured):
     daemon.health.unfit = ""
     daemon.journal.path = "journal"
     daemon.settlement.cluster = configured
-    daemon.node.ledger = settled(configured)
+    daemon.node.ledger = stable_ledger(configured)
     daemon.settlement.refused = {}
     daemon.children.call = AsyncMock(return_value={})
     daemon.explain = AsyncMock(return_value={"candidates": []})

@@ -6,7 +6,7 @@ import pytest
 
 from sundog.config.diff import diff
 from sundog.config.load import parse
-from sundog.core.place.forecast import settled
+from sundog.core.place.forecast import stable_ledger
 from sundog.daemon.changes.impact import impacts
 from sundog.daemon.changes.preflight import night_of
 from sundog.daemon.settings.history import KEPT, History
@@ -42,7 +42,7 @@ def test_each_group_that_a_change_concerns_is_named(old, new, expected):
     before = cluster(OLD)
     after = cluster(OLD.replace(old, new))
     change = diff(before, after)
-    found = impacts(before, after, change, settled(before), change.extended, {"db": Times([3, 90, 2], [2])})
+    found = impacts(before, after, change, stable_ledger(before), change.extended, {"db": Times([3, 90, 2], [2])})
     assert [(one.group, one.action, one.to, one.seconds) for one in found] == expected
 
 

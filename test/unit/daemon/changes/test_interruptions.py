@@ -7,7 +7,7 @@ import pytest
 from simulation.drawn.placed import with_rules
 from sundog.control.rights import Denied, Rights, check_affected_groups
 from sundog.core.cause import codes
-from sundog.core.group.objections import Nodes
+from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger import effects, events
 from sundog.core.ledger.requests import (
     BeginMaintenance,
@@ -38,7 +38,7 @@ class Shop(Site):
 
     def happen(self, name, event):
         if isinstance(event, events.Deactivated) and event.group in self.in_use:
-            event = replace(event, ok=False, reason="a shell", kept=True)
+            event = replace(event, ok=False, reason="a shell", aborted=True)
         return super().happen(name, event)
 
 
@@ -72,7 +72,7 @@ def test_many_groups_stop_and_start_by_one_change_of_the_ledger_each():
     assert [shop.run(2.0).entry(name).restarter for name in ("db", "mail", "web")] == ["n3"] * 3
     assert shop.ask(OnlineGroups({"db": "n2", "mail": "n3", "web": "n3"}, restarter="n3"))[0]
     assert shop.run(3.0).owners == ["db online n2", "mail offline n1", "web online n3"]
-    assert len(shop.nodes["n2"].ledger.carried_out) == 2
+    assert len(shop.nodes["n2"].ledger.recent_requests) == 2
 
 
 def test_a_group_keeps_its_room_during_a_restart():
@@ -106,7 +106,7 @@ def test_a_group_that_could_not_start_again_is_not_restarted(what):
 
 def test_a_drain_does_what_was_foretold():
     shop = Shop(3, a=ONE, b={**ONE, "together": ["a"]}, c=ONE, d={"nodes": ["n1"]}, e={"nodes": ["n2"], **ONE})
-    targets, stays = drained(shop.cluster, Nodes(), shop.nodes["n2"].ledger, "n1")
+    targets, stays = drained(shop.cluster, NodeConditions(), shop.nodes["n2"].ledger, "n1")
     assert list(targets.items()) == [("c", "n2"), ("a", "n3"), ("b", "n3")] and stays == {"d": "n1: it is drained"}
     shop.ask(BeginMaintenance(PATCHING, node="n1"))
     shop.run(4.0)
@@ -143,7 +143,7 @@ def test_resume_refuses_a_mistyped_name_and_names_what_is_left():
     assert shop.ask(EndMaintenance(node="n9")) == (False, "there is no node n9")
     shop.ask(BeginMaintenance(PATCHING, node="n3"))
     shop.ask(BeginMaintenance(PATCHING))
-    bobs = replace(shop.nodes["n2"].ledger.upkeep[""], by="bob")
+    bobs = replace(shop.nodes["n2"].ledger.maintenance[""], by="bob")
     assert shop.ask(BeginMaintenance(bobs))[1].endswith("this replaces: patching (ann on n1)")
     assert shop.ask(EndMaintenance("web"))[1].endswith("still in maintenance: the cluster")
     assert shop.ask(EndMaintenance())[1].endswith("still in maintenance: node n3")

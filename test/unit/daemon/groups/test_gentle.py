@@ -16,7 +16,7 @@ from sundog.errors import SundogError
 from unit.daemon.groups.test_execute import DATA, GROUP, IP, SHOP, WEB, Stage, play
 
 RESTART = Restart("web", 4, "data", "data does not answer")
-GENTLE = Deactivate("web", 4, "an operator moves it to n2", gentle=True)
+GENTLE = Deactivate("web", 4, "an operator moves it to n2", graceful=True)
 ANN = "process 312 (sh) of ann sits in /tank"
 
 
@@ -126,9 +126,9 @@ def test_a_gentle_stop_that_somebody_holds_up_stops_nothing_and_names_him() -> N
         await stage.up()
         holding(stage, lambda name: [ANN] if name == "data" else [])
         stage.execution.deactivate(GENTLE)
-        assert await stage.next() == Deactivated("web", 4, False, ANN, kept=True)
+        assert await stage.next() == Deactivated("web", 4, False, ANN, aborted=True)
         assert len(stage.ordered()) == 1
-        stage.execution.deactivate(replace(GENTLE, gentle=False))
+        stage.execution.deactivate(replace(GENTLE, graceful=False))
         assert await stage.next() == Deactivated("web", 4, True)
 
     play(scene)
@@ -162,7 +162,7 @@ def test_another_stop_does_not_wait_for_the_question() -> None:
         await stage.up()
         holding(stage, lambda name: [ANN] if late.wait(10) else [])
         stage.execution.deactivate(GENTLE)
-        stage.execution.deactivate(replace(GENTLE, gentle=False))
+        stage.execution.deactivate(replace(GENTLE, graceful=False))
         assert await stage.next() == Deactivated("web", 4, True)
         late.set()
 
@@ -192,7 +192,7 @@ def test_a_group_on_a_suspended_pool_does_not_stop_and_that_is_known_at_once(gen
         await stage.up()
         stage.smf.lost = lambda group: SUSPENDED  # type: ignore[method-assign]
         stage.smf.obeys = False
-        stage.execution.deactivate(replace(GENTLE, gentle=gentle))
+        stage.execution.deactivate(replace(GENTLE, graceful=gentle))
         assert await stage.next() == Deactivated("web", 4, False, SUSPENDED)
         assert len(stage.ordered()) == (1 if gentle else 2)
 
@@ -210,7 +210,7 @@ def test_what_a_stop_waits_for_is_known_while_it_lasts() -> None:
             return {"ip": "process 313 (httpd)"}
 
         stage.smf.lingering = lingering  # type: ignore[method-assign]
-        stage.execution.deactivate(replace(GENTLE, gentle=False))
+        stage.execution.deactivate(replace(GENTLE, graceful=False))
         stage.smf.set("online*", DATA, IP)
         while not under_way(stage.execution, "web").get("waits_for", "").startswith("data is being exported"):
             await execute.asyncio.sleep(0.01)

@@ -23,7 +23,9 @@ A = 11
 B = 22
 DATA = Resource("data", "zpool", (), zpool.Params(PoolName("tank")))
 FMRI = DATA.instance("db")
-ENTRY = GroupEntry("starting", "n1", 3, holds=("pool tank",), devices={"pool tank": PoolDevices((join_tags((A, B)),))})
+ENTRY = GroupEntry(
+    "starting", "n1", 3, exclusive_resources=("pool tank",), devices={"pool tank": PoolDevices((join_tags((A, B)),))}
+)
 ONLY_A = status("c0t1d0 ONLINE 0", f"{B} UNAVAIL 0")
 
 

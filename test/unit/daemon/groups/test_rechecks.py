@@ -29,20 +29,20 @@ def ledger(state=ONLINE, owner="n2", failure=FAILURE):
 
 
 def test_a_check_is_due_once_the_group_has_left_and_while_it_can_change_anything():
-    assert rechecks.due(ledger(), "n1") == {"web": FAILURE}
+    assert rechecks.failures_to_recheck(ledger(), "n1") == {"web": FAILURE}
     for other in (
         ledger(STOPPING, "n1"),
         ledger(failure=replace(FAILURE, cause=causes.UNEXPLAINED)),
         ledger(failure=replace(FAILURE, node="n3")),
         replace(ledger(), format=formats.SECOND),
     ):
-        assert rechecks.due(other, "n1") == {}
+        assert rechecks.failures_to_recheck(other, "n1") == {}
 
 
 def test_a_result_says_nothing_about_a_later_failure():
     results = {"web": Recheck(3, True)}
-    assert rechecks.still_due(results, ledger(), "n1") == results
-    assert rechecks.still_due(results, ledger(failure=replace(FAILURE, epoch=5)), "n1") == {}
+    assert rechecks.current_results(results, ledger(), "n1") == results
+    assert rechecks.current_results(results, ledger(failure=replace(FAILURE, epoch=5)), "n1") == {}
 
 
 def test_the_failed_resource_and_what_it_needs_are_checked_and_an_error_is_no_result(monkeypatch):

@@ -125,7 +125,7 @@ def test_a_gentle_stop_that_fails_is_given_up_and_what_was_stopped_is_started_ag
     assert track.look(2, states("maintenance", "disabled", "disabled")) == []
     assert track.look(3, DOWN) == [Enable((DATA, IP, GROUP))]
     assert track.look(4, DOWN) == []
-    assert comes_back(track) == [Deactivated("web", 3, False, f"data: {BUSY}", kept=True)]
+    assert comes_back(track) == [Deactivated("web", 3, False, f"data: {BUSY}", aborted=True)]
 
 
 def test_what_does_not_start_again_then_is_the_failure_of_an_active_group(track: Track) -> None:
@@ -136,7 +136,7 @@ def test_what_does_not_start_again_then_is_the_failure_of_an_active_group(track:
     track.look(3, states("online", "offline*", "offline"))
     track.outcome(IP, "start", False, "address in use")
     broken = states("online", "maintenance", "offline")
-    assert track.look(4, broken) == [Deactivated("web", 3, False, f"data: {BUSY}", kept=True)]
+    assert track.look(4, broken) == [Deactivated("web", 3, False, f"data: {BUSY}", aborted=True)]
     assert track.look(5, broken) == [GroupFailed("web", "ip", "address in use")]
 
 
@@ -146,7 +146,7 @@ def test_what_an_operator_has_disabled_in_vain_is_enabled_again(track: Track) ->
     assert track.look(1, alone) == [OperatorDisabled("web")]
     assert track.kept(3, BUSY) == [Enable((DATA, IP, GROUP))]
     assert track.look(2, alone) == []
-    assert track.look(3, UP) == [Deactivated("web", 3, False, BUSY, kept=True)]
+    assert track.look(3, UP) == [Deactivated("web", 3, False, BUSY, aborted=True)]
     assert track.look(4, UP) == []
 
 

@@ -12,7 +12,7 @@ from sundog.config.fields import Cidr
 from sundog.config.load import validate
 from sundog.config.model import Cluster, LanLink, NodeSpec, PingArbiter, Timing
 from sundog.core.lead import fork
-from sundog.core.ledger.events import Arbitrated
+from sundog.core.ledger.events import PingTargetsReached
 from sundog.core.ledger.frames import GroupReport
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
@@ -122,34 +122,34 @@ def two(*targets: str) -> Cluster:
 
 def test_the_targets_speak_only_after_silence_and_only_while_fresh() -> None:
     peers = Membership(("n1", "n2"), 1.0)
-    one = arbiter.Arbiter(two(), "n1", peers)
+    one = arbiter.ArbiterTracker(two(), "n1", peers)
     one.start(100.0)
-    peers.heard(101.0, "lan", "n2", "boot")
+    peers.record_frame(101.0, "lan", "n2", "boot")
     one.reached_at = 101.25
-    assert not one.acknowledges(101.29, False) and one.promises(101.29, False, False) is None
+    assert not one.try_acknowledge(101.29, False) and one.try_promise(101.29, False, False) is None
     one.reached_at = 101.31
-    assert one.promises(101.32, False, False) == pytest.approx(101.3)
-    assert one.acknowledges(101.32, False)
-    peers.heard(101.33, "lan", "n2", "boot")
-    assert one.acknowledges(101.35, False), "the other is heard, but has acknowledged nothing yet"
-    assert one.promises(101.35, False, False) is None
-    assert not one.acknowledges(101.72, False), "the pings are too old"
+    assert one.try_promise(101.32, False, False) == pytest.approx(101.3)
+    assert one.try_acknowledge(101.32, False)
+    peers.record_frame(101.33, "lan", "n2", "boot")
+    assert one.try_acknowledge(101.35, False), "the other is heard, but has acknowledged nothing yet"
+    assert one.try_promise(101.35, False, False) is None
+    assert not one.try_acknowledge(101.72, False), "the pings are too old"
 
 
 def test_a_new_ledger_is_chosen_alone_only_if_it_says_so() -> None:
     assert not arbiter.may_choose(Ledger(version=5), "n1", 4)
     assert arbiter.may_choose(Ledger(version=5), "n1", 5)
-    assert not arbiter.may_choose(Ledger(version=5, alone="n2"), "n1", 4)
-    assert arbiter.may_choose(Ledger(version=5, alone="n1"), "n1", 4)
+    assert not arbiter.may_choose(Ledger(version=5, chosen_alone_by="n2"), "n1", 4)
+    assert arbiter.may_choose(Ledger(version=5, chosen_alone_by="n1"), "n1", 4)
     assert not arbiter.may_choose(Ledger(), "n1", 0)
-    assert arbiter.marked(Ledger(version=5), "n1") == Ledger(version=6, alone="n1")
+    assert arbiter.mark_alone(Ledger(version=5), "n1") == Ledger(version=6, chosen_alone_by="n1")
 
 
 @pytest.mark.parametrize("led", [(True, True), (True, False), (False, True), (False, False)])
 def test_of_two_exactly_one_gives_way(led: "tuple[bool, bool]") -> None:
     votes = [arbiter.LED_ALONE if one else arbiter.ALONE for one in led]
     order = ("n1", "n2")
-    ways = [fork.gives_way("n1", order, led[0], votes[1]), fork.gives_way("n2", order, led[1], votes[0])]
+    ways = [fork.must_yield("n1", order, led[0], votes[1]), fork.must_yield("n2", order, led[1], votes[0])]
     assert sorted(ways) == [False, True]
     assert ways[1] == (led[0] or not led[1])
 
@@ -157,8 +157,8 @@ def test_of_two_exactly_one_gives_way(led: "tuple[bool, bool]") -> None:
 def test_two_owners_are_those_that_both_say_they_run() -> None:
     here = [GroupReport("web", 3, "online"), GroupReport("db", 2, "stopped"), GroupReport("mail", 1, "online")]
     there = [GroupReport("web", 2, "starting"), GroupReport("db", 2, "online")]
-    assert fork.owners("stop-both", here, there) == {"web"}
-    assert fork.owners("yield", here, there) == frozenset()
+    assert fork.doubly_owned_groups("stop-both", here, there) == {"web"}
+    assert fork.doubly_owned_groups("yield", here, there) == frozenset()
 
 
 def test_an_echo_message_has_the_checksum_of_the_rfc() -> None:
@@ -177,9 +177,9 @@ def test_an_echo_message_has_the_checksum_of_the_rfc() -> None:
 def test_a_round_that_reaches_enough_targets_is_told_with_its_beginning(targets: "tuple[str, ...]") -> None:
     async def run() -> None:
         loop = asyncio.get_running_loop()
-        first: "asyncio.Future[Arbitrated]" = loop.create_future()
+        first: "asyncio.Future[PingTargetsReached]" = loop.create_future()
 
-        def happen(event: Arbitrated) -> None:
+        def happen(event: PingTargetsReached) -> None:
             if not first.done():
                 first.set_result(event)
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, Callable, Optional
 
 from sundog.core.ledger.effects import WriteDisk
-from sundog.core.ledger.events import DiskAnswered
+from sundog.core.ledger.events import DiskReplied
 from sundog.core.ledger.frames import Block
 from sundog.daemon.holders.aliases import Aliases
 from sundog.daemon.holders.known import Racks
@@ -44,7 +44,7 @@ class Scripted(Passive):
 
 class Bench:
     def __init__(self, passive: Passive, within_s: float = 30.0, kind: str = "witness") -> None:
-        self.answers: "asyncio.Queue[DiskAnswered]" = asyncio.Queue()
+        self.answers: "asyncio.Queue[DiskReplied]" = asyncio.Queue()
         self.told: list[tuple[str, str, str]] = []
         self.worker = HolderWorker(
             asyncio.get_running_loop(),
@@ -58,11 +58,11 @@ class Bench:
             lambda *told: self.told.append(told),
         )
 
-    async def exchange(self, request: int, block: Optional[Block] = None) -> DiskAnswered:
+    async def exchange(self, request: int, block: Optional[Block] = None) -> DiskReplied:
         self.worker.write(WriteDisk("w1", request, block))
         return await self.answer()
 
-    async def answer(self) -> DiskAnswered:
+    async def answer(self) -> DiskReplied:
         return await asyncio.wait_for(self.answers.get(), 20)
 
     def codes(self) -> list[str]:
@@ -85,7 +85,7 @@ def test_one_that_hangs_is_answered_as_failed_and_goes_on_when_it_comes_back() -
         assert (await bench.answer()).request == 2, "overtaken"
         passive.go.release()
         again = await bench.answer()
-        assert (again.request, again.blocks, again.life) == (3, (), "a"), "the late result is dropped"
+        assert (again.request, again.blocks, again.store_id) == (3, (), "a"), "the late result is dropped"
         assert bench.codes() == ["HOLDER-FAILED", "HOLDER-BACK"]
         bench.worker.close()
         assert passive.closed.wait(20)
@@ -101,7 +101,7 @@ def test_failures_are_told_once_and_by_their_kind() -> None:
             )
         )
         assert [(await bench.exchange(number)).error for number in range(3)] == ["gone", "gone", "wrong key; copy it"]
-        assert [(await bench.exchange(number)).life for number in (3, 4)] == ["a", "b"]
+        assert [(await bench.exchange(number)).store_id for number in (3, 4)] == ["a", "b"]
         assert bench.codes() == ["HOLDER-FAILED", "HOLDER-REFUSED", "HOLDER-BACK", "HOLDER-FORGOT"]
         bench.worker.close()
 

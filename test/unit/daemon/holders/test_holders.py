@@ -10,7 +10,7 @@ import pytest
 
 from sundog.config.model import DiskHolder
 from sundog.core.ledger.effects import WriteDisk
-from sundog.core.ledger.events import DiskAnswered
+from sundog.core.ledger.events import DiskReplied
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.holders.aliases import Aliases
@@ -55,7 +55,7 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
             super()._pwrite(raw, at)
 
     async def story() -> None:
-        answers: "asyncio.Queue[DiskAnswered]" = asyncio.Queue()
+        answers: "asyncio.Queue[DiskReplied]" = asyncio.Queue()
         loop = asyncio.get_running_loop()
 
         def make(holder: Any) -> HolderWorker:
@@ -113,7 +113,7 @@ def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged
             super()._pwrite(raw, at)
 
     async def story() -> None:
-        answers: "asyncio.Queue[DiskAnswered]" = asyncio.Queue()
+        answers: "asyncio.Queue[DiskReplied]" = asyncio.Queue()
         told: list[str] = []
         loop = asyncio.get_running_loop()
         racks = Racks()
@@ -134,7 +134,7 @@ def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged
             ),
         )
 
-        async def answer(name: str, number: int) -> DiskAnswered:
+        async def answer(name: str, number: int) -> DiskReplied:
             holders.write(WriteDisk(name, number, block(number)))
             return await answers.get()
 

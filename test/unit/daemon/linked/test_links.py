@@ -157,7 +157,7 @@ def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, ca
         await owner.ask(op="event-step", step="keep", link="data", event="note", id="cut", group="web", state="begun")
         assert "interrupted" in (await sides.send(3, "note", "cut")).text
         await other.ask(op="maintain", request="suspend", group="web", reason="test", for_s=600)
-        await shop.until(lambda: other.run.node.ledger.upkeep, 40)
+        await shop.until(lambda: other.run.node.ledger.maintenance, 40)
         assert (await sides.send(3, "note", "three"))[:2] == ("waiting", "group web is suspended")
         assert sides.ran() == ["one"]
 

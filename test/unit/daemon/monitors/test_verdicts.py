@@ -7,15 +7,15 @@ import pytest
 
 from sundog.config.model import Monitor, Steps, Watch
 from sundog.core.ledger.check_result import CheckResult, failed_check
-from sundog.core.ledger.events import ResourceIll, ResourceWell
-from sundog.core.ledger.upkeep import Upkeep, key
+from sundog.core.ledger.events import ResourceHealthy, ResourceUnhealthy
+from sundog.core.ledger.upkeep import MaintenanceRecord, record_key
 from sundog.daemon.groups.track import ACTIVE
 from sundog.daemon.monitors.compare import compare
 from sundog.daemon.monitors.own import OwnMonitors
 from unit.daemon.monitors import test_watched
 
 QUICK = Monitor("disk", "disk", (), "", Watch(True, 0, 0), start_wait_s=0)
-WHY = Upkeep("load", "ann", 0, 1)
+WHY = MaintenanceRecord("load", "ann", 0, 1)
 
 
 def world_with(monkeypatch, kind):
@@ -38,8 +38,8 @@ def test_any_is_bad_when_its_last_member_is_and_members_do_not_act(monkeypatch):
     world.found("port", "bad", "refused")
     world.found("page", "good")
     assert world.happened == [
-        ResourceIll("web", "db", failed_check("page: 503; port: refused", "restart"), "both"),
-        ResourceWell("web", "db"),
+        ResourceUnhealthy("web", "db", failed_check("page: 503; port: refused", "restart"), "both"),
+        ResourceHealthy("web", "db"),
     ]
 
 
@@ -47,14 +47,14 @@ def test_any_is_bad_when_its_last_member_is_and_members_do_not_act(monkeypatch):
 def test_all_is_bad_with_one_member_once_nothing_is_frozen(monkeypatch, frozen):
     world = world_with(monkeypatch, "all")
     before = world.ledger
-    world.ledger = replace(world.ledger, upkeep={key(frozen): WHY})
+    world.ledger = replace(world.ledger, maintenance={record_key(frozen): WHY})
     world.phase(ACTIVE)
     world.found("port", "good")
     world.found("page", "bad", "503")
     assert world.happened == []
     world.ledger = before
     world.phase(ACTIVE)
-    assert world.happened == [ResourceIll("web", "db", failed_check("page: 503", "restart"), "both")]
+    assert world.happened == [ResourceUnhealthy("web", "db", failed_check("page: 503", "restart"), "both")]
 
 
 @pytest.mark.parametrize(
@@ -119,8 +119,8 @@ def test_a_bad_monitor_of_the_host_runs_its_script_twice_and_then_resets_it(tmp_
 
 def test_it_resets_nothing_if_it_was_never_good_or_is_suspended():
     assert own_course(["good", "bad"])[-1] == "reset"
-    assert own_course(["bad"]) == own_course(["good", "bad"], suspended=[key()]) == ["BAD"]
-    assert own_course(["good", "bad"], suspended=[key(".disk")]) == []
+    assert own_course(["bad"]) == own_course(["good", "bad"], suspended=[record_key()]) == ["BAD"]
+    assert own_course(["good", "bad"], suspended=[record_key(".disk")]) == []
 
 
 def test_good_again_is_told_after_a_restart_of_the_coordinator():

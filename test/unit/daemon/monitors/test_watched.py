@@ -9,9 +9,9 @@ import pytest
 from sundog.config.load import validate
 from sundog.config.model import Cluster
 from sundog.core.ledger.check_result import CheckResult, failed_check
-from sundog.core.ledger.events import Activated, Identified, ResourceIll, ResourceWell, Restarted, Tick
+from sundog.core.ledger.events import Activated, IdentitiesFound, ResourceHealthy, ResourceUnhealthy, Restarted, Tick
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.core.ledger.upkeep import Upkeep, key
+from sundog.core.ledger.upkeep import MaintenanceRecord, record_key
 from sundog.daemon.groups.findings import MAINTENANCE, ONLINE, Seen
 from sundog.daemon.groups.track import ACTIVATING, ACTIVE, IDLE, Track
 from sundog.daemon.monitors.watched import METHOD_GRACE_S, Watched
@@ -129,7 +129,10 @@ def test_the_core_hears_once_what_is_ill_and_when_it_is_well_again(world: World)
     world.found("db", "bad", "refused", cure="move", warning="late")
     world.found("db", "unknown", "slow")
     world.found("db", "good")
-    assert world.happened == [ResourceIll("web", "db", failed_check("refused", "move")), ResourceWell("web", "db")]
+    assert world.happened == [
+        ResourceUnhealthy("web", "db", failed_check("refused", "move")),
+        ResourceHealthy("web", "db"),
+    ]
 
 
 def test_a_changed_warning_is_not_a_new_failure(world: World) -> None:
@@ -168,7 +171,7 @@ def test_a_deferred_failure_counts_once_the_method_has_ended_or_hangs(
     set_method_running(world, "data", still_running)
     world.loop.now += later_s
     world.loop.call()
-    assert [(type(event), event.resource) for event in world.happened] == [(ResourceIll, "data")]
+    assert [(type(event), event.resource) for event in world.happened] == [(ResourceUnhealthy, "data")]
 
 
 def test_a_method_defers_no_failure_of_what_its_resource_needs(world: World) -> None:
@@ -189,17 +192,17 @@ def test_a_failed_check_waits_for_a_look_at_smf_that_is_newer_than_itself(world:
     assert world.happened == []
     set_method_running(world, "data", method_runs)
     waiting[0]()
-    assert world.happened == ([] if method_runs else [ResourceIll("web", "data", failed_check("not imported"))])
+    assert world.happened == ([] if method_runs else [ResourceUnhealthy("web", "data", failed_check("not imported"))])
 
 
 def test_a_resource_whose_restart_was_refused_is_ill_until_it_starts_also_without_a_watch(world: World) -> None:
     world.phase(ACTIVE)
     assert world.track.withhold("log", "it has stopped")
     world.watched.withheld("web", "log")
-    assert world.happened == [ResourceIll("web", "log", failed_check("it has stopped"))]
+    assert world.happened == [ResourceUnhealthy("web", "log", failed_check("it has stopped"))]
     world.track.permitted("log")
     world.watched.started("web", "log")
-    assert world.happened[1:] == [ResourceWell("web", "log")]
+    assert world.happened[1:] == [ResourceHealthy("web", "log")]
 
 
 def test_what_is_ill_after_a_restart_is_said_again(world: World) -> None:
@@ -209,11 +212,11 @@ def test_what_is_ill_after_a_restart_is_said_again(world: World) -> None:
     world.found("db", "bad", "refused")  # ignored: the resource is being stopped
     world.phase(ACTIVE, Restarted("web", 4, "db", True))
     world.found("db", "bad", "refused")
-    assert world.happened == [ResourceIll("web", "db", failed_check("refused"))] * 2
+    assert world.happened == [ResourceUnhealthy("web", "db", failed_check("refused"))] * 2
     world.phase("restarting")
     world.phase(ACTIVE, Restarted("web", 4, "db", True))
     world.found("db", "good")
-    assert world.happened[2:] == [ResourceWell("web", "db")]
+    assert world.happened[2:] == [ResourceHealthy("web", "db")]
 
 
 def test_what_smf_starts_again_by_itself_is_judged_anew_and_nothing_else(world: World) -> None:
@@ -259,7 +262,7 @@ def test_a_start_by_smf_is_in_the_journal_once_in_ten_minutes(world: World) -> N
 
 def test_the_status_marks_a_monitor_whose_answer_makes_nothing_ill(world: World) -> None:
     assert "acts" not in world.watched.answers(world.track.group)["page"]
-    world.ledger = replace(world.ledger, upkeep={key("web.page"): Upkeep("patches", "root", 0)})
+    world.ledger = replace(world.ledger, maintenance={record_key("web.page"): MaintenanceRecord("patches", "root", 0)})
     world.phase(ACTIVE)
     assert world.watched.answers(world.track.group)["page"]["acts"] is False
 
@@ -277,7 +280,7 @@ def test_identities_go_to_the_core_and_warnings_to_the_journal_once(world: World
     world.phase(ACTIVE)
     for percent in (96, 97, 96):
         world.found("data", "good", known={"pool tank": "17"}, warning=f"pool tank is {percent} % full")
-    assert world.happened == [Identified("web", {"pool tank": "17"})]
+    assert world.happened == [IdentitiesFound("web", {"pool tank": "17"})]
     assert world.journal == [("RESOURCE-WARNING", "data: pool tank is 96 % full")]
 
 
@@ -328,13 +331,13 @@ def test_a_monitor_makes_the_resource_ill_that_it_is_for_until_it_is_well_by_bot
     world.found("page", "bad", "status 503")
     world.found("db", "good")
     world.found("page", "unknown", "slow")
-    assert world.happened == [ResourceIll("web", "db", failed_check("status 503", "restart"), "page")]
+    assert world.happened == [ResourceUnhealthy("web", "db", failed_check("status 503", "restart"), "page")]
     assert world.watched.answers(world.track.group)["page"]["state"] == "unknown"
     world.found("db", "bad", "no process")
     world.found("page", "good")
-    assert world.happened[1:] == [ResourceIll("web", "db", failed_check("no process", "restart"))]
+    assert world.happened[1:] == [ResourceUnhealthy("web", "db", failed_check("no process", "restart"))]
     world.found("db", "good")
-    assert world.happened[2:] == [ResourceWell("web", "db")]
+    assert world.happened[2:] == [ResourceHealthy("web", "db")]
 
 
 def test_a_monitor_that_the_configuration_has_no_more_makes_nothing_ill(world: World) -> None:
@@ -342,7 +345,7 @@ def test_a_monitor_that_the_configuration_has_no_more_makes_nothing_ill(world: W
     world.found("page", "bad", "status 503")
     world.track.follow(replace(world.track.group, monitors=()))
     world.phase(ACTIVE)
-    assert world.happened[1:] == [ResourceWell("web", "db")]
+    assert world.happened[1:] == [ResourceHealthy("web", "db")]
 
 
 def watch(world: World, name: str, on: bool) -> None:
@@ -365,7 +368,7 @@ def test_a_resource_whose_watch_is_switched_off_is_not_ill_by_what_was_found(wor
     world.found("db", "bad", "refused")  # this result was already in transit
     world.found("page", "good")
     watch(world, "db", True)
-    assert world.happened[1:] == [ResourceWell("web", "db")]
+    assert world.happened[1:] == [ResourceHealthy("web", "db")]
     assert world.states()["db"] == "waiting"
 
 
@@ -374,7 +377,7 @@ def test_a_resource_whose_watch_is_switched_off_stays_ill_by_its_monitor(world: 
     world.found("db", "bad", "refused")
     world.found("page", "bad", "status 503")
     watch(world, "db", False)
-    assert world.happened[1:] == [ResourceIll("web", "db", failed_check("status 503", "restart"), "page")]
+    assert world.happened[1:] == [ResourceUnhealthy("web", "db", failed_check("status 503", "restart"), "page")]
 
 
 def test_what_smf_has_given_up_is_not_well_for_being_unwatched(world: World) -> None:
@@ -386,7 +389,7 @@ def test_what_smf_has_given_up_is_not_well_for_being_unwatched(world: World) -> 
     assert world.happened[1:] == []
     world.track.states[db] = Seen(ONLINE, False)
     world.phase(ACTIVE, Restarted("web", 4, "db", True))
-    assert world.happened[1:] == [ResourceWell("web", "db")]
+    assert world.happened[1:] == [ResourceHealthy("web", "db")]
 
 
 def test_a_monitor_that_is_for_another_resource_now_leaves_the_first_one_well(world: World) -> None:
@@ -395,7 +398,7 @@ def test_a_monitor_that_is_for_another_resource_now_leaves_the_first_one_well(wo
     group = world.track.group
     world.track.follow(replace(group, monitors=(replace(group.monitors[0], resource="log"),)))
     world.phase(ACTIVE)
-    assert world.happened[1:] == [ResourceWell("web", "db")]
+    assert world.happened[1:] == [ResourceHealthy("web", "db")]
 
 
 def test_the_first_good_answer_after_a_start_is_told_once(world: World) -> None:

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from sundog.core.group import placement
-from sundog.core.group.objections import Nodes
+from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger.ledger import ONLINE, GroupEntry
 from sundog.daemon.reports.standbys import StandbySearch
 from unit.control.test_history import settled
@@ -18,8 +18,8 @@ from unit.daemon.test_three import play
 @pytest.mark.slow
 def test_the_leader_of_a_settled_cluster_answers_a_status_without_a_search(tmp_path, monkeypatch):
     searches = []
-    search = placement.alone
-    monkeypatch.setattr(placement, "alone", lambda *given: searches.append(1) or search(*given))
+    search = placement.groups_without_standby
+    monkeypatch.setattr(placement, "groups_without_standby", lambda *given: searches.append(1) or search(*given))
 
     async def scene(cluster):
         await settled(cluster)
@@ -42,8 +42,8 @@ def test_a_change_is_seen_at_once_unless_the_search_is_slow(took_s, pause_s):
     name = next(iter(cluster.groups))
     ledger = replace(large.empty(cluster), groups={name: GroupEntry(ONLINE, "n1")})
     search = StandbySearch(lambda: now[0], itertools.count(0, took_s).__next__)
-    assert search.find(cluster, Nodes(), ledger) == {}
-    others_down = Nodes(dict.fromkeys(large.HOSTS[1:], "it is off"))
+    assert search.find(cluster, NodeConditions(), ledger) == {}
+    others_down = NodeConditions(dict.fromkeys(large.HOSTS[1:], "it is off"))
     if pause_s:
         now[0] += pause_s - 0.1
         assert search.find(cluster, others_down, ledger) == {}

@@ -32,7 +32,7 @@ def test_the_link_that_stays_must_work_unless_its_host_is_off():
     [
         ("3121", "3122", NEW, "no heartbeat link between n1 and n2 stays"),
         ("2s", "3s", Ledger(), "until all nodes have this version"),
-        ("2s", "3s", Ledger(format=2, alone="n1"), "n1 runs without the other node"),
+        ("2s", "3s", Ledger(format=2, chosen_alone_by="n1"), "n1 runs without the other node"),
     ],
 )
 def test_a_refusal_says_why(before, after, ledger, said):
