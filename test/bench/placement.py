@@ -119,7 +119,7 @@ async def other_hosts(daemon):
             seq = seq + 1
             reported_ledger = ledger
             next_at = now + daemon.cluster.timing.beat_s
-            daemon.happen(
+            daemon.submit(
                 *(
                     FrameReceived(
                         "lan",

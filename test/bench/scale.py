@@ -29,7 +29,7 @@ sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 from lab.chaos_site import pids  # noqa: E402
 from simulation.world import World  # noqa: E402
 from sundog.core.ledger.ledger import Ledger  # noqa: E402
-from sundog.daemon.store import Store  # noqa: E402
+from sundog.daemon.store import VoteStore  # noqa: E402
 from sunlab.demo.shop import wait_for, write_key  # noqa: E402
 from sunlab.lab import Lab, LabError  # noqa: E402
 from sunlab.measure.cost import cpu_s, resident_mb  # noqa: E402
@@ -126,7 +126,7 @@ class Record:
         # Two writes may have the same timestamp, so a file younger than the clock's resolution is read again.
         if stamp == self._seen and time.time_ns() - stamp > 50_000_000:
             return
-        store = Store(str(self.path))
+        store = VoteStore(str(self.path))
         try:
             ledger = store.load().ledger
         finally:

@@ -11,7 +11,7 @@ from functools import lru_cache
 import pytest
 
 from sundog.daemon.loop import Daemon
-from sundog.daemon.operations import Call
+from sundog.daemon.operations import ClientCall
 
 #: Hashes of the validated replies, ignoring their numbers. A test that polls gets the same reply many times.
 _validated = set()
@@ -46,7 +46,7 @@ def reply_errors(operation, reply):
 def checked_replies():
     """Fail at the end if a real coordinator has sent a reply that does not match its type."""
     lines = {}
-    say = Call.say
+    say = ClientCall.send_reply
 
     async def record_and_say(call, reply):
         if isinstance(call.daemon, Daemon):
@@ -54,7 +54,7 @@ def checked_replies():
         await say(call, reply)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Call, "say", record_and_say)
+        patch.setattr(ClientCall, "send_reply", record_and_say)
         yield
     errors = set()
     for operation, line in list(lines):

@@ -8,7 +8,7 @@ from typing import Iterable, Optional
 from sundog.config.install import sync_directory
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.store import Store
+from sundog.daemon.store import VoteStore
 from sundog.folders import RUN
 from sundog.secret.store import VAR
 
@@ -30,7 +30,7 @@ def stored_ledger(var: str = VAR) -> Optional[Ledger]:
     path = os.path.join(var, "ledger")
     if not os.path.exists(path):
         return None
-    with contextlib.closing(Store(path)) as store:
+    with contextlib.closing(VoteStore(path)) as store:
         stored = store.load()
     return newest_ledger(stored.blocks.values(), stored.ledger)
 

@@ -13,42 +13,42 @@ class RateLimited(SundogError):
     code = "rate-limited"
 
 
-class Rate(NamedTuple):
+class RateLimit(NamedTuple):
     """A limit that allows a burst of requests, and then one request per interval."""
 
-    what: str
+    subject: str
     burst: int
-    every_s: float
+    interval_s: float
 
 
-NOTES = Rate("notes", 60, 10.0)
-CHANGES_OF_GROUPS = Rate("requests for changes", 200, 5.0)
+NOTE_LIMIT = RateLimit("notes", 60, 10.0)
+GROUP_CHANGE_LIMIT = RateLimit("requests for changes", 200, 5.0)
 #: A user who manages the whole cluster may loop over 500 groups.
-CHANGES = Rate("requests for changes", 2000, 1.0)
+CLUSTER_CHANGE_LIMIT = RateLimit("requests for changes", 2000, 1.0)
 
 
-class Allowances:
+class RateLimiter:
     """A token bucket for each user and rate. `clock` is monotonic."""
 
     def __init__(self, clock: Callable[[], float]) -> None:
         self._clock = clock
-        self._full_at: dict[tuple[str, Rate], float] = {}
+        self._full_at: dict[tuple[str, RateLimit], float] = {}
 
-    def take(self, user: str, rights: Rights, operation: str) -> None:
+    def count_request(self, user: str, rights: Rights, operation: str) -> None:
         """Count one request that needs the right to manage. Root has no limit. Raises RateLimited."""
         if rights.root:
             return
-        change_limit = CHANGES if rights.manage else CHANGES_OF_GROUPS
-        limit = NOTES if operation == "note" else change_limit
+        change_limit = CLUSTER_CHANGE_LIMIT if rights.manage else GROUP_CHANGE_LIMIT
+        limit = NOTE_LIMIT if operation == "note" else change_limit
         now = self._clock()
         self._full_at = {key: at for key, at in self._full_at.items() if at > now}
         refill_s = self._full_at.get((user, limit), now) - now
-        wait_s = math.ceil(round(refill_s - (limit.burst - 1) * limit.every_s, 3))
+        wait_s = math.ceil(round(refill_s - (limit.burst - 1) * limit.interval_s, 3))
         if wait_s > 0:
             raise RateLimited(
-                f"{user} has sent too many {limit.what}: the limit is {limit.burst} at once, then one "
-                f"every {limit.every_s:g} s",
+                f"{user} has sent too many {limit.subject}: the limit is {limit.burst} at once, then one "
+                f"every {limit.interval_s:g} s",
                 f"try again in {wait_s} s",
                 fields={"wait_s": wait_s},
             )
-        self._full_at[user, limit] = now + refill_s + limit.every_s
+        self._full_at[user, limit] = now + refill_s + limit.interval_s

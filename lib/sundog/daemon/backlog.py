@@ -6,35 +6,35 @@ from datetime import datetime, timezone
 
 from sundog.journal.writer import Entry
 
-MOST_WAITING = 1000
+MAX_BUFFERED = 1000
 
 
-class Backlog:
+class LogBacklog:
     """A bounded queue. Entries that do not fit are dropped, and a LOG-LOST entry reports their number."""
 
     def __init__(self) -> None:
-        self._waiting: deque[Entry] = deque()
-        self._lost = 0
-        self._more = asyncio.Event()
+        self._buffer: deque[Entry] = deque()
+        self._dropped = 0
+        self._has_entries = asyncio.Event()
 
     def add(self, entry: Entry) -> None:
-        if len(self._waiting) >= MOST_WAITING:
-            self._lost += 1
+        if len(self._buffer) >= MAX_BUFFERED:
+            self._dropped += 1
             return
-        if self._lost:
-            self._waiting.append(self._gap())
-        self._waiting.append(entry)
-        self._more.set()
+        if self._dropped:
+            self._buffer.append(self._make_gap_entry())
+        self._buffer.append(entry)
+        self._has_entries.set()
 
     async def next(self) -> Entry:
-        while not self._waiting and not self._lost:
-            self._more.clear()
-            await self._more.wait()
-        return self._waiting.popleft() if self._waiting else self._gap()
+        while not self._buffer and not self._dropped:
+            self._has_entries.clear()
+            await self._has_entries.wait()
+        return self._buffer.popleft() if self._buffer else self._make_gap_entry()
 
-    def _gap(self) -> Entry:
-        dropped = self._lost
-        self._lost = 0
+    def _make_gap_entry(self) -> Entry:
+        dropped = self._dropped
+        self._dropped = 0
         now = datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
         return {
             "time": now,

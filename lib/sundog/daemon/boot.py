@@ -14,12 +14,12 @@ from sundog.config.install import sync_directory, temp_path, write_atomically, w
 from sundog.core.ledger import incarnation
 from sundog.core.ledger.effects import VoteState
 from sundog.core.vote.voters import AFTER_LOSS_SUFFIX
-from sundog.daemon.reserve import FULL
-from sundog.daemon.store import Store
+from sundog.daemon.reserve import DISK_FULL_ERRNOS
+from sundog.daemon.store import VoteStore
 from sundog.errors import ConfigProblem, SundogError
 
 
-def boot_id(path: str) -> str:
+def load_boot_id(path: str) -> str:
     """Return the random ID of this boot. The first caller creates it, because /var/run is emptied at boot.
 
     The file is created atomically, so an interrupted start or a full /var/run cannot block later starts.
@@ -37,7 +37,7 @@ def boot_id(path: str) -> str:
     raise ConfigProblem(f"{path}: not a valid boot ID", f"remove {path} and reboot this host")
 
 
-def set_copy_aside(var: str, file_system: str) -> str:
+def set_aside_cloned_vote_file(var: str, file_system: str) -> str:
     """Rename the vote file if it was copied with its file system. Return the new path, or "" if it is not a copy.
 
     A boot environment (beadm(8)) holds a clone of the file, which is as old as the boot environment. `file_system`
@@ -46,7 +46,7 @@ def set_copy_aside(var: str, file_system: str) -> str:
     """
     ledger = os.path.join(var, "ledger")
     id_path = os.path.join(var, "place")
-    recorded = _text(id_path)
+    recorded = _read_text(id_path)
     renamed = ""
     if recorded and not file_system:
         raise SundogError(
@@ -64,7 +64,7 @@ def set_copy_aside(var: str, file_system: str) -> str:
     return renamed
 
 
-def recall(store: Store, persistent_path: str, volatile_path: str) -> VoteState:
+def load_stored_state(store: VoteStore, persistent_path: str, volatile_path: str) -> VoteState:
     """Load the vote file's record, give it a store ID if it has none, and advance its incarnation.
 
     The incarnation is stored three times: in the vote file, in a file beside it, and in /var/run, which is emptied at
@@ -73,10 +73,10 @@ def recall(store: Store, persistent_path: str, volatile_path: str) -> VoteState:
     function returns.
     """
     stored = store.load()
-    missing_records = store.lacks(stored)
-    last_incarnation = max(_number(persistent_path), _number(volatile_path))
+    missing_records = store.count_missing_records(stored)
+    last_incarnation = max(_read_number(persistent_path), _read_number(volatile_path))
     if not stored.store_id:
-        stored = replace(stored, store_id=new_life() + (AFTER_LOSS_SUFFIX if last_incarnation else ""))
+        stored = replace(stored, store_id=new_store_id() + (AFTER_LOSS_SUFFIX if last_incarnation else ""))
     elif stored.incarnation < last_incarnation and not stored.distrust:
         stored = replace(
             stored,
@@ -94,12 +94,12 @@ def recall(store: Store, persistent_path: str, volatile_path: str) -> VoteState:
     )
     store.save(stored)
     text = b"%d\n" % stored.incarnation
-    store.reserve.write(lambda: _write_count(persistent_path, text))
-    _write_count(volatile_path, text)
+    store.reserve.write(lambda: _write_incarnation(persistent_path, text))
+    _write_incarnation(volatile_path, text)
     return stored
 
 
-def _write_count(path: str, text: bytes) -> None:
+def _write_incarnation(path: str, text: bytes) -> None:
     """Replace the file, or overwrite it in place if the disk is full.
 
     Overwriting is safe, because the number never gets shorter and fits in one sector.
@@ -109,19 +109,19 @@ def _write_count(path: str, text: bytes) -> None:
     except OSError as error:
         with contextlib.suppress(OSError):
             os.unlink(temp_path(path))
-        if error.errno not in FULL or _number(path) == 0:
+        if error.errno not in DISK_FULL_ERRNOS or _read_number(path) == 0:
             raise
         with open(path, "r+b", buffering=0) as file:
             file.write(text)
             os.fsync(file.fileno())
 
 
-def new_life() -> str:
+def new_store_id() -> str:
     """Return a random store ID for a voter."""
     return hexlify(os.urandom(8)).decode()
 
 
-def _text(path: str) -> Optional[str]:
+def _read_text(path: str) -> Optional[str]:
     try:
         with open(path, encoding="ascii", errors="replace") as file:
             return file.read().strip()
@@ -129,8 +129,8 @@ def _text(path: str) -> Optional[str]:
         return None
 
 
-def _number(path: str) -> int:
-    text = _text(path)
+def _read_number(path: str) -> int:
+    text = _read_text(path)
     try:
         return 0 if text is None else int(text)
     except ValueError:

@@ -16,9 +16,9 @@ from sundog.solaris import rbac
 from sundog.solaris.run import run
 from sundog.text import clean
 
-KEPT_S = 5.0
-MOST_LOOKUPS = 16
-_WITHIN_S = 20.0
+CACHE_TTL_S = 5.0
+MAX_LOOKUPS = 16
+_LOOKUP_TIMEOUT_S = 20.0
 
 Account = tuple[str, list[str]]  # name, authorisations
 
@@ -38,7 +38,7 @@ def is_root(uid: Optional[int]) -> bool:
     return uid in (0, os.geteuid())
 
 
-def account(user_id: Union[int, str]) -> Account:
+def look_up_account(user_id: Union[int, str]) -> Account:
     """Return the name and the authorisations of a user, who is given by uid or name. Raises SundogError."""
     try:
         entry = pwd.getpwuid(user_id) if isinstance(user_id, int) else pwd.getpwnam(user_id)
@@ -49,14 +49,14 @@ def account(user_id: Union[int, str]) -> Account:
     return entry.pw_name, ["solaris.*"] if entry.pw_uid == 0 else rbac.authorisations(run, entry.pw_name)
 
 
-class Callers:
+class CallerDirectory:
     """Looks up callers and caches the results. `zones` returns the zone names of every group."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, zones: Callable[[], Mapping[str, Sequence[str]]]) -> None:
         self._loop = loop
         self._zones = zones
-        self.changing = asyncio.Lock()  # usermod replaces the whole list of a user
-        self._known: dict[Union[int, str], tuple[float, "asyncio.Future[Union[Caller, SundogError]]"]] = {}
+        self.change_lock = asyncio.Lock()  # usermod replaces the whole list of a user
+        self._cache: dict[Union[int, str], tuple[float, "asyncio.Future[Union[Caller, SundogError]]"]] = {}
 
     async def identify(self, uid: int, request: Mapping[str, Any]) -> Caller:
         """Return the caller of a request. Raises SundogError.
@@ -75,28 +75,28 @@ class Callers:
             raise BadRequest("as_user is not a valid user name")
         return (await self._look_up(user))._replace(by=f"{user} from {clean(origin, 200)}" if origin else user)
 
-    def forget(self) -> None:
+    def clear_cache(self) -> None:
         """Drop the cached lookups after rights have changed."""
-        self._known.clear()
+        self._cache.clear()
 
     async def _look_up(self, user_id: Union[int, str]) -> Caller:
         now = self._loop.time()
-        self._known = {
-            key: (at, lookup) for key, (at, lookup) in self._known.items() if now < at + KEPT_S or not lookup.done()
+        self._cache = {
+            key: (at, lookup)
+            for key, (at, lookup) in self._cache.items()
+            if now < at + CACHE_TTL_S or not lookup.done()
         }
-        if user_id not in self._known:
-            if sum(not lookup.done() for _, lookup in self._known.values()) >= MOST_LOOKUPS:
-                raise SundogError(
-                    f"too many lookups of user rights are in progress (limit {MOST_LOOKUPS})", "try again"
-                )
+        if user_id not in self._cache:
+            if sum(not lookup.done() for _, lookup in self._cache.values()) >= MAX_LOOKUPS:
+                raise SundogError(f"too many lookups of user rights are in progress (limit {MAX_LOOKUPS})", "try again")
             zones = self._zones()
-            self._known[user_id] = now, in_thread(self._loop, lambda: _caller(user_id, zones))
-        lookup = self._known[user_id][1]
+            self._cache[user_id] = now, in_thread(self._loop, lambda: _load_caller(user_id, zones))
+        lookup = self._cache[user_id][1]
         if not lookup.done():
-            await asyncio.wait({lookup}, timeout=_WITHIN_S)
+            await asyncio.wait({lookup}, timeout=_LOOKUP_TIMEOUT_S)
         if not lookup.done():
             raise SundogError(
-                f"the name service did not return the rights of user {user_id} within {_WITHIN_S:g} s",
+                f"the name service did not return the rights of user {user_id} within {_LOOKUP_TIMEOUT_S:g} s",
                 "run the command as root",
             )
         caller = lookup.result()
@@ -105,12 +105,12 @@ class Callers:
         return caller
 
 
-def _caller(user_id: Union[int, str], zones: Mapping[str, Sequence[str]]) -> Union[Caller, SundogError]:
+def _load_caller(user_id: Union[int, str], zones: Mapping[str, Sequence[str]]) -> Union[Caller, SundogError]:
     """Look up one caller. Return an error instead of raising it, because an unretrieved error of a future ends the
     daemon.
     """
     try:
-        user, authorisations = account(user_id)
+        user, authorisations = look_up_account(user_id)
     except (SundogError, OSError) as error:
         return SundogError(f"the rights of user {user_id} cannot be looked up: {error}")
     return Caller(user, derive_rights(authorisations, zones), user)

@@ -23,16 +23,16 @@ from sundog.incident.read import FILE
 from sundog.incident.times import instant
 from sundog.journal.writer import Entry, Journal, stamped
 
-LARGEST = 1 << 20
+MAX_FILE_BYTES = 1 << 20
 #: A cluster without a leader is reported after this time.
-LEADERLESS_S = 30.0
-_PASSED_OVER = ("VOTERS", "VOTERS-CHANGE", "CONFIG-VERSION", "FORMAT", "VOTE-DISTRUSTED")
-_OWN = (*facts.CHECKS, "ADOPTED", "HOST-MONITOR-BAD", "HOST-MONITOR-GOOD", "LAST-WORDS", *facts.WARNINGS)
+NO_LEADER_DELAY_S = 30.0
+_IGNORED_CODES = ("VOTERS", "VOTERS-CHANGE", "CONFIG-VERSION", "FORMAT", "VOTE-DISTRUSTED")
+_LOCAL_CODES = (*facts.CHECKS, "ADOPTED", "HOST-MONITOR-BAD", "HOST-MONITOR-GOOD", "LAST-WORDS", *facts.WARNINGS)
 #: A node was cut off if it hears no leader for this long, and then finds that it has missed ledger versions.
-_AWAY_S = 5.0
+_ISOLATION_S = 5.0
 
 
-class Chronicle:
+class HistoryRecorder:
     """Writes this node's history file from ledger changes, journal entries and changes of leader.
 
     All points in time are seconds on one clock.
@@ -48,28 +48,28 @@ class Chronicle:
         clock: Optional[ClusterClock] = None,
         cluster: str = "",
     ) -> None:
-        self._file = Journal(os.path.join(directory, FILE), log_line, LARGEST, 0)
+        self._file = Journal(os.path.join(directory, FILE), log_line, MAX_FILE_BYTES, 0)
         self._node = node
-        self._tell = log
+        self._log = log
         self._ledger = ledger
         self.clock = clock or ClusterClock()
         self._cluster = cluster
         #: Called with each entry that is written.
-        self.written: Callable[[Entry], None] = lambda entry: None
+        self.on_written: Callable[[Entry], None] = lambda entry: None
         #: Returns the seconds since the last good result of a resource whose health check fails.
         self.failing_for_s: Callable[[str, str], float] = lambda group, resource: 0.0
         #: Returns the names of the host monitors that fail.
         self.bad_monitors: Callable[[], Iterable[str]] = tuple
-        self._first = True  # no ledger has arrived since this daemon started
-        self._led_at = float("inf")
-        self._was_away = False  # no leader was heard for a while since the last ledger
-        self._leaderless = False
-        self._owes_leader_back = True  # write LEADER-BACK when this node next has a leader
+        self._awaits_first_ledger = True  # no ledger has arrived since this daemon started
+        self._leader_seen_at = float("inf")
+        self._was_isolated = False  # no leader was heard for a while since the last ledger
+        self._is_leaderless = False
+        self._must_record_leader = True  # write LEADER-BACK when this node next has a leader
         self._reported_leaderless = False
         self._version = ledger().version
         self._generation = ledger().generation
         self._orders: dict[str, float] = {}  # node -> `order` of its newest local entry
-        self._away_at: dict[str, tuple[float, int]] = {}  # group -> start of its downtime, and its epoch before
+        self._down_since: dict[str, tuple[float, int]] = {}  # group -> start of its downtime, and its epoch before
         self._failed_checks: dict[str, dict[str, Mapping[str, Any]]] = {}  # group -> resource -> RESOURCE-ILL
         self._resumed: dict[
             str, tuple[upkeep.MaintenanceRecord, float]
@@ -78,10 +78,10 @@ class Chronicle:
 
     # ---- events that only this node knows
 
-    def hear(self, entry: Entry) -> None:
+    def record_journal_entry(self, entry: Entry) -> None:
         """Copy an entry of this node's journal to the history, if other nodes cannot derive it from the ledger."""
         code = entry["code"]
-        if code not in _OWN:
+        if code not in _LOCAL_CODES:
             return
         key = entry["group"], facts.finding(entry).resource
         if code in ("RESOURCE-ILL", "RESOURCE-WELL"):
@@ -90,9 +90,9 @@ class Chronicle:
             if code == "RESOURCE-ILL":
                 self._withheld[key] = entry
         elif code == "RESOURCE-ILL":
-            self._write_own({**entry, "silent_s": round(self._downtime_s(*key), 3)})
+            self._write_local({**entry, "silent_s": round(self._downtime_s(*key), 3)})
         else:
-            self._write_own(entry)
+            self._write_local(entry)
 
     def _downtime_s(self, group: str, resource: str) -> float:
         """Return the seconds since the last good result, but count from no earlier than the end of a suspension."""
@@ -104,17 +104,17 @@ class Chronicle:
         ]
         return max(min([self.failing_for_s(group, resource), *resumed]), 0.0)
 
-    def leave(self) -> None:
+    def record_shutdown(self) -> None:
         """Record an orderly shutdown of the coordinator, so that the silence after it counts as planned."""
-        self._write_own(stamped("NODE-LEAVES", "notice", f"{self._node} shuts down its coordinator", "", self._node))
+        self._write_local(stamped("NODE-LEAVES", "notice", f"{self._node} shuts down its coordinator", "", self._node))
 
-    def stopped(self, groups: Collection[str]) -> None:
+    def record_stopped_groups(self, groups: Collection[str]) -> None:
         """Record the groups that the coordinator stopped at its shutdown, when no leader was there to record it."""
         if groups:
             text = f"{self._node} has stopped its groups without a leader: {', '.join(sorted(groups))}"
-            self._write_own(stamped("NODE-LEAVES", "notice", text, "", self._node, {"stopped": sorted(groups)}))
+            self._write_local(stamped("NODE-LEAVES", "notice", text, "", self._node, {"stopped": sorted(groups)}))
 
-    def _release(self, ledger: Ledger) -> None:
+    def _release_withheld(self, ledger: Ledger) -> None:
         """Record the failures that outlast their suspension. Drop those of groups that no longer run on this node."""
         for (group, resource), failure in list(self._withheld.items()):
             entry = ledger.groups.get(group, NEW_ENTRY)
@@ -122,7 +122,7 @@ class Chronicle:
                 del self._withheld[group, resource]
             elif entry.state == ONLINE and not _is_suspended(failure, ledger.maintenance):
                 del self._withheld[group, resource]
-                self._write_own(
+                self._write_local(
                     stamped(
                         failure["code"],
                         failure["severity"],
@@ -133,10 +133,10 @@ class Chronicle:
                     )
                 )
 
-    def _write_own(self, entry: Entry) -> None:
+    def _write_local(self, entry: Entry) -> None:
         order = round(max(self._orders.get(self._node, 0.0) + 0.001, self.clock.reading().seconds), 3)
         epoch = {"epoch": self._ledger().groups.get(entry["group"], NEW_ENTRY).epoch} if entry["group"] else {}
-        self.learn(self._write({**entry, "was": entry["node"], "own": 1, "order": order, **epoch}))
+        self.track_record(self._write({**entry, "was": entry["node"], "own": 1, "order": order, **epoch}))
 
     def _write(self, entry: Entry) -> Entry:
         entry = {
@@ -151,10 +151,10 @@ class Chronicle:
         if self._generation:
             entry["generation"] = self._generation
         self._file.put(entry)
-        self.written(entry)
+        self.on_written(entry)
         return entry
 
-    def learn(self, record: Mapping[str, Any]) -> None:
+    def track_record(self, record: Mapping[str, Any]) -> None:
         """Update the entry order and the failed checks from a history record of any node."""
         if not record.get("own"):
             return
@@ -177,9 +177,9 @@ class Chronicle:
 
     def is_late(self, leads: bool) -> bool:
         """Return whether the next ledger holds changes that happened while this node was absent."""
-        return self._first and not leads
+        return self._awaits_first_ledger and not leads
 
-    def follow(
+    def record_ledger_change(
         self, before: Ledger, after: Ledger, leads: bool, leaving: Collection[str], silent_s: Callable[[str], float]
     ) -> None:
         """Record the changes between two ledgers.
@@ -188,15 +188,15 @@ class Chronicle:
         silent.
         """
         skipped = after.version != before.version + 1
-        late = self.is_late(leads) or (self._was_away and skipped)
+        late = self.is_late(leads) or (self._was_isolated and skipped)
         self._version = after.version
         self._generation = after.generation
         if leads:
             self.clock.lead()
         marks = {name: 1 for name, is_set in (("leads", leads), ("skipped", skipped), ("late", late)) if is_set}
         all_leave = all(name in leaving for name, member in after.members.items() if member.joined)
-        for line in lines(before, after, leaving):
-            previous_node = _serving(before.groups.get(line.group, NEW_ENTRY))
+        for line in describe_changes(before, after, leaving):
+            previous_node = _serving_node(before.groups.get(line.group, NEW_ENTRY))
             extra_keys: dict[str, Any] = {"was": previous_node} if previous_node else {}
             fields = line.fields
             if line.group in after.groups:
@@ -214,13 +214,13 @@ class Chronicle:
                 {**stamped(line.code, line.severity, line.text, line.group, line.node, fields), **extra_keys, **marks}
             )
             if line.group and not late:
-                self._time_away(line.group, before, after, leads, silent_s)
-        self._first = self._was_away = False
+                self._track_downtime(line.group, before, after, leads, silent_s)
+        self._awaits_first_ledger = self._was_isolated = False
         for name in before.maintenance.keys() - after.maintenance.keys():
             self._resumed[name] = before.maintenance[name], self.clock.reading().seconds
-        self._release(after)
+        self._release_withheld(after)
 
-    def _time_away(
+    def _track_downtime(
         self, group: str, before: Ledger, after: Ledger, leads: bool, silent_s: Callable[[str], float]
     ) -> None:
         """Measure the downtime of a group.
@@ -229,18 +229,18 @@ class Chronicle:
         """
         old_entry = before.groups.get(group, NEW_ENTRY)
         entry = after.groups.get(group, NEW_ENTRY)
-        previous_node = _serving(old_entry)
-        node = _serving(entry)
+        previous_node = _serving_node(old_entry)
+        node = _serving_node(entry)
         now = self.clock.reading().seconds
         if previous_node and not node:
             lost = previous_node in after.members and not after.members[previous_node].joined
             down_at = now - (silent_s(previous_node) if lost else 0.0)
-            self._away_at[group] = self._last_good_at(group, old_entry.epoch, down_at), old_entry.epoch
-        elif node and group in self._away_at:
-            down_at, epoch = self._away_at.pop(group)
+            self._down_since[group] = self._last_good_at(group, old_entry.epoch, down_at), old_entry.epoch
+        elif node and group in self._down_since:
+            down_at, epoch = self._down_since.pop(group)
             downtime_s = max(now - self._last_good_at(group, epoch, down_at), 0.0)
             if leads:
-                self._tell(
+                self._log(
                     "GROUP-BACK",
                     "notice",
                     f"group {group} is online again on {node}; downtime {downtime_s:.1f} s",
@@ -248,7 +248,7 @@ class Chronicle:
                     node,
                 )
         if entry.cause.code == codes.REMOVED:
-            self._away_at.pop(group, None)
+            self._down_since.pop(group, None)
 
     def _last_good_at(self, group: str, epoch: int, at_latest: float) -> float:
         clock = self.clock.reading().id
@@ -267,7 +267,7 @@ class Chronicle:
 
     # ---- the leader
 
-    def look(
+    def check_leader(
         self, now: float, leader: str, version: int, waits: Callable[[], str], speaks: Callable[[], bool] = lambda: True
     ) -> None:
         """Report the loss or the return of a leader. Called periodically.
@@ -279,36 +279,36 @@ class Chronicle:
         if leader == self._node:
             self.clock.lead()
         if leader:
-            self._found_leader(leader)
-        elif now >= self._led_at + LEADERLESS_S:
-            self._miss_leader(now - self._led_at, waits, speaks)
-        if not leader and now >= self._led_at + _AWAY_S:
-            self._was_away = True
-        self._led_at = now if leader or self._led_at == float("inf") else self._led_at
+            self._report_leader(leader)
+        elif now >= self._leader_seen_at + NO_LEADER_DELAY_S:
+            self._report_no_leader(now - self._leader_seen_at, waits, speaks)
+        if not leader and now >= self._leader_seen_at + _ISOLATION_S:
+            self._was_isolated = True
+        self._leader_seen_at = now if leader or self._leader_seen_at == float("inf") else self._leader_seen_at
 
-    def _miss_leader(self, silent_s: float, waits: Callable[[], str], speaks: Callable[[], bool]) -> None:
-        if self._reported_leaderless or (self._leaderless and not speaks()):
+    def _report_no_leader(self, silent_s: float, waits: Callable[[], str], speaks: Callable[[], bool]) -> None:
+        if self._reported_leaderless or (self._is_leaderless and not speaks()):
             return
-        text = f"{self._node} has had no leader for {LEADERLESS_S:g} s: {waits()}"
-        if not self._leaderless:
-            self._leaderless = self._owes_leader_back = True
-            self._tell("NO-LEADER", "error", text)
+        text = f"{self._node} has had no leader for {NO_LEADER_DELAY_S:g} s: {waits()}"
+        if not self._is_leaderless:
+            self._is_leaderless = self._must_record_leader = True
+            self._log("NO-LEADER", "error", text)
         if speaks():
             self._reported_leaderless = True
             planned = {"planned": 1} if whole.is_stopped(self._ledger()) else {}
-            self._write_own(
+            self._write_local(
                 {**stamped("NO-LEADER", "error", text, "", self._node), "silent_s": round(silent_s, 3), **planned}
             )
 
-    def _found_leader(self, leader: str) -> None:
+    def _report_leader(self, leader: str) -> None:
         """Record that there is a leader.
 
         The first leader after each start is recorded too, which closes an incident that the previous run left open.
         """
-        if self._leaderless:
-            self._tell("LEADER-BACK", "notice", f"{leader} is the leader")
-        if self._owes_leader_back:
-            self._write_own(
+        if self._is_leaderless:
+            self._log("LEADER-BACK", "notice", f"{leader} is the leader")
+        if self._must_record_leader:
+            self._write_local(
                 stamped(
                     "LEADER-BACK",
                     "notice",
@@ -318,20 +318,20 @@ class Chronicle:
                     {"bad_monitors": list(self.bad_monitors())},
                 )
             )
-        self._leaderless = self._reported_leaderless = self._owes_leader_back = False
+        self._is_leaderless = self._reported_leaderless = self._must_record_leader = False
 
     def close(self) -> None:
         self._file.close()
 
 
-def lines(before: Ledger, after: Ledger, leaving: Collection[str] = ()) -> Iterator[Line]:
+def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = ()) -> Iterator[Line]:
     """Yield the changes between two ledgers that matter to an operator. This function is pure."""
     for name, member in before.members.items():
         if name not in after.members:
             yield Line("NODE-REMOVED", "notice", f"{name} is removed from the cluster", "", name)
         elif member.joined and not after.members[name].joined:
-            yield _node_down(name, after, leaving)
-    entries = [line for line in told.describe_changes(before, after) if line.code not in _PASSED_OVER]
+            yield _describe_node_down(name, after, leaving)
+    entries = [line for line in told.describe_changes(before, after) if line.code not in _IGNORED_CODES]
     yield from entries
     reported_offline = {line.group for line in entries if line.code == "OFFLINE"}
     cluster_stops = whole.is_stopped(after) and not whole.is_stopped(before)
@@ -343,10 +343,12 @@ def lines(before: Ledger, after: Ledger, leaving: Collection[str] = ()) -> Itera
             and entry.cause.code not in codes.WANTED_OFFLINE
             and (cluster_stops or (old_entry.state == OFFLINE and old_entry.wanted == ONLINE != entry.wanted))
         ):
-            yield _offline(name, entry, Cause(codes.CLUSTER_STOPPED if cluster_stops else codes.OFFLINE_REQUESTED))
+            yield _describe_offline(
+                name, entry, Cause(codes.CLUSTER_STOPPED if cluster_stops else codes.OFFLINE_REQUESTED)
+            )
         elif (
             old_entry is not entry
-            and _serving(entry)
+            and _serving_node(entry)
             and (
                 old_entry.epoch != entry.epoch
                 or old_entry.state not in (ONLINE, STOPPING)
@@ -362,10 +364,10 @@ def lines(before: Ledger, after: Ledger, leaving: Collection[str] = ()) -> Itera
                 entry.cause,
             )
     for name in sorted(before.groups.keys() - after.groups.keys()):
-        yield _offline(name, before.groups[name], Cause(codes.REMOVED))
+        yield _describe_offline(name, before.groups[name], Cause(codes.REMOVED))
 
 
-def _node_down(name: str, ledger: Ledger, leaving: Collection[str]) -> Line:
+def _describe_node_down(name: str, ledger: Ledger, leaving: Collection[str]) -> Line:
     if name in leaving:
         # Earlier versions recognise a planned shutdown by this wording (core/cause/legacy.py).
         text = f"{name} has left the cluster: its coordinator was ended"
@@ -379,7 +381,7 @@ def _node_down(name: str, ledger: Ledger, leaving: Collection[str]) -> Line:
     return Line("NODE-DOWN", "warning", text, "", name, Cause(cause, name))
 
 
-def _offline(name: str, entry: GroupEntry, cause: Cause) -> Line:
+def _describe_offline(name: str, entry: GroupEntry, cause: Cause) -> Line:
     return Line(
         "OFFLINE", "notice", f"group {name} is offline: {sentences.render_cause(cause)}", name, entry.owner or "", cause
     )
@@ -394,7 +396,7 @@ def _is_suspended(entry: Entry, entries: upkeep.MaintenanceRecords) -> bool:
     )
 
 
-def _serving(entry: GroupEntry) -> str:
+def _serving_node(entry: GroupEntry) -> str:
     """Return the node on which the group serves its users, or "" if there is none."""
     is_unavailable = entry.cause.code == codes.WAITS_FOR_FENCE or entry.is_unhealthy
     return entry.owner or "" if entry.state == ONLINE and not is_unavailable else ""

@@ -8,26 +8,26 @@ from sundog.config.model import Cluster
 from sundog.core.ledger import events
 from sundog.core.ledger.requests import LeaderRequest
 from sundog.core.node import Node
-from sundog.daemon.ages.presence import Presence
-from sundog.daemon.ages.since import Since
+from sundog.daemon.ages.presence import NodeTimestamps
+from sundog.daemon.ages.since import GroupTimestamps
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups.asked_restarts import AskedRestarts
-from sundog.daemon.groups.execute import Execution
+from sundog.daemon.groups.asked_restarts import RequestedRestarts
+from sundog.daemon.groups.execute import GroupExecutor
 from sundog.daemon.guard.deadline import DeadlineKeeper
-from sundog.daemon.guard.health import Health
-from sundog.daemon.guard.orders import Orders
+from sundog.daemon.guard.health import HostHealth
+from sundog.daemon.guard.orders import FailfastSettings
 from sundog.daemon.guard.pinger import Pinger
-from sundog.daemon.holders.reservations import Reservations
-from sundog.daemon.holders.workers import Holders
-from sundog.daemon.monitors.watched import Watched
+from sundog.daemon.holders.reservations import ScsiReservations
+from sundog.daemon.holders.workers import QuorumDevices
+from sundog.daemon.monitors.watched import HealthTracker
 from sundog.daemon.settings.layouts import LayoutReports
-from sundog.daemon.settings.settle import Settlement
-from sundog.daemon.store import Store
+from sundog.daemon.settings.settle import ConfigRollout
+from sundog.daemon.store import VoteStore
 from sundog.errors import SundogError
 from sundog.link.lan import Lan
 
 
-class Socket(Protocol):
+class ControlSocket(Protocol):
     """The methods of the control socket's server (daemon/control.py) that the coordinator uses."""
 
     path: str
@@ -36,7 +36,7 @@ class Socket(Protocol):
 
     async def close(self) -> None: ...
 
-    def changed(self, mark: object = None) -> None: ...
+    def notify_watchers(self, mark: object = None) -> None: ...
 
 
 class Coordinator(Protocol):
@@ -49,29 +49,29 @@ class Coordinator(Protocol):
     node: Node
 
     alerting: LatestReport
-    asked_restarts: AskedRestarts
+    requested_restarts: RequestedRestarts
     deadline: DeadlineKeeper
-    disks: Holders
-    execution: Execution
+    quorum_devices: QuorumDevices
+    execution: GroupExecutor
     fencer: Fencer
-    health: Health
+    host_health: HostHealth
     lan: Lan
     layouts: LayoutReports
-    orders: Orders
+    failfast_settings: FailfastSettings
     pinger: Pinger
-    presence: Presence
-    reservations: Reservations
-    settlement: Settlement
-    since: Since
-    store: Store
-    watched: Watched
+    node_timestamps: NodeTimestamps
+    reservations: ScsiReservations
+    rollout: ConfigRollout
+    group_timestamps: GroupTimestamps
+    store: VoteStore
+    health_tracker: HealthTracker
 
-    leaving: bool
-    identity: str
-    pending: str
-    end: Callable[[Optional[SundogError]], None]
+    is_shutting_down: bool
+    identity_problem: str
+    shutdown_wait_reason: str
+    terminate: Callable[[Optional[SundogError]], None]
 
-    def tell(
+    def log(
         self,
         code: str,
         severity: str,
@@ -83,13 +83,13 @@ class Coordinator(Protocol):
     ) -> None:
         """Write an entry to the journal. `fields` holds the facts of the text for programs (see `stamped`)."""
 
-    def happen(self, *new_events: events.Event) -> None:
+    def submit(self, *new_events: events.Event) -> None:
         """Submit events to the core."""
 
     def members(self) -> list[str]:
         """Return the nodes that have joined the cluster."""
 
-    def begin(self, work: Coroutine[Any, Any, None]) -> None:
+    def start_task(self, work: Coroutine[Any, Any, None]) -> None:
         """Run a coroutine as a background task."""
 
     async def request(self, request: LeaderRequest) -> dict[str, Any]:

@@ -4,25 +4,25 @@ from typing import Any, Callable
 
 from sundog.core.ledger import effects, events
 from sundog.core.ledger.frames import Body
-from sundog.daemon.answers.requests import Requests
+from sundog.daemon.answers.requests import LeaderClient
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.methods.permits import Permits
 from sundog.errors import NotPermitted, SundogError
 from sundog.link.parts import FrameTooLarge
 
 
-class GaveWay(SundogError):
+class SplitBrainLost(SundogError):
     """This node has lost a split brain and has set its vote file aside. The next run starts without the file."""
 
 
-class Effects:
+class EffectRunner:
     """Maps each class of effect to the method that carries it out."""
 
-    def __init__(self, daemon: Coordinator, permits: Permits, requests: Requests) -> None:
+    def __init__(self, daemon: Coordinator, permits: Permits, requests: LeaderClient) -> None:
         self._daemon = daemon
-        self.disarmed = False  # the coordinator has stopped all groups, so later leases must not arm failfast
-        self._refused: set[str] = set()
-        self.by_kind: dict[type, Callable[[Any], None]] = {
+        self.is_disarmed = False  # the coordinator has stopped all groups, so later leases must not arm failfast
+        self._oversized_frames: set[str] = set()
+        self.handlers: dict[type, Callable[[Any], None]] = {
             effects.Send: self._send,
             effects.SendEmptyFrame: self._greet,
             effects.Store: self._store,
@@ -32,9 +32,9 @@ class Effects:
             effects.Deactivate: self._deactivate,
             effects.Fence: self._fence,
             effects.SetDeadline: self._set_deadline,
-            effects.AnswerPermit: permits.answered,
-            effects.AnswerRestart: lambda answer: permits.restart_gate.answered(answer),
-            effects.AnswerRequest: requests.answered,
+            effects.AnswerPermit: permits.handle_answer,
+            effects.AnswerRestart: lambda answer: permits.restart_gate.handle_answer(answer),
+            effects.AnswerRequest: requests.handle_reply,
             effects.FetchConfig: self._fetch_config,
             effects.JournalMessage: self._journal,
             effects.ExitMisconfigured: self._leave,
@@ -45,13 +45,13 @@ class Effects:
         try:
             self._daemon.lan.send(effect.to, effect.body)
         except FrameTooLarge as error:
-            self._once("FRAME-TOO-LARGE", str(error), effect.body)
+            self._log_once("FRAME-TOO-LARGE", str(error), effect.body)
 
-    def _once(self, code: str, text: str, body: Body) -> None:
+    def _log_once(self, code: str, text: str, body: Body) -> None:
         kind = type(body).__name__
-        if kind not in self._refused:
-            self._refused.add(kind)
-            self._daemon.tell(code, "error", f"{kind}: {text}")
+        if kind not in self._oversized_frames:
+            self._oversized_frames.add(kind)
+            self._daemon.log(code, "error", f"{kind}: {text}")
 
     def _greet(self, effect: effects.SendEmptyFrame) -> None:
         self._daemon.lan.hail(effect.to)
@@ -60,52 +60,52 @@ class Effects:
         self._daemon.store.save(effect.stored)
 
     def _write_disk(self, effect: effects.WriteDisk) -> None:
-        self._daemon.disks.write(effect)
+        self._daemon.quorum_devices.write(effect)
 
     def _activate(self, effect: effects.Activate) -> None:
         # A host that was paused in the middle of a step resumes here, and its lease may have expired (rule 12).
-        if not self._daemon.leaving and not self._daemon.deadline.passed(self._daemon.loop.time()):
+        if not self._daemon.is_shutting_down and not self._daemon.deadline.expire_if_passed(self._daemon.loop.time()):
             self._daemon.execution.activate(effect)
 
     def _restart(self, effect: effects.Restart) -> None:
-        if not self._daemon.leaving:
+        if not self._daemon.is_shutting_down:
             self._daemon.execution.restart(effect)
 
     def _deactivate(self, effect: effects.Deactivate) -> None:
-        if not self._daemon.leaving:
+        if not self._daemon.is_shutting_down:
             self._daemon.execution.deactivate(effect)
         elif effect.group not in self._daemon.execution.active():
             # never started, or already stopped
-            self._daemon.happen(events.Deactivated(effect.group, effect.epoch, True))
+            self._daemon.submit(events.Deactivated(effect.group, effect.epoch, True))
 
     def _fence(self, effect: effects.Fence) -> None:
         if self._daemon.loop.time() >= self._daemon.node.leads_until:
             # The daemon was delayed since the step. Another node may be the leader now, and may have readmitted the
             # node.
             reason = f"{self._daemon.name} is no longer the leader"
-            self._daemon.happen(events.FenceDone(effect.node, effect.boot_id, False, reason))
+            self._daemon.submit(events.FenceDone(effect.node, effect.boot_id, False, reason))
             return
         self._daemon.fencer.fence(effect)
 
     def _set_deadline(self, effect: effects.SetDeadline) -> None:
-        if not self.disarmed:
+        if not self.is_disarmed:
             self._daemon.deadline.set(effect.at)
 
     def _fetch_config(self, effect: effects.FetchConfig) -> None:
-        self._daemon.settlement.wanted(effect)
+        self._daemon.rollout.start_rollout(effect)
 
     def _journal(self, effect: effects.JournalMessage) -> None:
-        self._daemon.tell(effect.code, effect.severity, effect.text, effect.group, effect.node, fields=effect.fields)
+        self._daemon.log(effect.code, effect.severity, effect.text, effect.group, effect.node, fields=effect.fields)
 
     def _leave(self, effect: effects.ExitMisconfigured) -> None:
-        self._daemon.tell("LEAVING", "error", f"{effect.reason}; {effect.remedy}")
-        self._daemon.end(NotPermitted(effect.reason, effect.remedy))
+        self._daemon.log("LEAVING", "error", f"{effect.reason}; {effect.remedy}")
+        self._daemon.terminate(NotPermitted(effect.reason, effect.remedy))
 
     def _forget(self, effect: effects.DiscardVoteFile) -> None:
         saved_path = self._daemon.store.set_aside()
-        self._daemon.tell(
+        self._daemon.log(
             "GAVE-WAY",
             "error",
             f"{effect.reason}; this node restarts without its ledger, which is saved as {saved_path}",
         )
-        self._daemon.end(GaveWay(effect.reason))
+        self._daemon.terminate(SplitBrainLost(effect.reason))

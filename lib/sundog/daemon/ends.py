@@ -13,10 +13,12 @@ from sundog.core.ledger.requests import EndMaintenance, ResetTimeouts
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
-End = tuple[Union[EndMaintenance, ResetTimeouts], int]  # the request that ends the period, and the time of expiry
+ExpiringPeriod = tuple[
+    Union[EndMaintenance, ResetTimeouts], int
+]  # the request that ends the period, and the time of expiry
 
 
-def ends(ledger: Ledger) -> Iterator[End]:
+def list_expiries(ledger: Ledger) -> Iterator[ExpiringPeriod]:
     for name, maintenance in ledger.maintenance.items():
         kind, _, subject = name.partition(" ")
         if maintenance.until:
@@ -26,23 +28,23 @@ def ends(ledger: Ledger) -> Iterator[End]:
         yield ResetTimeouts(group, expired_at=multiplier.until), multiplier.until
 
 
-class Ends:
+class MaintenanceExpiry:
     def __init__(self, daemon: Coordinator, check_strays: Callable[[str], Awaitable[str]]) -> None:
         self._daemon = daemon
         self._check_strays = check_strays
-        self._asked: set[End] = set()
+        self._requested: set[ExpiringPeriod] = set()
 
-    def look(self) -> None:
+    def end_expired(self) -> None:
         daemon = self._daemon
-        for expiry in ends(daemon.node.ledger) if daemon.node.leader == daemon.name else ():
-            if time.time() >= expiry[-1] and expiry not in self._asked:
-                self._asked.add(expiry)
-                daemon.begin(self._end(expiry))
+        for expiry in list_expiries(daemon.node.ledger) if daemon.node.leader == daemon.name else ():
+            if time.time() >= expiry[-1] and expiry not in self._requested:
+                self._requested.add(expiry)
+                daemon.start_task(self._request_end(expiry))
 
-    async def _end(self, expiry: End) -> None:
+    async def _request_end(self, expiry: ExpiringPeriod) -> None:
         request, _ = expiry
         if isinstance(request, EndMaintenance):
             await self._check_strays(request.group.partition(".")[0])
         with suppress(NotPermitted):  # there is no leader just now; the next leader checks again
             await self._daemon.request(request)
-        self._asked.discard(expiry)
+        self._requested.discard(expiry)

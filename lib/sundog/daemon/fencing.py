@@ -24,17 +24,17 @@ from sundog.fence.parts.sequence import Off, device_of, reading, switch_off, swi
 from sundog.json_types import Plain
 from sundog.kinds import FENCES
 
-TEST_EACH_S = 3600.0
+TEST_INTERVAL_S = 3600.0
 #: The delay of the first test is chosen at random from this range, so that nodes do not query all devices at once.
-FIRST_TEST_S = (2.0, 20.0)
+FIRST_TEST_DELAY_S = (2.0, 20.0)
 #: The wait for a device's thread beyond the device's own timeout. The thread is then abandoned.
 _GRACE_S = 2.0
 
-Tell = Callable[..., None]
-Open = Callable[[FenceLevel, str], Device]
+Log = Callable[..., None]
+DeviceOpener = Callable[[FenceLevel, str], Device]
 
 
-class Seen(NamedTuple):
+class DeviceTestResult(NamedTuple):
     """The result of testing a fence device. `state` is "" before the first test."""
 
     state: str = ""
@@ -61,23 +61,23 @@ class Fencer:
         is_needed: Callable[[str, str], bool],
         last_heard: Callable[[str], Mapping[str, float]],
         submit: Callable[[Event], None],
-        log: Tell,
+        log: Log,
         start_task: Callable[[Coroutine[Any, Any, None]], None],
-        open_device: Optional[Open] = None,
+        open_device: Optional[DeviceOpener] = None,
     ) -> None:
         self.loop = loop
         self.name = name
         self.cluster = cluster
-        self.wanted = is_needed
-        self.heard = last_heard
-        self.happen = submit
-        self.tell = log
-        self.begin = start_task
+        self.is_needed = is_needed
+        self.last_heard = last_heard
+        self.submit = submit
+        self.log = log
+        self.start_task = start_task
         self.open_device = open_device or (lambda level, node: device_of(level, node, name))
-        self._seen: dict[tuple[str, FenceLevel], Seen] = {}
-        self._doubted: set[tuple[str, FenceLevel]] = set()  # devices that reported "off" for a node that was heard
-        self._said: dict[tuple[str, int], tuple[str, str]] = {}  # (node, level) -> boot ID and last logged text
-        self._timer = loop.call_later(random.uniform(*FIRST_TEST_S), self._test_others)
+        self._test_results: dict[tuple[str, FenceLevel], DeviceTestResult] = {}
+        self._distrusted: set[tuple[str, FenceLevel]] = set()  # devices that reported "off" for a node that was heard
+        self._last_logged: dict[tuple[str, int], tuple[str, str]] = {}  # (node, level) -> boot ID and last logged text
+        self._timer = loop.call_later(random.uniform(*FIRST_TEST_DELAY_S), self._test_others)
 
     def close(self) -> None:
         self._timer.cancel()
@@ -85,56 +85,56 @@ class Fencer:
     # ---- fencing
 
     def fence(self, order: Fence) -> None:
-        self._say_once(order, 0, "FENCING", f"fencing {order.node}: {order.reason}")
-        self.begin(self._through_levels(order))
+        self._log_once(order, 0, "FENCING", f"fencing {order.node}: {order.reason}")
+        self.start_task(self._try_levels(order))
 
-    def _say_once(self, order: Fence, level: int, code: str, text: str) -> None:
+    def _log_once(self, order: Fence, level: int, code: str, text: str) -> None:
         """Log a message unless it repeats the last one. The core repeats its order for as long as the devices fail."""
-        boot_id, last_text = self._said.get((order.node, level), ("", ""))
+        boot_id, last_text = self._last_logged.get((order.node, level), ("", ""))
         if (boot_id, last_text) != (order.boot_id, text):
-            self._said[(order.node, level)] = (order.boot_id, text)
-            self.tell(code, "warning", text, node=order.node)
+            self._last_logged[(order.node, level)] = (order.boot_id, text)
+            self.log(code, "warning", text, node=order.node)
 
-    async def _through_levels(self, order: Fence) -> None:
+    async def _try_levels(self, order: Fence) -> None:
         """Try the levels in order until one has fenced the node. Submit exactly one `FenceDone`."""
         errors: list[str] = []
         for number, level in enumerate(self.cluster().fence.get(order.node, ())):
             if level.delay_s:
                 await asyncio.sleep(level.delay_s)
-            if (number or level.delay_s) and not self.wanted(order.node, order.boot_id):
+            if (number or level.delay_s) and not self.is_needed(order.node, order.boot_id):
                 errors.append("fencing is no longer needed")
                 break
             try:
-                result = await self._bounded(
+                result = await self._call_device(
                     level,
                     order.node,
                     lambda device: switch_off(
                         device,
-                        wanted=lambda: self.wanted(order.node, order.boot_id),
-                        doubted=(order.node, device.level) in self._doubted,
+                        wanted=lambda: self.is_needed(order.node, order.boot_id),
+                        doubted=(order.node, device.level) in self._distrusted,
                     ),
                 )
             except FenceFailed as error:
                 errors.append(str(error))
-                self._say_once(order, number + 1, "FENCE-LEVEL", f"{order.node}, level {number + 1}: {error}")
+                self._log_once(order, number + 1, "FENCE-LEVEL", f"{order.node}, level {number + 1}: {error}")
                 continue
-            self.happen(FenceDone(order.node, order.boot_id, True, result.said, result.barred))
-            await self._afterwards(level, order.node, result)
+            self.submit(FenceDone(order.node, order.boot_id, True, result.said, result.barred))
+            await self._power_on_again(level, order.node, result)
             return
-        self.happen(FenceDone(order.node, order.boot_id, False, "; ".join(errors) or "no fence device is configured"))
+        self.submit(FenceDone(order.node, order.boot_id, False, "; ".join(errors) or "no fence device is configured"))
 
-    async def _afterwards(self, level: FenceLevel, node: str, result: Off) -> None:
+    async def _power_on_again(self, level: FenceLevel, node: str, result: Off) -> None:
         """Power the node on again, but only if this node powered it off: a host that was already off may be under
         repair.
         """
         if level.after != "start" or not result.acted or result.barred:
             return
         try:
-            await self._bounded(level, node, switch_on)
+            await self._call_device(level, node, switch_on)
         except FenceFailed as error:
-            self.tell("FENCE-STAYS-OFF", "warning", f"{node} could not be powered on again: {error}", node=node)
+            self.log("FENCE-STAYS-OFF", "warning", f"{node} could not be powered on again: {error}", node=node)
 
-    async def _bounded(self, level: FenceLevel, node: str, call: Callable[[Device], Any]) -> Any:
+    async def _call_device(self, level: FenceLevel, node: str, call: Callable[[Device], Any]) -> Any:
         """Run `call` on the level's device in a thread. Raises FenceFailed, at the latest when the timeout expires.
 
         No other exception escapes. An unforeseen error would end this daemon and that of each following leader, and the
@@ -171,12 +171,12 @@ class Fencer:
     def test_soon(self) -> None:
         """Test the devices soon instead of at the next hourly test, because something has changed."""
         self._timer.cancel()
-        self._timer = self.loop.call_later(random.uniform(*FIRST_TEST_S), self._test_others)
+        self._timer = self.loop.call_later(random.uniform(*FIRST_TEST_DELAY_S), self._test_others)
 
     def _test_others(self) -> None:
-        self._timer = self.loop.call_later(TEST_EACH_S, self._test_others)
+        self._timer = self.loop.call_later(TEST_INTERVAL_S, self._test_others)
         others = [node for node in self.cluster().fence if node != self.name]
-        self.begin(self._test(others))
+        self.start_task(self._test_nodes(others))
 
     async def test(self, node: str = "") -> Plain:
         """Read the power state of `node`, or of all other nodes, through each fence device. Return the results."""
@@ -185,48 +185,48 @@ class Fencer:
             raise UnknownNode(
                 f"there is no fence device for {node}", f"nodes with fence devices: {', '.join(configured) or 'none'}"
             )
-        await self._test([node] if node else [other for other in configured if other != self.name])
-        states = self.told()
+        await self._test_nodes([node] if node else [other for other in configured if other != self.name])
+        states = self.device_states()
         return {node: states[node]} if node else states
 
-    async def _test(self, nodes: list[str]) -> None:
+    async def _test_nodes(self, nodes: list[str]) -> None:
         await asyncio.gather(
             *(
-                self._read(node, level)
+                self._test_device(node, level)
                 for node in nodes
                 for level in self.cluster().fence.get(node, ())
                 if not FENCES.trait(level.type, "BY_HAND")
             )
         )
 
-    async def _read(self, node: str, level: FenceLevel) -> None:
-        before = self._seen.get((node, level), Seen())
+    async def _test_device(self, node: str, level: FenceLevel) -> None:
+        before = self._test_results.get((node, level), DeviceTestResult())
         at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         try:
-            state = await self._bounded(level, node, reading)
+            state = await self._call_device(level, node, reading)
             # A node that has no reservation keys yet can still be heard.
-            if state == OFF and not FENCES.trait(level.type, "BARS") and await self._speaks_on(node):
-                self._doubted.add((node, level))
+            if state == OFF and not FENCES.trait(level.type, "BARS") and await self._is_still_heard(node):
+                self._distrusted.add((node, level))
                 raise FenceFailed(
                     f"{level_label(level)} reports {node} as 'off', but {node} still sends heartbeats",
                     f"check that this device controls {node}",
                 )
         except FenceFailed as error:
-            self._seen[(node, level)] = Seen("unknown", str(error), at)
-            self.tell("FENCE-UNREACHABLE", "warning", f"fence device of {node}: {error}", node=node)
+            self._test_results[(node, level)] = DeviceTestResult("unknown", str(error), at)
+            self.log("FENCE-UNREACHABLE", "warning", f"fence device of {node}: {error}", node=node)
             return
-        self._seen[(node, level)] = Seen(state, "", at)
+        self._test_results[(node, level)] = DeviceTestResult(state, "", at)
         if state != OFF:
-            self._doubted.discard((node, level))
+            self._distrusted.discard((node, level))
         if before.error:
-            self.tell(
+            self.log(
                 "FENCE-REACHABLE",
                 "notice",
                 f"fence device {level_label(level)} of {node} is reachable again",
                 node=node,
             )
 
-    async def _speaks_on(self, node: str) -> bool:
+    async def _is_still_heard(self, node: str) -> bool:
         """Return whether the node sends heartbeats after its device was read.
 
         Frames that were in transit do not count.
@@ -239,14 +239,16 @@ class Fencer:
         return self._heard_at(node) > read_at + timeout_s / 2
 
     def _heard_at(self, node: str) -> float:
-        return max(self.heard(node).values(), default=float("-inf"))
+        return max(self.last_heard(node).values(), default=float("-inf"))
 
-    def told(self) -> dict[str, list[FenceDeviceStatus]]:
+    def device_states(self) -> dict[str, list[FenceDeviceStatus]]:
         """Return the state of each node's fence levels, in order, for `sundog status` and `sundog fence list`."""
-        return {node: [self._level(node, level) for level in levels] for node, levels in self.cluster().fence.items()}
+        return {
+            node: [self._device_state(node, level) for level in levels] for node, levels in self.cluster().fence.items()
+        }
 
-    def _level(self, node: str, level: FenceLevel) -> FenceDeviceStatus:
-        result = self._seen.get((node, level), Seen())
+    def _device_state(self, node: str, level: FenceLevel) -> FenceDeviceStatus:
+        result = self._test_results.get((node, level), DeviceTestResult())
         state = "operator" if FENCES.trait(level.type, "BY_HAND") else result.state or "untested"
         return {
             "device": level_label(level),

@@ -17,11 +17,11 @@ from sundog.incident import read, reader, records
 from sundog.incident.records import Entry, Order
 
 #: The size of the records in one reply to another node.
-PAGE = 256 << 10
-_VERSIONS_OF_A_BUCKET = 16
+PAGE_BYTES = 256 << 10
+_VERSIONS_PER_BUCKET = 16
 
 
-class Stored(NamedTuple):
+class HistoryItem(NamedTuple):
     position: Order
     rank: Order
     bucket: str
@@ -37,19 +37,19 @@ def bucket_of(record: Entry) -> str:
     if record.get("own"):
         return f"{record.get('by')}/{record['time'][:13]}"
     generation, version = records.version(record)
-    return f"{generation}/{version // _VERSIONS_OF_A_BUCKET}"
+    return f"{generation}/{version // _VERSIONS_PER_BUCKET}"
 
 
 class HistoryStore:
     def __init__(self, directory: str, cluster: str) -> None:
-        self._folder = directory
+        self._directory = directory
         self._cluster = cluster
         self._path = os.path.join(directory, read.HISTORY)
         self._lock = threading.Lock()
-        self._records: dict[Order, Stored] = {}
+        self._records: dict[Order, HistoryItem] = {}
         self._digests: dict[str, int] = {}
         self._lines = 0  # lines in the file, including those that better records have replaced
-        self._is_whole = False  # the file has all records, and no damaged line
+        self._is_file_complete = False  # the file has all records, and no damaged line
 
     def load(self, new_ledger_at: Optional[tuple[int, int]] = None) -> list[Entry]:
         """Read the history file, add any further records from this node's own file, and return all records.
@@ -68,17 +68,17 @@ class HistoryStore:
                 with contextlib.suppress(OSError):
                     os.replace(self._path, f"{self._path}.old")
             self._lines = len(kept)
-            self._is_whole = bool(kept) and not skipped
-            loaded = self._take(kept)
-            _, local = records.split(read.chronicle(self._folder, []))
-            added = self._take(records.from_chronicle(local))
+            self._is_file_complete = bool(kept) and not skipped
+            loaded = self._insert(kept)
+            _, local = records.split(read.chronicle(self._directory, []))
+            added = self._insert(records.from_chronicle(local))
             self._write(added)
         return sorted([*loaded, *added], key=records.position)
 
     def add(self, entries: Iterable[Entry]) -> None:
         """Add entries that this node has written."""
         with self._lock:
-            self._write(self._take(filter(records.is_shared, entries)))
+            self._write(self._insert(filter(records.is_shared, entries)))
 
     def merge(self, lines: Iterable[Any]) -> list[Entry]:
         """Add the lines that another node has sent. Return the records that are new."""
@@ -87,11 +87,11 @@ class HistoryStore:
             record for record in parsed if record is not None and records.is_valid(record) and records.is_shared(record)
         ]
         with self._lock:
-            added = self._take(usable)
+            added = self._insert(usable)
             self._write(added)
         if added:
             with contextlib.suppress(OSError):  # Alerts are sent when this file has changed.
-                os.utime(os.path.join(self._folder, read.FILE))
+                os.utime(os.path.join(self._directory, read.FILE))
         return added
 
     def digests(self) -> dict[str, str]:
@@ -105,7 +105,7 @@ class HistoryStore:
             items = sorted(item for item in self._records.values() if item.bucket in wanted)[start:] if wanted else []
         size = 0
         for count, item in enumerate(items):
-            if size > PAGE:
+            if size > PAGE_BYTES:
                 return [item.line for item in items[:count]], True
             size += len(item.line)
         return [item.line for item in items], False
@@ -113,7 +113,7 @@ class HistoryStore:
     def _is_foreign(self, record: Entry) -> bool:
         return str(record.get("cluster", self._cluster)) != self._cluster
 
-    def _take(self, entries: Iterable[Entry]) -> list[Entry]:
+    def _insert(self, entries: Iterable[Entry]) -> list[Entry]:
         added: dict[Order, Entry] = {}
         for entry in entries:
             key = records.key(entry)
@@ -121,10 +121,10 @@ class HistoryStore:
             if not self._is_foreign(entry) and (key not in self._records or rank < self._records[key].rank):
                 digest = int.from_bytes(hashlib.sha256(repr((key, rank)).encode()).digest()[:8], "big")
                 self._drop(key)
-                self._records[key] = Stored(
+                self._records[key] = HistoryItem(
                     records.position(entry), rank, bucket_of(entry), digest, json.dumps(entry, separators=(",", ":"))
                 )
-                self._toggle(self._records[key])
+                self._toggle_digest(self._records[key])
                 added[key] = entry
         if len(self._records) > records.MOST:
             for key in sorted(self._records, key=lambda stored_key: self._records[stored_key].position)[
@@ -135,9 +135,9 @@ class HistoryStore:
 
     def _drop(self, key: Order) -> None:
         if key in self._records:
-            self._toggle(self._records.pop(key))
+            self._toggle_digest(self._records.pop(key))
 
-    def _toggle(self, stored: Stored) -> None:
+    def _toggle_digest(self, stored: HistoryItem) -> None:
         """Add or remove a record in its bucket's digest, which is the exclusive or of the records' digests."""
         digest = self._digests.pop(stored.bucket, 0) ^ stored.digest
         if digest:
@@ -146,24 +146,24 @@ class HistoryStore:
     def _write(self, added: Sequence[Entry]) -> None:
         """Append the new records, or rewrite the file. A full disk only postpones the write."""
         try:
-            if not self._is_whole or self._lines > records.MOST * 5 // 4 or not os.path.isfile(self._path):
-                write_atomically(self._path, _joined(sorted(self._records.values())))
+            if not self._is_file_complete or self._lines > records.MOST * 5 // 4 or not os.path.isfile(self._path):
+                write_atomically(self._path, _encode_lines(sorted(self._records.values())))
                 self._lines = len(self._records)
-                self._is_whole = True
+                self._is_file_complete = True
             elif added:
                 self._lines += len(added)
                 with open(self._path, "ab") as file:
-                    file.write(_joined(self._records[records.key(record)] for record in added))
+                    file.write(_encode_lines(self._records[records.key(record)] for record in added))
         except (OSError, SundogError):
-            self._is_whole = False
+            self._is_file_complete = False
             with contextlib.suppress(OSError):  # The ledger needs the space more.
                 os.unlink(temp_path(self._path))
 
 
-def _joined(stored: Iterable[Stored]) -> bytes:
+def _encode_lines(stored: Iterable[HistoryItem]) -> bytes:
     return "".join(f"{item.line}\n" for item in stored).encode()
 
 
-def total(digests: Mapping[str, str]) -> str:
+def total_digest(digests: Mapping[str, str]) -> str:
     """Return one digest of a whole history."""
     return hashlib.sha256(json.dumps(digests, sort_keys=True).encode()).hexdigest()[:16]

@@ -14,9 +14,9 @@ from typing import Any, Callable, Optional, Sequence
 from sundog.control.client import Refused
 from sundog.control.operations import UNKNOWN_OP
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.chronicle import Chronicle
-from sundog.daemon.history_store import HistoryStore, bucket_of, total
-from sundog.daemon.reports.defects import HISTORY, Defects
+from sundog.daemon.chronicle import HistoryRecorder
+from sundog.daemon.history_store import HistoryStore, bucket_of, total_digest
+from sundog.daemon.reports.defects import HISTORY, InternalErrors
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.times import Reading
@@ -25,16 +25,16 @@ from sundog.json_types import Answer
 from sundog.peers import PeerClient, PeerTooOld
 
 #: The versions of one failover follow each other quickly, and are fetched together.
-_GATHER_S = 0.3
+_BATCH_DELAY_S = 0.3
 _FIRST_RETRY_S = 1.0
-_IDLE_S = 60.0
-_ANSWER_S = 10.0
+_IDLE_INTERVAL_S = 60.0
+_REPLY_TIMEOUT_S = 10.0
 #: How long a command, and the coordinator's shutdown, wait for the other nodes.
-_COMMAND_S = 4.0
-_END_S = 2.0
-_MOST_PAGES = 200
+_COMMAND_TIMEOUT_S = 4.0
+_SHUTDOWN_TIMEOUT_S = 2.0
+_MAX_PAGES = 200
 #: The errors of a node that cannot be asked, has no such operation, or gives its refusals no code.
-_OF_EARLIER_VERSIONS = (PeerTooOld.code, UNKNOWN_OP, Refused.code)
+_EARLIER_VERSION_ERRORS = (PeerTooOld.code, UNKNOWN_OP, Refused.code)
 
 
 class HistorySync:
@@ -44,15 +44,15 @@ class HistorySync:
         self,
         loop: asyncio.AbstractEventLoop,
         store: HistoryStore,
-        recorder: Chronicle,
+        recorder: HistoryRecorder,
         peers: PeerClient,
         ledger: Callable[[], Ledger],
         leader: Callable[[], Optional[str]],
-        defects: Defects,
+        defects: InternalErrors,
     ) -> None:
         self._loop = loop
         self._store = store
-        self._chronicle = recorder
+        self._recorder = recorder
         self._peers = peers
         self._ledger = ledger
         self._leader = leader
@@ -66,19 +66,19 @@ class HistorySync:
         self._is_loaded = False
         self._changed = asyncio.Event()
         self._running: "Optional[asyncio.Future[bool]]" = None
-        self._news = self._passed_on = 0  # counts the updates that other nodes cannot derive from the ledger
+        self._updates = self._forwarded_updates = 0  # counts the updates that other nodes cannot derive from the ledger
         self._recent_buckets: set[str] = set()  # most likely to differ, so they are requested first
-        recorder.written = self._written
+        recorder.on_written = self._queue_entry
 
-    def _written(self, entry: Entry) -> None:
+    def _queue_entry(self, entry: Entry) -> None:
         self._unstored.append(entry)
         if entry.get("own"):
-            self._news += 1
+            self._updates += 1
         else:
             self._recent_buckets.add(bucket_of(entry))
         self._changed.set()
 
-    def follow(self) -> None:
+    def check_for_changes(self) -> None:
         """Schedule a synchronisation if the ledger or the leader has changed. Called after each step of the core."""
         ledger = self._ledger()
         leader = self._leader()
@@ -98,13 +98,13 @@ class HistorySync:
         """Synchronise after each change, and retry with backoff, until the daemon ends."""
         failures = 0
         while True:
-            pause_s = min(_FIRST_RETRY_S * 2 ** (failures - 1), _IDLE_S) if failures else _IDLE_S
+            pause_s = min(_FIRST_RETRY_S * 2 ** (failures - 1), _IDLE_INTERVAL_S) if failures else _IDLE_INTERVAL_S
             timer = self._loop.call_later(pause_s, self._changed.set)
             try:
                 await self._changed.wait()
-                await asyncio.sleep(_GATHER_S)
+                await asyncio.sleep(_BATCH_DELAY_S)
                 self._changed.clear()
-                self._running = asyncio.ensure_future(self._round())
+                self._running = asyncio.ensure_future(self._sync())
                 await asyncio.wait({self._running})
                 is_done = self._running.cancelled() or self._running.result()
             finally:
@@ -115,35 +115,35 @@ class HistorySync:
 
     async def catch_up(self) -> None:
         """Bring the files up to date for a command. If the other nodes do not respond, the files stay as they are."""
-        await self._round_within(_COMMAND_S)
+        await self._sync_with_timeout(_COMMAND_TIMEOUT_S)
 
     async def hand_over(self) -> None:
         """Send this node's last entries to the other nodes before its coordinator ends."""
         if self._leader() is not None:
-            await self._round_within(_END_S)
+            await self._sync_with_timeout(_SHUTDOWN_TIMEOUT_S)
 
-    async def _round_within(self, limit_s: float) -> None:
+    async def _sync_with_timeout(self, limit_s: float) -> None:
         with contextlib.suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(self._round(), limit_s)
+            await asyncio.wait_for(self._sync(), limit_s)
 
-    async def _round(self) -> bool:
+    async def _sync(self) -> bool:
         """Compare with the nodes that need it. Return False if the comparison must be retried."""
-        with self._defects.caught(HISTORY):
+        with self._defects.suppress(HISTORY):
             return await self._store_and_compare()
         return False
 
     async def _store_and_compare(self) -> bool:
         leader = self._leader()
-        updates = self._news
-        if not await self._store_own():
+        updates = self._updates
+        if not await self._store_local_entries():
             return False
         if leader is None:
             return await self._compare_all(self._peers.others())
         if leader != self._peers.name:
             return await self._compare_all([leader], instead=self._peers.up())
-        if updates != self._passed_on and not await self._compare_all(self._peers.up()):
+        if updates != self._forwarded_updates and not await self._compare_all(self._peers.up()):
             return False
-        self._passed_on = updates
+        self._forwarded_updates = updates
         return True
 
     async def _compare_all(self, nodes: Sequence[str], instead: Sequence[str] = ()) -> bool:
@@ -157,71 +157,71 @@ class HistorySync:
         """Return whether both histories were merged, or None if the node runs an earlier version."""
         try:
             if await self.fetch(node):
-                await self._peers.ask(node, {"op": "history-fetch", "node": self._peers.name}, 3 * _ANSWER_S)
+                await self._peers.ask(node, {"op": "history-fetch", "node": self._peers.name}, 3 * _REPLY_TIMEOUT_S)
         except SundogError as error:
-            return None if error.code in _OF_EARLIER_VERSIONS else False
+            return None if error.code in _EARLIER_VERSION_ERRORS else False
         return True
 
     async def fetch(self, node: str) -> bool:
         """Get the records that this node lacks. Return whether `node` lacks any. Raises SundogError."""
-        with self._defects.refused(HISTORY):
+        with self._defects.convert(HISTORY):
             return await self._fetch(node)
 
     async def _fetch(self, node: str) -> bool:
         await self._require_store()
         recent = sorted(self._recent_buckets)
         self._recent_buckets = set()
-        reply = await self._ask(node, recent, 0, total(await self._in_thread(self._store.digests)))
+        reply = await self._request_page(node, recent, 0, total_digest(await self._in_thread(self._store.digests)))
         theirs = reply.get("digests")
         if not isinstance(theirs, dict):
             return False
         own = await self._in_thread(self._store.digests)
         differing = [bucket for bucket, digest in theirs.items() if own.get(bucket) != digest]
         start = 0
-        for _ in range(_MOST_PAGES) if differing else ():
-            reply = await self._ask(node, differing, start, "")
+        for _ in range(_MAX_PAGES) if differing else ():
+            reply = await self._request_page(node, differing, start, "")
             start += len(reply["records"])
             if not reply.get("more"):
                 break
         own = await self._in_thread(self._store.digests)
         return any(theirs.get(bucket) != digest for bucket, digest in own.items())
 
-    async def _ask(self, node: str, buckets: Sequence[str], start: int, digest: str) -> Answer:
+    async def _request_page(self, node: str, buckets: Sequence[str], start: int, digest: str) -> Answer:
         request = {"op": "history-records", "buckets": buckets, "start": start, "digest": digest}
-        reply = await self._peers.ask(node, request, _ANSWER_S)
+        reply = await self._peers.ask(node, request, _REPLY_TIMEOUT_S)
         if node == self._leader():
-            self._chronicle.clock.follow(Reading(*reply["clock"]), reply["time_of_day"])
+            self._recorder.clock.follow(Reading(*reply["clock"]), reply["time_of_day"])
         added = await self._in_thread(partial(self._store.merge, reply["records"])) if reply["records"] else []
         for record in added:
-            self._chronicle.learn(record)
+            self._recorder.track_record(record)
         if added and self._leader() == self._peers.name:
-            self._news += 1
+            self._updates += 1
             self._changed.set()
         return reply
 
-    async def records(self, buckets: Sequence[str], start: int, digest: str) -> Answer:
+    async def serve_records(self, buckets: Sequence[str], start: int, digest: str) -> Answer:
         """Return one page of records for another node. Raises SundogError.
 
         `digest` is the digest of that node's whole history if it wants to compare, and empty otherwise.
         """
-        with self._defects.refused(HISTORY):
+        with self._defects.convert(HISTORY):
             await self._require_store()
-            reply = await self._in_thread(partial(self._page, buckets, start, digest))
-            clock = self._chronicle.clock
+            reply = await self._in_thread(partial(self._build_page, buckets, start, digest))
+            clock = self._recorder.clock
             return {**reply, "clock": list(clock.reading()), "time_of_day": clock.time_of_day()}
 
-    def _page(self, buckets: Sequence[str], start: int, digest: str) -> Answer:
+    def _build_page(self, buckets: Sequence[str], start: int, digest: str) -> Answer:
         digests = self._store.digests()
-        if digest == total(digests):
+        if digest == total_digest(digests):
             return {"records": [], "more": False}
         lines, more = self._store.page(buckets, start)
         return {"records": lines, "more": more, **({"digests": digests} if digest else {})}
 
     async def _require_store(self) -> None:
-        if not await self._store_own():
+        if not await self._store_local_entries():
             raise SundogError("this node has no history yet", "wait until it has joined the cluster")
 
-    async def _store_own(self) -> bool:
+    async def _store_local_entries(self) -> bool:
         """Add the entries that this node has written to the store. Return False if the store cannot be used yet."""
         if not self._followed_ledger.version:
             return False  # Whether the stored history belongs to this ledger is not known yet.
@@ -229,7 +229,7 @@ class HistorySync:
             async with self._storing:
                 if not self._is_loaded:
                     for record in await self._load():
-                        self._chronicle.learn(record)
+                        self._recorder.track_record(record)
                     self._is_loaded = True
                     self._loading = None
                 count = len(self._unstored)

@@ -1,7 +1,8 @@
 """The coordinator's event loop: it feeds events to the pure core, and carries out the effects in the order given.
 
-A `Store` effect is durable before any later effect of the same step begins. Ticks come at the time that the core asks
-for (`Node.wake_at`); nothing here sleeps or polls. Points in time are seconds on the loop's clock, which is monotonic.
+A `VoteStore` effect is durable before any later effect of the same step begins. Ticks come at the time that the core
+asks for (`Node.wake_at`); nothing here sleeps or polls. Points in time are seconds on the loop's clock, which is
+monotonic.
 """
 
 import asyncio
@@ -21,53 +22,53 @@ from sundog.core.ledger.requests import ConfirmFence, FenceNode, LeaderRequest, 
 from sundog.core.member import join
 from sundog.core.member.clocks import ClockJumpDetector
 from sundog.core.node import Node
-from sundog.daemon.ages.presence import Presence
-from sundog.daemon.ages.since import Since
-from sundog.daemon.answers.child import Children
-from sundog.daemon.answers.links import matrix
-from sundog.daemon.answers.pulses import Pulses
-from sundog.daemon.answers.queries import Queries
-from sundog.daemon.answers.quorum import missed, quorum
-from sundog.daemon.answers.requests import Requests
-from sundog.daemon.answers.status import explain, status
-from sundog.daemon.chronicle import Chronicle
-from sundog.daemon.coordinator import Socket
-from sundog.daemon.effects import Effects
-from sundog.daemon.ends import Ends
+from sundog.daemon.ages.presence import NodeTimestamps
+from sundog.daemon.ages.since import GroupTimestamps
+from sundog.daemon.answers.child import ChildRunner
+from sundog.daemon.answers.links import build_link_matrix
+from sundog.daemon.answers.pulses import DiskHeartbeatWatch
+from sundog.daemon.answers.queries import MonitorQueries
+from sundog.daemon.answers.quorum import build_quorum_status, explain_no_leader
+from sundog.daemon.answers.requests import LeaderClient
+from sundog.daemon.answers.status import build_status, explain_group
+from sundog.daemon.chronicle import HistoryRecorder
+from sundog.daemon.coordinator import ControlSocket
+from sundog.daemon.effects import EffectRunner
+from sundog.daemon.ends import MaintenanceExpiry
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups.asked_restarts import AskedRestarts
-from sundog.daemon.groups.durations import Durations
-from sundog.daemon.groups.execute import Execution
-from sundog.daemon.groups.pools import PoolWatch
+from sundog.daemon.groups.asked_restarts import RequestedRestarts
+from sundog.daemon.groups.durations import MethodDurations
+from sundog.daemon.groups.execute import GroupExecutor
+from sundog.daemon.groups.pools import PoolDeviceRecorder
 from sundog.daemon.guard.deadline import DeadlineKeeper
-from sundog.daemon.guard.health import Health
-from sundog.daemon.guard.last_words import LastWords
-from sundog.daemon.guard.orders import Orders
+from sundog.daemon.guard.health import HostHealth
+from sundog.daemon.guard.last_words import FinalLog
+from sundog.daemon.guard.orders import FailfastSettings
 from sundog.daemon.guard.pinger import Pinger
 from sundog.daemon.history_sync import HistorySync
-from sundog.daemon.holders.reservations import Reservations
-from sundog.daemon.holders.workers import Holders
+from sundog.daemon.holders.reservations import ScsiReservations
+from sundog.daemon.holders.workers import QuorumDevices
 from sundog.daemon.leaving import farewell
-from sundog.daemon.leaving.detached import Attaching, runs_on
-from sundog.daemon.leaving.handover import hand_over
-from sundog.daemon.linked.links import ClusterLinks
+from sundog.daemon.leaving.detached import Reattacher, can_exit_detached
+from sundog.daemon.leaving.handover import hand_over_groups
+from sundog.daemon.linked.links import RemoteEventService
 from sundog.daemon.methods.host_services import HostServices
 from sundog.daemon.methods.permits import Permits
-from sundog.daemon.methods.stretching import Stretching
+from sundog.daemon.methods.stretching import TimeoutMultipliers
 from sundog.daemon.methods.suspensions import Suspensions
-from sundog.daemon.monitors.watched import Watched
-from sundog.daemon.reports.board import Board
-from sundog.daemon.reports.defects import HEALTH, HISTORY, Defects
-from sundog.daemon.reports.exchange import Exchange
+from sundog.daemon.monitors.watched import HealthTracker
+from sundog.daemon.reports.board import HealthAggregator
+from sundog.daemon.reports.defects import HEALTH, HISTORY, InternalErrors
+from sundog.daemon.reports.exchange import HealthExchange
 from sundog.daemon.settings.layouts import LayoutReports
 from sundog.daemon.settings.secrets import SecretReplicator
-from sundog.daemon.settings.settle import Settlement
-from sundog.daemon.store import Store
+from sundog.daemon.settings.settle import ConfigRollout
+from sundog.daemon.store import VoteStore
 from sundog.daemon.strays.confirm import StopConfirmer
 from sundog.daemon.strays.scanner import StrayScanner
 from sundog.daemon.strays.survey import StraySurvey
-from sundog.daemon.tasks import Tasks
-from sundog.daemon.windows import Windows
+from sundog.daemon.tasks import TaskSet
+from sundog.daemon.windows import FailbackWindows
 from sundog.errors import SundogError
 from sundog.incident import cluster_clock
 from sundog.journal.audited import AuditedJournal
@@ -76,10 +77,10 @@ from sundog.json_types import Answer
 from sundog.link.lan import Lan
 from sundog.peers import PeerClient
 
-_FAILFAST_WITHIN_S = 1.0
-_SHORTEST_TICK_S = 0.001
-_LATE = 0.25  # a tick that is late by this fraction of `timing.timeout` is logged
-_LATE_AGAIN_S = 60.0
+_FAILFAST_TIMEOUT_S = 1.0
+_MIN_TICK_DELAY_S = 0.001
+_LATE_FRACTION = 0.25  # a tick that is late by this fraction of `timing.timeout` is logged
+_LATE_LOG_INTERVAL_S = 60.0
 
 
 class Daemon:
@@ -87,18 +88,18 @@ class Daemon:
     before `start`.
     """
 
-    board: Board
-    exchange: Exchange
+    board: HealthAggregator
+    exchange: HealthExchange
     layouts: LayoutReports
     secrets: SecretReplicator
     peers: PeerClient
-    cluster_links: ClusterLinks
-    children: Children
+    cluster_links: RemoteEventService
+    child_runner: ChildRunner
     history: HistorySync
-    last_words: LastWords
-    pools: PoolWatch
-    queries: Queries
-    stretching: Stretching
+    final_log: FinalLog
+    pools: PoolDeviceRecorder
+    monitor_queries: MonitorQueries
+    timeout_multipliers: TimeoutMultipliers
     strays: StrayScanner
     survey: StraySurvey
     confirmer: StopConfirmer
@@ -111,7 +112,7 @@ class Daemon:
         cluster: Cluster,
         name: str,
         boot: events.Boot,
-        store: Store,
+        store: VoteStore,
         journal: AuditedJournal,
         terminate: Callable[[Optional[SundogError]], None],
     ) -> None:
@@ -122,89 +123,89 @@ class Daemon:
         self.boot = boot
         self.store = store
         self.journal = journal
-        self.end = terminate
-        self.defects = Defects(name, loop.time, journal.say)
-        self.presence = Presence(cluster.timing.timeout_s, loop.time())
-        self._pulses, self._attaching = Pulses(node, self.tell), Attaching(self)
-        self._ends = Ends(self, lambda group: self.survey.check_all(group))
-        self._windows = Windows(self)
+        self.terminate = terminate
+        self.defects = InternalErrors(name, loop.time, journal.say)
+        self.node_timestamps = NodeTimestamps(cluster.timing.timeout_s, loop.time())
+        self._disk_heartbeats, self._attaching = DiskHeartbeatWatch(node, self.log), Reattacher(self)
+        self._maintenance_expiry = MaintenanceExpiry(self, lambda group: self.survey.check_all(group))
+        self._failback_windows = FailbackWindows(self)
         self.alerting = LatestReport(lambda: self.cluster.alerts, loop.time)
-        self.forecasting = asyncio.Lock()  # one thread at a time, so that the loop keeps its share of the CPU
-        self._durations = Durations(loop.time)
-        self.leaving = False
-        self._unsure = False  # more may be active here than SMF and the ledgers received so far show
-        self.identity = ""  # a problem with this host's name or key file; the coordinator continues despite it
-        self.pending = ""  # what the shutdown of a disabled coordinator is waiting for
+        self.forecast_lock = asyncio.Lock()  # one thread at a time, so that the loop keeps its share of the CPU
+        self._durations = MethodDurations(loop.time)
+        self.is_shutting_down = False
+        self._may_have_unknown_groups = False  # more may be active here than SMF and the ledgers received so far show
+        self.identity_problem = ""  # a problem with this host's name or key file; the coordinator continues despite it
+        self.shutdown_wait_reason = ""  # what the shutdown of a disabled coordinator is waiting for
         self._clocks = ClockJumpDetector(cluster.timing.guard_s, cluster.timing.timeout_s)
-        self._late_at = float("-inf")
+        self._late_logged_at = float("-inf")
         self._queue: deque[events.Event] = deque()
-        self._draining = False
+        self._is_processing = False
         self._closed = False
         self._tick: Optional[asyncio.TimerHandle] = None
-        self._tasks = Tasks(loop, "a task of the daemon")
-        self.permits, self.requests = Permits(self), Requests(loop, name, boot, self.happen)
-        self._effects = Effects(self, self.permits, self.requests)
+        self._tasks = TaskSet(loop, "a task of the daemon")
+        self.permits, self.requests = Permits(self), LeaderClient(loop, name, boot, self.submit)
+        self._effects = EffectRunner(self, self.permits, self.requests)
 
     def attach(
         self,
         lan: Lan,
         deadline: DeadlineKeeper,
-        execution: Execution,
-        rollout: Settlement,
-        control: Socket,
-        quorum_devices: Holders,
-        failfast_settings: Orders,
-        host_health: Health,
+        execution: GroupExecutor,
+        rollout: ConfigRollout,
+        control: ControlSocket,
+        quorum_devices: QuorumDevices,
+        failfast_settings: FailfastSettings,
+        host_health: HostHealth,
         fencer: Fencer,
         pinger: Pinger,
-        reservations: Reservations,
+        reservations: ScsiReservations,
     ) -> None:
         self.lan = lan
         self.deadline = deadline
         self.execution = execution
-        self.orders = failfast_settings
-        self.health = host_health
+        self.failfast_settings = failfast_settings
+        self.host_health = host_health
         self.fencer = fencer
         self.reservations = reservations
-        self.settlement = rollout
+        self.rollout = rollout
         self.control = control
-        self.disks = quorum_devices
+        self.quorum_devices = quorum_devices
         self.pinger = pinger
-        self.since = Since(os.path.join(os.path.dirname(control.path), "since"))
-        self.since.follow(self.loop.time(), self.node.ledger.groups, late=True)
-        self.watched = Watched(
-            self.loop, self.name, execution, lambda: self.node.ledger, self.happen, self.tell, execution.look_if_older
+        self.group_timestamps = GroupTimestamps(os.path.join(os.path.dirname(control.path), "since"))
+        self.group_timestamps.update(self.loop.time(), self.node.ledger.groups, late=True)
+        self.health_tracker = HealthTracker(
+            self.loop, self.name, execution, lambda: self.node.ledger, self.submit, self.log, execution.poll_if_older
         )
-        self.asked_restarts = AskedRestarts(execution, self.happen)
+        self.requested_restarts = RequestedRestarts(execution, self.submit)
         self.suspensions = Suspensions(self, os.path.dirname(control.path))
         self._host_services = HostServices(self, self.permits.restart_gate, self.suspensions.holds)
         clock = cluster_clock.ClusterClock(os.path.join(os.path.dirname(control.path), cluster_clock.FILE))
-        self.chronicle = Chronicle(
+        self.history_recorder = HistoryRecorder(
             self.name,
             os.path.dirname(self.journal.path),
             self.journal.say,
-            self.tell,
+            self.log,
             lambda: self.node.ledger,
             clock,
             self.cluster.name,
         )
-        self.chronicle.failing_for_s = self.watched.failing_for_s
-        self.chronicle.bad_monitors = lambda: self.watched.bad_of_host
+        self.history_recorder.failing_for_s = self.health_tracker.failing_for_s
+        self.history_recorder.bad_monitors = lambda: self.health_tracker.failed_host_monitors
         self.journal.follow(self._record_in_history)
         rollout.link_states = lambda peer: self.node.link_states(self.loop.time(), peer)
 
     def start(self, adopted: dict[str, str]) -> None:
         """Open the heartbeat links, report the adopted groups to the core, and run the first tick."""
         self.pinger.start()
-        self._follow_timing()
+        self._propagate_config()
         self.lan.open()
         self.reservations.adopt(adopted)
-        self.begin(self.reservations.keep())
-        self._unsure = self.node.unsure
-        self.happen(events.Adopted(adopted))
-        self.happen(events.Tick())
+        self.start_task(self.reservations.check_periodically())
+        self._may_have_unknown_groups = self.node.unsure
+        self.submit(events.Adopted(adopted))
+        self.submit(events.Tick())
 
-    def tell(
+    def log(
         self,
         code: str,
         severity: str,
@@ -215,19 +216,19 @@ class Daemon:
         fields: Mapping[str, Any] = {},
     ) -> None:
         """Write an entry to the journal, and copy warnings and errors to the SMF log."""
-        more = more or self._durations.beside(code, group)
+        more = more or self._durations.extra_fields(code, group)
         entry = self.journal.add(code, severity, text, group, node or self.name, more, fields)
         if severity in ("warning", "error"):
             # The SMF log is where an operator looks first when svcs -x names this service.
             self.journal.say(f"{code}: {entry['text']}")
 
     def _record_in_history(self, entry: Entry) -> None:
-        with self.defects.caught(HISTORY):
-            self.chronicle.hear(entry)
+        with self.defects.suppress(HISTORY):
+            self.history_recorder.record_journal_entry(entry)
 
     # ---- events in, effects out
 
-    def happen(self, *new_events: events.Event) -> None:
+    def submit(self, *new_events: events.Event) -> None:
         """Submit events to the core, in order.
 
         Events that arise while effects are carried out are queued behind them.
@@ -235,10 +236,10 @@ class Daemon:
         if self._closed:
             return
         self._queue.extend(new_events)
-        if self._draining:
+        if self._is_processing:
             return
         # The flag stays set if a step fails: the daemon cannot continue from half a step's effects, and ends.
-        self._draining = True
+        self._is_processing = True
         try:
             while self._queue:
                 event = self._queue.popleft()
@@ -246,77 +247,77 @@ class Daemon:
         except BaseException as error:
             self.loop.call_exception_handler({"message": f"processing {type(event).__name__}", "exception": error})
             raise
-        self._draining = False
-        self._set_tick()
-        self.control.changed((self.node.ledger.version, self.node.leader))
+        self._is_processing = False
+        self._schedule_tick()
+        self.control.notify_watchers((self.node.ledger.version, self.node.leader))
 
     def _step(self, event: events.Event) -> None:
         now = self.loop.time()
         # Check this first: a host that was paused and resumes after its deadline must not act.
-        if self.deadline.passed(now):
+        if self.deadline.expire_if_passed(now):
             return
-        self.reservations.follow(isinstance(event, events.FrameReceived))
+        self.reservations.before_step(isinstance(event, events.FrameReceived))
         jump_s = self._clocks.check_for_jump(now, time.time())
         if jump_s:
-            self.permits.jumps += 1
+            self.permits.clock_jumps += 1
             self._queue.appendleft(event)
             event = events.ClockJumped(jump_s)
         if isinstance(event, events.FrameReceived):
-            self.presence.heard(event.sender, now)
+            self.node_timestamps.record_heartbeat(event.sender, now)
         elif isinstance(event, events.Configured):
             self.lan.follow(event.cluster)
-            self.disks.configured(event.cluster)
+            self.quorum_devices.reconfigure(event.cluster)
         before = self.node.ledger
         effects = self.node.step(now, event)
         if self.node.ledger is not before or self.node.cluster is not self.cluster:
-            self._follow_timing()
+            self._propagate_config()
         if self.node.ledger.generation != before.generation:
-            self.disks.close()  # a ZooKeeper ensemble that has lost its data may be initialised again now
-        if self._unsure and not self.leaving:
+            self.quorum_devices.close()  # a ZooKeeper ensemble that has lost its data may be initialised again now
+        if self._may_have_unknown_groups and not self.is_shutting_down:
             if self.node.ledger is not before:
-                self.execution.learned(self.node.assigned)
-            self._unsure = self.node.unsure
+                self.execution.adopt_assigned(self.node.assigned)
+            self._may_have_unknown_groups = self.node.unsure
         if self.node.ledger is not before:
             leads = self.node.leader == self.name
-            self.since.follow(now, self.node.ledger.groups, self.chronicle.is_late(leads))
+            self.group_timestamps.update(now, self.node.ledger.groups, self.history_recorder.is_late(leads))
             leaving = {**dict.fromkeys(before.detached, now), **self.node.nodes_shutting_down}
             wait_s = before.wait_s(self.cluster.timing)
-            with self.defects.caught(HISTORY):
-                self.chronicle.follow(
+            with self.defects.suppress(HISTORY):
+                self.history_recorder.record_ledger_change(
                     before,
                     self.node.ledger,
                     leads,
                     leaving,
-                    lambda node: self.presence.since_s(node, False, now) if leads else wait_s,
+                    lambda node: self.node_timestamps.since_s(node, False, now) if leads else wait_s,
                 )
-        self.history.follow()
+        self.history.check_for_changes()
         for effect in effects:
-            self._effects.by_kind[type(effect)](effect)
-        self.disks.keep(self.node.voting.disks.by_name)
-        self.watched.follow(event)
-        self.asked_restarts.follow(event)
-        self.cluster_links.follow(event)
+            self._effects.handlers[type(effect)](effect)
+        self.quorum_devices.retain(self.node.voting.disks.by_name)
+        self.health_tracker.handle_event(event)
+        self.requested_restarts.handle_event(event)
+        self.cluster_links.handle_event(event)
 
-    def _follow_timing(self) -> None:
+    def _propagate_config(self) -> None:
         """Pass the core's active configuration and timeouts on to the other components."""
         old = self.cluster
         self.cluster = self.node.cluster
         self.lan.ids.by_ledger = self.node.ledger.timeouts is not None
-        self.stretching.follow()
+        self.timeout_multipliers.follow()
         self.suspensions.follow()
         self._host_services.follow()
         if self.cluster is not old:
-            self.pinger.configured(self.cluster)
+            self.pinger.configure(self.cluster)
         timing = self.cluster.timing
         if timing != old.timing:
             self._clocks.retime(timing.guard_s, timing.timeout_s)
-            self.presence.timeout_s = timing.timeout_s
+            self.node_timestamps.timeout_s = timing.timeout_s
             self.lan.retime(timing.beat_s)
-            self.disks.close()
+            self.quorum_devices.close()
 
-    def _set_tick(self) -> None:
+    def _schedule_tick(self) -> None:
         now = self.loop.time()
-        at = max(self.node.wake_at(now), now + _SHORTEST_TICK_S)
+        at = max(self.node.wake_at(now), now + _MIN_TICK_DELAY_S)
         if self._tick is not None:
             # An early tick costs less than a new timer for every frame, and it schedules the next tick.
             if self._tick.when() <= at:
@@ -330,31 +331,34 @@ class Daemon:
         late_s = self.loop.time() - self._tick.when()
         now = self.loop.time()
         self._tick = None
-        if late_s > _LATE * self.cluster.timing.timeout_s and now >= self._late_at + _LATE_AGAIN_S:
-            self._late_at = now
-            self.tell(
+        if (
+            late_s > _LATE_FRACTION * self.cluster.timing.timeout_s
+            and now >= self._late_logged_at + _LATE_LOG_INTERVAL_S
+        ):
+            self._late_logged_at = now
+            self.log(
                 "LOOP-LATE",
                 "warning",
                 f"the coordinator was delayed by {late_s:.3f} s: this host or its root disk is too slow for a timeout "
                 f"of {self.cluster.timing.timeout_s:g} s",
             )
-        self.happen(events.Tick())
-        self._pulses.look(now, self.cluster)
-        with self.defects.caught(HISTORY):
-            self.chronicle.look(
+        self.submit(events.Tick())
+        self._disk_heartbeats.check_heartbeats(now, self.cluster)
+        with self.defects.suppress(HISTORY):
+            self.history_recorder.check_leader(
                 now,
                 self.node.leader or "",
                 self.node.ledger.version,
-                lambda: missed(self),
-                lambda: all(self.name <= other for other in self.presence.heard_lately(now)),
+                lambda: explain_no_leader(self),
+                lambda: all(self.name <= other for other in self.node_timestamps.recently_seen(now)),
             )
-        self._ends.look()
-        self._attaching.look()
-        self._windows.look(now)
+        self._maintenance_expiry.end_expired()
+        self._attaching.attach_if_needed()
+        self._failback_windows.check_windows(now)
 
-    def begin(self, work: Coroutine[Any, Any, None]) -> None:
+    def start_task(self, work: Coroutine[Any, Any, None]) -> None:
         """Run a coroutine as a background task. If it fails, the daemon ends."""
-        self._tasks.begin(work)
+        self._tasks.start_task(work)
 
     # ---- operations of the control socket
 
@@ -372,9 +376,9 @@ class Daemon:
             }
         await self.confirmer.before_start(group, resource)
         permit = await self.permits.permit(group, resource)
-        self.execution.permitted(group, resource)
-        self._durations.begins(group, resource)
-        self.watched.starts(group, resource)
+        self.execution.record_permit(group, resource)
+        self._durations.record_begin(group, resource)
+        self.health_tracker.record_start(group, resource)
         return {
             "ok": True,
             "epoch": permit.epoch,
@@ -391,38 +395,41 @@ class Daemon:
         """Return the nodes that have joined the cluster, according to this node's ledger."""
         return [name for name, member in self.node.ledger.members.items() if member.joined]
 
-    def outcome(self, fmri: str, group: str, method: str, ok: bool, error: str, refused: bool) -> bool:
+    def record_outcome(self, fmri: str, group: str, method: str, ok: bool, error: str, refused: bool) -> bool:
         """Record the result of an SMF method. Return False if a failed method must not be retried."""
         if not ok:
-            self.tell("METHOD-FAILED", "warning", f"{fmri}: {method} method: {error}", group=group)
+            self.log("METHOD-FAILED", "warning", f"{fmri}: {method} method: {error}", group=group)
         if method == "start":
-            self.watched.started(group, fmris.split_fmri(fmri)[2])
-        self._durations.ends(group, fmri)
-        may_retry = self.execution.outcome(fmri, group, method, ok, error, refused)
-        self.control.changed()
+            self.health_tracker.reset_checks(group, fmris.split_fmri(fmri)[2])
+        self._durations.record_end(group, fmri)
+        may_retry = self.execution.record_outcome(fmri, group, method, ok, error, refused)
+        self.control.notify_watchers()
         return may_retry
 
-    def identified(self, group: str, known: dict[str, str]) -> None:
+    def record_identities(self, group: str, known: dict[str, str]) -> None:
         """Record the identities of resources of the group, such as the GUID of a pool."""
-        self.happen(events.IdentitiesFound(group, known))
+        self.submit(events.IdentitiesFound(group, known))
 
     async def record_devices(self, group: str, fmri: str) -> None:
         """If the instance is a pool with redundancy, update the ledger's record of its current devices."""
         await self.pools.record_now(group, fmri)
 
     def status(self) -> ClusterStatus:
-        with self.defects.refused(HEALTH):
+        with self.defects.convert(HEALTH):
             assessment = self.board.assess()
-            return {**status(self, assessment, self.strays.probes.untrusted), **self.board.as_status(assessment)}
+            return {
+                **build_status(self, assessment, self.strays.probes.untrusted_resources),
+                **self.board.as_status(assessment),
+            }
 
     async def explain(self, group: str) -> GroupExplanation:
-        return await explain(self, group)
+        return await explain_group(self, group)
 
     async def quorum(self) -> QuorumStatus:
-        return await quorum(self)
+        return await build_quorum_status(self)
 
     async def links(self) -> LinkMatrix:
-        return await matrix(self)
+        return await build_link_matrix(self)
 
     async def standbys(self) -> Answer:
         """Return the groups that no other node could take over, each with the reason."""
@@ -430,7 +437,7 @@ class Daemon:
 
     async def check_strays_before(self, request: str, group: str) -> str:
         """Have all nodes check for strays if the request lets groups start. Return a note for the operator, or ""."""
-        return await self.survey.before(request, group)
+        return await self.survey.check_before_request(request, group)
 
     async def request(self, request: LeaderRequest) -> Answer:
         """Send a request to the leader and return the reply. Raises NotPermitted if the leader refuses."""
@@ -448,54 +455,54 @@ class Daemon:
             return await self.request(ConfirmFence(node, boot_id))
         return await self.request(FenceNode(node, boot_id, force=request == "fence-forced"))
 
-    async def fence_test(self, node: str) -> Answer:
+    async def test_fence_devices(self, node: str) -> Answer:
         return {"ok": True, "fence": await self.fencer.test(node)}
 
     # ---- shutdown
 
-    async def leave_orderly(self) -> None:
+    async def shut_down_gracefully(self) -> None:
         """Switch over or stop the groups on this node while the lease is still renewed, and then disarm failfast.
 
         Failfast also has a deadline for the shutdown itself, until this method clears it: a host that hangs while it
         stops its groups is reset, so that other nodes may start them. The lease's deadline stays armed if the vote file
         was lost or old, and no ledger has yet shown what else may run here.
         """
-        await hand_over(self)
-        self.leaving = True
-        if not runs_on(self):
+        await hand_over_groups(self)
+        self.is_shutting_down = True
+        if not can_exit_detached(self):
             await self._stop_and_disarm()
         elif self.node.detached:
-            await self.deadline.confirmed(self.cluster.timing.timeout_s)  # the core has disarmed it
+            await self.deadline.wait_for_acknowledgement(self.cluster.timing.timeout_s)  # the core has disarmed it
         else:
-            self._effects.disarmed = True  # failfast stays as an earlier run left it
-        self.orders.stop_by(None)
-        await self.orders.confirmed(_FAILFAST_WITHIN_S)
-        await farewell.vote_on(self)
+            self._effects.is_disarmed = True  # failfast stays as an earlier run left it
+        self.failfast_settings.set_shutdown_deadline(None)
+        await self.failfast_settings.wait_for_acknowledgement(_FAILFAST_TIMEOUT_S)
+        await farewell.keep_voting_while_needed(self)
 
     async def _stop_and_disarm(self) -> None:
         await self.execution.stop_all()
-        await hand_over(self)  # groups that were assigned just now, or that stopped on their own
-        self._effects.disarmed = True  # the core did not order these stops, so a new lease must not arm failfast
-        if not self._unsure:
+        await hand_over_groups(self)  # groups that were assigned just now, or that stopped on their own
+        self._effects.is_disarmed = True  # the core did not order these stops, so a new lease must not arm failfast
+        if not self._may_have_unknown_groups:
             self.deadline.set(None)
-            await self.deadline.confirmed(_FAILFAST_WITHIN_S)
+            await self.deadline.wait_for_acknowledgement(_FAILFAST_TIMEOUT_S)
 
     async def close(self) -> None:
         self._closed = True  # ignore events that are still in transit
         if self._tick is not None:
             self._tick.cancel()
         self._tasks.cancel()
-        self.health.close()
-        self.orders.close()
-        await self.settlement.close()
+        self.host_health.close()
+        self.failfast_settings.close()
+        await self.rollout.close()
         await self.control.close()
         self.fencer.close()
-        self.watched.close()
+        self.health_tracker.close()
         self.execution.close()
         self.lan.close()
         self.pinger.close()
-        self.disks.close()
+        self.quorum_devices.close()
         self.deadline.close()
         self.store.close()
         self.journal.close()
-        self.chronicle.close()
+        self.history_recorder.close()

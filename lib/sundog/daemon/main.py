@@ -24,48 +24,48 @@ from sundog.core.ledger import formats, incarnation
 from sundog.core.ledger.events import Boot
 from sundog.core.member.join import is_member
 from sundog.core.node import Node
-from sundog.daemon.answers.child import Children
-from sundog.daemon.answers.queries import Queries
-from sundog.daemon.answers.relay import Relay
-from sundog.daemon.boot import boot_id, recall, set_copy_aside
+from sundog.daemon.answers.child import ChildRunner
+from sundog.daemon.answers.queries import MonitorQueries
+from sundog.daemon.answers.relay import PeerRelay
+from sundog.daemon.boot import load_boot_id, load_stored_state, set_aside_cloned_vote_file
 from sundog.daemon.changes import preflight
-from sundog.daemon.control import Control
-from sundog.daemon.effects import GaveWay
+from sundog.daemon.control import ControlServer
+from sundog.daemon.effects import SplitBrainLost
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups.execute import Execution
+from sundog.daemon.groups.execute import GroupExecutor
 from sundog.daemon.groups.findings import DISABLED, OFFLINE
-from sundog.daemon.groups.host import Surroundings, ThisHost
-from sundog.daemon.groups.pools import PoolWatch
-from sundog.daemon.guard.clock import Policy
+from sundog.daemon.groups.host import HostOperations, LocalHostOperations
+from sundog.daemon.groups.pools import PoolDeviceRecorder
+from sundog.daemon.guard.clock import DeadlineClockPolicy
 from sundog.daemon.guard.deadline import DeadlineKeeper
-from sundog.daemon.guard.health import Health
-from sundog.daemon.guard.last_words import LastWords
-from sundog.daemon.guard.orders import Orders
+from sundog.daemon.guard.health import HostHealth
+from sundog.daemon.guard.last_words import FinalLog
+from sundog.daemon.guard.orders import FailfastSettings
 from sundog.daemon.guard.pinger import Pinger
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.history_sync import HistorySync
-from sundog.daemon.holders.aliases import Aliases
-from sundog.daemon.holders.known import Racks
-from sundog.daemon.holders.reservations import Reservations
-from sundog.daemon.holders.workers import Holders, maker
-from sundog.daemon.linked.links import ClusterLinks
+from sundog.daemon.holders.aliases import DuplicateDeviceGuard
+from sundog.daemon.holders.known import QuorumDeviceRegistry
+from sundog.daemon.holders.reservations import ScsiReservations
+from sundog.daemon.holders.workers import QuorumDevices, worker_factory
+from sundog.daemon.linked.links import RemoteEventService
 from sundog.daemon.loop import Daemon
-from sundog.daemon.methods.stretching import Stretching
+from sundog.daemon.methods.stretching import TimeoutMultipliers
 from sundog.daemon.monitors import watched
 from sundog.daemon.readiness import Readiness
-from sundog.daemon.reports.board import Board
-from sundog.daemon.reports.exchange import Exchange
-from sundog.daemon.reports.own import OwnReport
-from sundog.daemon.reports.space import SpaceWatch
+from sundog.daemon.reports.board import HealthAggregator
+from sundog.daemon.reports.exchange import HealthExchange
+from sundog.daemon.reports.own import LocalReportBuilder
+from sundog.daemon.reports.space import DiskSpaceMonitor
 from sundog.daemon.settings import edited
-from sundog.daemon.settings.bundle import Bundle, NotKept, Shelf
-from sundog.daemon.settings.identity import Identity
+from sundog.daemon.settings.bundle import Bundle, BundleStore, ConfigStoreError
+from sundog.daemon.settings.identity import NodeIdentity
 from sundog.daemon.settings.layouts import LayoutReports
 from sundog.daemon.settings.naming import instance_separator
 from sundog.daemon.settings.secrets import SecretReplicator
-from sundog.daemon.settings.settle import Settlement
+from sundog.daemon.settings.settle import ConfigRollout
 from sundog.daemon.shutdown import Shutdown
-from sundog.daemon.store import Store
+from sundog.daemon.store import VoteStore
 from sundog.daemon.strays.confirm import StopConfirmer
 from sundog.daemon.strays.probes import StandbyProbes
 from sundog.daemon.strays.scanner import StrayScanner
@@ -89,305 +89,321 @@ from sundog.solaris.smf import UNFINISHED
 from sundog.solaris.urgency import be_urgent
 
 OK = 0
-AGAIN = 1
+RETRY = 1
 USAGE = 2
 MISCONFIGURED = 96
 _SMF_THREADS = 4
-_REFUSED_AGAIN_S = 60.0
-_FIRST_CHECK_S = 2.0
+_ACCEPT_LOG_INTERVAL_S = 60.0
+_FIRST_STRAY_CHECK_TIMEOUT_S = 2.0
 
 
 @dataclass(frozen=True)
-class Paths:
+class DaemonPaths:
     etc: str = "/etc/sundog"
     var: str = "/var/sundog"
     run: str = "/var/run/sundog"
 
-    def make(self) -> None:
+    def create_directories(self) -> None:
         os.makedirs(self.etc, 0o755, exist_ok=True)
         make_directory(self.var, 0o700)
         make_run_directory(self.run)
         make_files_private(self.run)
 
 
-def say(text: str) -> None:
+def log_line(text: str) -> None:
     """Write a line to the SMF log."""
     log(f"sundogd: {text}")
 
 
-def fill(pool: ThreadPoolExecutor, count: int) -> None:
+def start_pool_threads(pool: ThreadPoolExecutor, count: int) -> None:
     """Start all threads of the pool now, because the process table may be full later."""
     barrier = threading.Barrier(count)
     for _ in range(count):
         pool.submit(barrier.wait)
 
 
-class Run:
+class DaemonRun:
     """One run of the coordinator on `host`. `types` are the resource types that the configuration may use."""
 
     signals: tuple[int, ...] = (signal.SIGTERM, signal.SIGINT)
 
-    def __init__(self, paths: Paths, host: Surroundings, types: Mapping[str, type], name: Optional[str] = None) -> None:
-        paths.make()
+    def __init__(
+        self, paths: DaemonPaths, host: HostOperations, types: Mapping[str, type], name: Optional[str] = None
+    ) -> None:
+        paths.create_directories()
         self.paths = paths
         self.host = host
         self.types = types
-        self._laid_out = os.path.join(paths.run, "laid_out")
-        self._fingerprint = os.path.join(paths.run, "layout_fingerprint")
+        self._layout_digest_path = os.path.join(paths.run, "laid_out")
+        self._fingerprint_path = os.path.join(paths.run, "layout_fingerprint")
         self._lock = OnlyOne(
             os.path.join(paths.run, PRIVATE, "lock"),
             "another sundogd runs on this host",
             "svcs -p svc:/system/sundog/coordinator:default",
             os.path.join(paths.run, "lock"),
         )
-        self.shelf = Shelf(os.path.join(paths.var, "bundles"), paths.etc)
-        self.cluster, self._edited = edited.in_force(self.shelf, self._last_laid_out(), types, self._runs_something)
+        self.bundle_store = BundleStore(os.path.join(paths.var, "bundles"), paths.etc)
+        self.cluster, self._edited_path = edited.load_active_config(
+            self.bundle_store, self._read_layout_digest(), types, self._has_active_instances
+        )
         self.cluster = self.cluster.with_separator(instance_separator(host.states(), paths.var))
         restrict_permissions(paths.etc, self.cluster.files)
-        self.identity = Identity(paths.run, self.cluster, self._runs_something, name)
+        self.identity = NodeIdentity(paths.run, self.cluster, self._has_active_instances, name)
         self.name, self.key = self.identity.name, self.identity.key
         is_first_start = not os.path.exists(os.path.join(paths.run, "incarnation"))  # in this boot
-        self._aside = set_copy_aside(paths.var, host.file_system(paths.var)) if is_first_start else ""
-        self.store = Store(os.path.join(paths.var, "ledger"))
-        stored = recall(self.store, *(os.path.join(directory, "incarnation") for directory in (paths.var, paths.run)))
-        self.boot = Boot(boot_id(os.path.join(paths.run, "boot_id")), stored.incarnation, host.hostid())
-        self.racks = Racks(os.path.join(paths.var, "holders"))
+        self._cloned_vote_file = (
+            set_aside_cloned_vote_file(paths.var, host.file_system_id(paths.var)) if is_first_start else ""
+        )
+        self.store = VoteStore(os.path.join(paths.var, "ledger"))
+        stored = load_stored_state(
+            self.store, *(os.path.join(directory, "incarnation") for directory in (paths.var, paths.run))
+        )
+        self.boot = Boot(load_boot_id(os.path.join(paths.run, "boot_id")), stored.incarnation, host.hostid())
+        self.racks = QuorumDeviceRegistry(os.path.join(paths.var, "holders"))
         self.cluster = self.racks.with_retired(self.cluster)
         self.node = Node(self.cluster, self.name, self.boot, stored)
-        self.journal = AuditedJournal(os.path.join(paths.var, "journal"), say)
-        self.fast = ThreadPoolExecutor(_SMF_THREADS, thread_name_prefix="smf")
-        self.slow = ThreadPoolExecutor(1, thread_name_prefix="slow")
-        fill(self.fast, _SMF_THREADS)
-        self.reason: Optional[SundogError] = None
+        self.journal = AuditedJournal(os.path.join(paths.var, "journal"), log_line)
+        self.smf_pool = ThreadPoolExecutor(_SMF_THREADS, thread_name_prefix="smf")
+        self.slow_pool = ThreadPoolExecutor(1, thread_name_prefix="slow")
+        start_pool_threads(self.smf_pool, _SMF_THREADS)
+        self.exit_reason: Optional[SundogError] = None
         self.crash: Optional[BaseException] = None
-        self._refused_at = float("-inf")
+        self._accept_logged_at = float("-inf")
 
     async def serve(self, keeps_reserve: bool = False) -> int:
         """Run the coordinator until it ends, and return the exit status."""
         self.loop = asyncio.get_running_loop()
         self.ended = asyncio.Event()
         self.begun = asyncio.Event()
-        self.loop.set_exception_handler(self._crashed)
-        self.daemon = self._put_together()
+        self.loop.set_exception_handler(self._handle_loop_exception)
+        self.daemon = self._build_daemon()
         for number in self.signals:
-            self.loop.add_signal_handler(number, self._asked_to_end)
+            self.loop.add_signal_handler(number, self._handle_signal)
         try:
-            await self._begin()
+            await self._start()
         except Exception:
             self.ended.set()
-            await self.shutdown.take_back()
+            await self.shutdown.clear_deadline()
             raise
         self.begun.set()
         if keeps_reserve:
-            self.daemon.begin(self.store.reserve.keep_filled())
+            self.daemon.start_task(self.store.reserve.keep_filled())
         await self.ended.wait()
-        await self.shutdown.take_back()
+        await self.shutdown.clear_deadline()
         await self.daemon.close()
-        self.host.look_no_more()
+        self.host.cancel_checks()
         if self.crash is not None:
-            say("".join(traceback.format_exception(type(self.crash), self.crash, self.crash.__traceback__)))
-            return AGAIN
-        if isinstance(self.reason, GaveWay):
-            return AGAIN
-        return OK if self.reason is None else MISCONFIGURED
+            log_line("".join(traceback.format_exception(type(self.crash), self.crash, self.crash.__traceback__)))
+            return RETRY
+        if isinstance(self.exit_reason, SplitBrainLost):
+            return RETRY
+        return OK if self.exit_reason is None else MISCONFIGURED
 
-    async def _begin(self) -> None:
-        needs_layout = not await self.loop.run_in_executor(self.fast, self._is_laid_out)
+    async def _start(self) -> None:
+        needs_layout = not await self.loop.run_in_executor(self.smf_pool, self._is_laid_out)
         refused: Mapping[str, str] = {}
-        if needs_layout and not await self.loop.run_in_executor(self.fast, self._runs_something):
+        if needs_layout and not await self.loop.run_in_executor(self.smf_pool, self._has_active_instances):
             try:
-                await self.loop.run_in_executor(self.slow, self._lay_out)
+                await self.loop.run_in_executor(self.slow_pool, self._lay_out)
                 needs_layout = False
             except LayoutFailed as failure:
                 refused = failure.causes
             except (SundogError, OSError) as error:
-                say(f"the configuration could not be set up, and will be retried: {error}")
+                log_line(f"the configuration could not be set up, and will be retried: {error}")
         self.daemon.suspensions.follow()
-        adopted = await self.daemon.execution.adopt({**await self._came_up(), **self.daemon.node.assigned})
+        adopted = await self.daemon.execution.adopt({**await self._find_started_at_boot(), **self.daemon.node.assigned})
         if not adopted and not is_member(self.name, self.boot.boot_id, self.node.ledger):
             # The first heartbeat of a boot reports the strays. A node whose lease or vote is in use must not wait for
             # that.
-            await self.daemon.strays.check(self.daemon.strays.targets(self.cluster.groups), _FIRST_CHECK_S)
+            await self.daemon.strays.check(
+                self.daemon.strays.targets(self.cluster.groups), _FIRST_STRAY_CHECK_TIMEOUT_S
+            )
         await self.daemon.control.open()
-        await self.daemon.settlement.open()
-        say(
+        await self.daemon.rollout.open()
+        log_line(
             f"node {self.name} of cluster {self.cluster.name}, start {incarnation.total_starts(self.boot.incarnation)}"
             + (f", adopts {', '.join(f'{group} ({state})' for group, state in adopted.items())}" if adopted else "")
         )
-        if self._aside:
-            self.daemon.tell(
+        if self._cloned_vote_file:
+            self.daemon.log(
                 "VOTE-COPIED",
                 "warning",
                 "the vote file was copied with its file system, as happens with a boot environment; it is set aside "
-                f"as {self._aside}, and this node starts with a new store ID",
+                f"as {self._cloned_vote_file}, and this node starts with a new store ID",
             )
-        if self._edited and not edited.has_digest(self._edited, self.node.ledger.config_digest, self.types):
-            self.daemon.tell(
+        if self._edited_path and not edited.has_digest(self._edited_path, self.node.ledger.config_digest, self.types):
+            self.daemon.log(
                 "CONFIG-EDITED",
                 "error",
                 "cluster.yaml was edited by hand while groups run on this node, and they continue with the previous "
-                f"configuration; to activate the new one, run 'sundog apply {self._edited}'",
+                f"configuration; to activate the new one, run 'sundog apply {self._edited_path}'",
             )
         if needs_layout:
             # Do this while heartbeats run: the groups here have a lease, and svccfg may take longer than the lease
             # lasts.
-            self.daemon.settlement.catch_up(self._lay_out, set(self.cluster.groups) - set(adopted), refused)
+            self.daemon.rollout.catch_up(self._lay_out, set(self.cluster.groups) - set(adopted), refused)
         self.daemon.start(adopted)
-        self.daemon.begin(self.daemon.strays.run())
-        self.daemon.begin(self.shutdown.go_down())
-        self.daemon.begin(watched.enabled(self.loop, self.host.enable_monitor))
-        self.daemon.begin(self.daemon.pools.watch())
-        self.daemon.orders.ask()
-        self.daemon.health.start()
+        self.daemon.start_task(self.daemon.strays.run())
+        self.daemon.start_task(self.shutdown.follow_host_shutdown())
+        self.daemon.start_task(watched.enable_monitord(self.loop, self.host.enable_monitor))
+        self.daemon.start_task(self.daemon.pools.watch())
+        self.daemon.failfast_settings.poll()
+        self.daemon.host_health.start()
         self.readiness.start()
-        self.daemon.begin(preflight.nightly(self.daemon))
-        self.daemon.begin(self.daemon.secrets.run())
-        self.daemon.begin(self.daemon.history.run())
-        self.daemon.begin(self.daemon.exchange.run())
+        self.daemon.start_task(preflight.run_nightly(self.daemon))
+        self.daemon.start_task(self.daemon.secrets.run())
+        self.daemon.start_task(self.daemon.history.run())
+        self.daemon.start_task(self.daemon.exchange.run())
 
-    async def _came_up(self) -> dict[str, str]:
+    async def _find_started_at_boot(self) -> dict[str, str]:
         """Return the groups that the host has started by itself, in the form of `Node.assigned`.
 
         If this boot has been admitted to the cluster, those groups were already stopped.
         """
         if is_member(self.name, self.boot.boot_id, self.node.ledger):
             return {}
-        return dict.fromkeys(await self.loop.run_in_executor(self.slow, self.host.came_up, self.cluster), "partial")
+        return dict.fromkeys(
+            await self.loop.run_in_executor(self.slow_pool, self.host.came_up, self.cluster), "partial"
+        )
 
     def _lay_out(self) -> None:
         """Write the configuration's files and SMF instances. This is done once per boot for each configuration."""
-        with contextlib.suppress(NotKept):
-            self.shelf.put(Bundle(self.cluster.source, self.cluster.files))  # for daemon/settings/edited.py
-        self.shelf.lay_out(self.cluster.files)
-        self._apply(self.cluster)
+        with contextlib.suppress(ConfigStoreError):
+            self.bundle_store.put(Bundle(self.cluster.source, self.cluster.files))  # for daemon/settings/edited.py
+        self.bundle_store.write_resource_files(self.cluster.files)
+        self._write_instances(self.cluster)
 
     def _is_laid_out(self) -> bool:
         """Return whether all instances were written in this boot, from this configuration and as this release writes
         them.
         """
-        if self._last_laid_out() != self.cluster.digest:
+        if self._read_layout_digest() != self.cluster.digest:
             return False
-        with contextlib.suppress(FileNotFoundError), open(self._fingerprint, encoding="ascii") as file:
+        with contextlib.suppress(FileNotFoundError), open(self._fingerprint_path, encoding="ascii") as file:
             return file.read() == self.host.layout_fingerprint(self.cluster)
         return False
 
-    def _last_laid_out(self) -> str:
+    def _read_layout_digest(self) -> str:
         """Return the digest of the configuration from which the SMF instances were written in this boot, or ""."""
-        with contextlib.suppress(FileNotFoundError), open(self._laid_out, encoding="ascii") as file:
+        with contextlib.suppress(FileNotFoundError), open(self._layout_digest_path, encoding="ascii") as file:
             return file.read()
         return ""
 
-    def _runs_something(self) -> bool:
+    def _has_active_instances(self) -> bool:
         try:
             return any(
-                instance.moving or instance.state not in (DISABLED, OFFLINE, *UNFINISHED)
+                instance.in_transition or instance.state not in (DISABLED, OFFLINE, *UNFINISHED)
                 for instance in self.host.states().values()
             )
         except SundogError:
             return True  # if the states are unknown, assume that something runs and change nothing
 
-    def _apply(self, cluster: Cluster) -> None:
+    def _write_instances(self, cluster: Cluster) -> None:
         """Write the SMF instances of `cluster`, and record that this is done.
 
         The previous configuration stays on record until each running group has the instances of its new resources. A
         coordinator that restarts meanwhile continues with that configuration (daemon/settings/edited.py), and does not
         stop the group as incomplete.
         """
-        rollout = self.daemon.settlement
+        rollout = self.daemon.rollout
         extended = set(rollout.difference(rollout.cluster, cluster).changed) & set(self.daemon.execution.active())
-        for path in (self._fingerprint,) if extended else (self._fingerprint, self._laid_out):
+        for path in (self._fingerprint_path,) if extended else (self._fingerprint_path, self._layout_digest_path):
             if os.path.exists(path):
                 os.unlink(path)
         try:
             self.host.apply(cluster)
         except LayoutFailed as failure:
             if extended.isdisjoint(failure.causes):
-                write_atomically(self._laid_out, cluster.digest.encode())  # the other groups use the new configuration
+                write_atomically(
+                    self._layout_digest_path, cluster.digest.encode()
+                )  # the other groups use the new configuration
             raise
-        write_atomically(self._laid_out, cluster.digest.encode())
-        write_atomically(self._fingerprint, self.host.layout_fingerprint(cluster).encode())
+        write_atomically(self._layout_digest_path, cluster.digest.encode())
+        write_atomically(self._fingerprint_path, self.host.layout_fingerprint(cluster).encode())
 
     def _layout_failures_changed(self) -> None:
         if self.begun.is_set():
             self.readiness.report()
         else:
             self.loop.call_soon(self.readiness.report)  # the core must first learn what runs here
-        self.daemon.layouts.own_changed()
-        self.daemon.control.changed()
+        self.daemon.layouts.notify_local_change()
+        self.daemon.control.notify_watchers()
 
-    def _put_together(self) -> Daemon:
+    def _build_daemon(self) -> Daemon:
         loop = self.loop
         paths = self.paths
         cluster = self.cluster
-        daemon = Daemon(loop, self.node, cluster, self.name, self.boot, self.store, self.journal, self._end)
-        self.readiness = Readiness(daemon, self.host, self.identity, self.slow)
-        self.shutdown = Shutdown(daemon, self.host, self.readiness, self.fast, self.begun)
+        daemon = Daemon(loop, self.node, cluster, self.name, self.boot, self.store, self.journal, self._terminate)
+        self.readiness = Readiness(daemon, self.host, self.identity, self.slow_pool)
+        self.shutdown = Shutdown(daemon, self.host, self.readiness, self.smf_pool, self.begun)
         boot = (self.boot.boot_id, self.boot.incarnation)
-        lan = Lan(loop, cluster, self.name, boot, self.key, daemon.happen, daemon.tell)
+        lan = Lan(loop, cluster, self.name, boot, self.key, daemon.submit, daemon.log)
         deadline = DeadlineKeeper(
             loop,
             os.path.join(paths.run, "coordinator"),
             os.path.join(paths.run, "failfast"),
             self.boot.incarnation * 1_000_000,
-            daemon.tell,
-            lambda: reset(daemon.settlement.cluster.protection.expiry),
+            daemon.log,
+            lambda: reset(daemon.rollout.cluster.protection.expiry),
         )
-        failfast_settings = Orders(loop, self.name, deadline.send, daemon.tell)
-        failfast_settings.follow(cluster.protection)
-        deadline.other = failfast_settings.take
-        final_log = daemon.last_words = LastWords(lan, self.journal, lambda: self.node.ledger.format >= formats.SECOND)
-        daemon.begin(final_log.watch(lambda: deadline.at))
-        reset_if_unhealthy = final_log.before(deadline.condemn, lambda: daemon.health.unfit)
-        reset_if_fenced = final_log.before(
+        failfast_settings = FailfastSettings(loop, self.name, deadline.send, daemon.log)
+        failfast_settings.configure(cluster.protection)
+        deadline.on_other_reply = failfast_settings.handle_reply
+        final_log = daemon.final_log = FinalLog(lan, self.journal, lambda: self.node.ledger.format >= formats.SECOND)
+        daemon.start_task(final_log.watch(lambda: deadline.at))
+        reset_if_unhealthy = final_log.with_announcement(deadline.condemn, lambda: daemon.host_health.unready_reason)
+        reset_if_fenced = final_log.with_announcement(
             deadline.condemn, lambda: "its reservation key was removed from a shared disk"
         )
-        host_health = Health(
+        host_health = HostHealth(
             loop,
-            lambda: daemon.settlement.cluster.protection,
+            lambda: daemon.rollout.cluster.protection,
             paths.var,
-            daemon.tell,
+            daemon.log,
             lambda: deadline.at is not None,
             reset_if_unhealthy,
             self.readiness.report,
         )
-        execution = Execution(loop, self.fast, self.host, cluster, daemon.happen, daemon.tell, self._sweep)
-        rollout = Settlement(
+        execution = GroupExecutor(
+            loop, self.smf_pool, self.host, cluster, daemon.submit, daemon.log, self._stop_resource_directly
+        )
+        rollout = ConfigRollout(
             loop,
-            self.slow,
+            self.slow_pool,
             cluster,
             self.name,
             self.key,
-            self.shelf,
+            self.bundle_store,
             self.types,
             execution,
             lambda: self.node.ledger,
             daemon.request,
-            self._apply,
-            daemon.happen,
-            daemon.tell,
+            self._write_instances,
+            daemon.submit,
+            daemon.log,
         )
-        control = Control(loop, os.path.join(paths.run, "control"), daemon, self.journal)
+        control = ControlServer(loop, os.path.join(paths.run, "control"), daemon, self.journal)
         fencer = Fencer(
             loop,
             self.name,
             lambda: rollout.cluster,
             self.node.is_fence_wanted,
             self.node.last_heard_by_link,
-            daemon.happen,
-            daemon.tell,
-            daemon.begin,
+            daemon.submit,
+            daemon.log,
+            daemon.start_task,
         )
-        quorum_devices = Holders(
+        quorum_devices = QuorumDevices(
             self.racks,
-            maker(
+            worker_factory(
                 loop,
                 cluster,
                 self.name,
                 self.key,
                 lambda: self.node.ledger,
-                Aliases(self.racks),
-                daemon.happen,
-                daemon.tell,
+                DuplicateDeviceGuard(self.racks),
+                daemon.submit,
+                daemon.log,
                 lambda: self.node.cluster.timing,
             ),
         )
@@ -395,12 +411,12 @@ class Run:
         pinger = Pinger(
             loop,
             cluster,
-            daemon.happen,
-            daemon.tell,
+            daemon.submit,
+            daemon.log,
             lambda: arbiter.absent or loop.time() >= arbiter.silent_from(),
             execution.active,
         )
-        reservations = Reservations(
+        reservations = ScsiReservations(
             loop,
             self.name,
             lambda: rollout.cluster,
@@ -410,7 +426,7 @@ class Run:
             execution.active,
             reset_if_fenced,
             fencer.test_soon,
-            daemon.tell,
+            daemon.log,
         )
         daemon.attach(
             lan,
@@ -425,94 +441,100 @@ class Run:
             pinger,
             reservations,
         )
-        daemon.stretching = Stretching(daemon, self.host, self.slow, paths.run, paths.var)
+        daemon.timeout_multipliers = TimeoutMultipliers(daemon, self.host, self.slow_pool, paths.run, paths.var)
         daemon.network_changed = self.readiness.network_changed
-        daemon.pools = PoolWatch(
-            loop, self.host.pool_commands(), execution, lambda: self.node.ledger, daemon.happen, daemon.tell
+        daemon.pools = PoolDeviceRecorder(
+            loop, self.host.pool_commands(), execution, lambda: self.node.ledger, daemon.submit, daemon.log
         )
-        daemon.children = Children(loop)
+        daemon.child_runner = ChildRunner(loop)
         daemon.peers = PeerClient(lambda: rollout.cluster, self.name, self.key, daemon.members)
-        daemon.layouts = LayoutReports(rollout, daemon.peers, str(self.boot.incarnation), daemon.begin)
-        rollout.groups_changed = self.readiness.may_be_fit
-        rollout.failures_changed = self._layout_failures_changed
+        daemon.layouts = LayoutReports(rollout, daemon.peers, str(self.boot.incarnation), daemon.start_task)
+        rollout.on_groups_changed = self.readiness.recheck_groups
+        rollout.on_failures_changed = self._layout_failures_changed
         daemon.secrets = SecretReplicator(
-            loop, SecretStore(paths.etc, paths.var), daemon.peers, lambda: self.node.ledger.members, daemon.tell
+            loop, SecretStore(paths.etc, paths.var), daemon.peers, lambda: self.node.ledger.members, daemon.log
         )
         daemon.history = HistorySync(
             loop,
             HistoryStore(paths.var, cluster.name),
-            daemon.chronicle,
+            daemon.history_recorder,
             daemon.peers,
             lambda: self.node.ledger,
             lambda: self.node.leader,
             daemon.defects,
         )
-        daemon.cluster_links = ClusterLinks(daemon, daemon.peers, paths.var)
-        rollout.server.requests = Relay(control.path).serve
-        daemon.queries = Queries(loop, self.name, daemon.peers.ask_all, daemon.watched.is_verified)
-        daemon.watched.attach_verified(cluster, os.path.join(paths.var, questions.FILE), daemon.peers)
-        daemon.watched.attach(cluster, daemon.queries.try_on, deadline.condemn, self.journal.last(1000))
+        daemon.cluster_links = RemoteEventService(daemon, daemon.peers, paths.var)
+        rollout.server.requests = PeerRelay(control.path).serve
+        daemon.monitor_queries = MonitorQueries(
+            loop, self.name, daemon.peers.ask_all, daemon.health_tracker.is_verified
+        )
+        daemon.health_tracker.attach_verified(cluster, os.path.join(paths.var, questions.FILE), daemon.peers)
+        daemon.health_tracker.attach(
+            cluster, daemon.monitor_queries.test_on_nodes, deadline.condemn, self.journal.last(1000)
+        )
         self._attach_strays(daemon)
         self._attach_reports(daemon)
         return daemon
 
     def _attach_reports(self, daemon: Daemon) -> None:
-        space = SpaceWatch(self.loop, self.paths.var)
-        daemon.begin(space.run())
-        daemon.board = Board(daemon, OwnReport(daemon, space), daemon.defects)
-        daemon.exchange = Exchange(daemon, daemon.board, daemon.peers, daemon.control.changed, daemon.defects)
+        space = DiskSpaceMonitor(self.loop, self.paths.var)
+        daemon.start_task(space.run())
+        daemon.board = HealthAggregator(daemon, LocalReportBuilder(daemon, space), daemon.defects)
+        daemon.exchange = HealthExchange(
+            daemon, daemon.board, daemon.peers, daemon.control.notify_watchers, daemon.defects
+        )
 
     def _attach_strays(self, daemon: Daemon) -> None:
         probes = StandbyProbes(daemon, self.host, daemon.peers, os.path.join(self.paths.var, "probe-trust"))
         daemon.strays = StrayScanner(daemon, self.host, probes, os.path.join(self.paths.run, PRIVATE, "strays"))
-        daemon.strays.changed = self.readiness.look
+        daemon.strays.changed = self.readiness.start_preflight
         daemon.survey = StraySurvey(daemon, daemon.strays, daemon.peers)
         daemon.confirmer = StopConfirmer(daemon, daemon.strays)
         daemon.execution.confirmation = daemon.confirmer.after_stop
 
     # ---- in a thread
 
-    def _sweep(self, group: str, name: str) -> None:
-        self.host.stop_directly(self.daemon.settlement.cluster.groups[group], name)
+    def _stop_resource_directly(self, group: str, name: str) -> None:
+        self.host.stop_directly(self.daemon.rollout.cluster.groups[group], name)
 
     # ---- shutdown
 
-    def _end(self, reason: Optional[SundogError]) -> None:
-        self.reason = reason
+    def _terminate(self, reason: Optional[SundogError]) -> None:
+        self.exit_reason = reason
         self.ended.set()
 
-    def _crashed(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+    def _handle_loop_exception(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
         """End the daemon after an unexpected error, so that it does not continue half working.
 
         SMF then starts a new daemon, which adopts the running groups.
         """
         error = context.get("exception")
         if could_not_accept(context):
-            self._say_refused(error)
+            self._log_accept_failure(error)
             return
         if is_abandoned_error(context):
-            say(
+            log_line(
                 f"a task whose result is no longer needed failed with {type(error).__name__}; the coordinator continues"
             )
             return
         self.crash = self.crash or error or SundogError(str(context.get("message")))
         self.ended.set()
 
-    def _say_refused(self, error: Any) -> None:
+    def _log_accept_failure(self, error: Any) -> None:
         """Log that connections cannot be accepted, at most once a minute.
 
         Clients retry, and the event loop retries every second.
         """
-        if self.loop.time() >= self._refused_at + _REFUSED_AGAIN_S:
-            self._refused_at = self.loop.time()
-            self.daemon.tell(
+        if self.loop.time() >= self._accept_logged_at + _ACCEPT_LOG_INTERVAL_S:
+            self._accept_logged_at = self.loop.time()
+            self.daemon.log(
                 "ACCEPT-FAILED",
                 "error",
                 f"cannot accept connections: {error.strerror}; check open files with 'pfiles {os.getpid()}', and "
                 "memory with 'swap -s'",
             )
 
-    def _asked_to_end(self) -> None:
+    def _handle_signal(self) -> None:
         """Handle SIGTERM: stop the groups if the coordinator is disabled, and leave them running if it is restarted."""
         if not self.ended.is_set():
             self.shutdown.begin()
@@ -520,31 +542,33 @@ class Run:
 
 def main(arguments: Optional[list[str]] = None) -> int:
     if arguments or len(sys.argv) > 1:
-        say("takes no arguments: all settings are in /etc/sundog/cluster.yaml; see 'sundogd --help'")
+        log_line("takes no arguments: all settings are in /etc/sundog/cluster.yaml; see 'sundogd --help'")
         return USAGE
     # A normal exit would wait for threads whose commands may hang, and SMF would not start a new coordinator meanwhile.
-    os._exit(life())
+    os._exit(run_coordinator())
 
 
-def life() -> int:
+def run_coordinator() -> int:
     """Run this host's coordinator, and return its exit status."""
     raise_limit()
-    asyncio.set_event_loop_policy(Policy())
+    asyncio.set_event_loop_policy(DeadlineClockPolicy())
     realtime_error = be_urgent()
     if realtime_error:
-        say(f"warning: cannot enter the real-time class, so a busy host may delay the coordinator: {realtime_error}")
+        log_line(
+            f"warning: cannot enter the real-time class, so a busy host may delay the coordinator: {realtime_error}"
+        )
     spawner.enable()  # after be_urgent, so that the spawner inherits the real-time class
     try:
         require_global_zone()
-        run = Run(Paths(), ThisHost(), resource.parameters())
+        run = DaemonRun(DaemonPaths(), LocalHostOperations(), resource.parameters())
         run.journal.follow(Syslog().take)
         return asyncio.run(run.serve(keeps_reserve=True))
     except ConfigProblem as error:
-        say(str(error))
+        log_line(str(error))
         return MISCONFIGURED
     except (SundogError, OSError) as error:
-        say(str(error))
-        return AGAIN
+        log_line(str(error))
+        return RETRY
 
 
 if __name__ == "__main__":

@@ -21,26 +21,26 @@ from sundog.config.install import PRIVATE_MODE, write_synced
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 
-PIECES = 4
-PIECE = 1 << 20
-FULL = (errno.ENOSPC, errno.EDQUOT)
-_REFILL_EVERY_S = 60.0
+PIECE_COUNT = 4
+PIECE_BYTES = 1 << 20
+DISK_FULL_ERRNOS = (errno.ENOSPC, errno.EDQUOT)
+_REFILL_INTERVAL_S = 60.0
 #: The oldest piece is rewritten at the start, and then once in this many refills.
-_RENEW_EVERY = 60
+_REFILLS_PER_RENEWAL = 60
 #: ZFS makes freed space available only after the next transaction groups.
-_TRIES_FOR_A_PIECE = 10
+_RETRIES_PER_PIECE = 10
 _PAUSE_S = 0.05
 
 Result = TypeVar("Result")
 
 
-class Reserve:
+class DiskReserve:
     """The files `reserve.N` in one directory. Each release is logged to the SMF log."""
 
     def __init__(self, directory: str, log_line: Callable[[str], None]) -> None:
-        self._folder = directory
-        self._say = log_line
-        self._paths = [os.path.join(directory, f"reserve.{number}") for number in range(1, PIECES + 1)]
+        self._directory = directory
+        self._log_line = log_line
+        self._paths = [os.path.join(directory, f"reserve.{number}") for number in range(1, PIECE_COUNT + 1)]
 
     def write(self, attempt: Callable[[], Result]) -> Result:
         """Call `attempt`. While it finds the disk full, release space and call it again. Raises its OSError."""
@@ -49,31 +49,32 @@ class Reserve:
             try:
                 return attempt()
             except OSError as error:
-                if error.errno not in FULL:
+                if error.errno not in DISK_FULL_ERRNOS:
                     raise
                 if tries_left:
                     tries_left -= 1
                     time.sleep(_PAUSE_S)
-                elif self._release():
-                    tries_left = _TRIES_FOR_A_PIECE
+                elif self._release_piece():
+                    tries_left = _RETRIES_PER_PIECE
                 else:
                     raise
 
-    def _release(self) -> bool:
+    def _release_piece(self) -> bool:
         for path in sorted(filter(_size, self._paths), key=_written_at, reverse=True):
             with suppress(OSError):
                 try:
                     os.unlink(path)
                 except OSError:
                     os.truncate(path, 0)  # some versions of ZFS need space to remove a file
-                self._say(
-                    f"{self._folder} is full: {path} was released to make space for the vote file; free some space now"
+                self._log_line(
+                    f"{self._directory} is full: {path} was released to make space for the vote file; free some "
+                    "space now"
                 )
                 return True
         return False
 
-    def _missing(self) -> list[str]:
-        return [path for path in self._paths if _size(path) < PIECE]
+    def _missing_pieces(self) -> list[str]:
+        return [path for path in self._paths if _size(path) < PIECE_BYTES]
 
     def fill(self, renews: bool = False) -> None:
         """Write the missing pieces, or with `renews` rewrite the oldest piece. Raises OSError.
@@ -81,19 +82,19 @@ class Reserve:
         A piece is written only if twice the size of the whole reserve is free.
         """
         oldest = [min(self._paths, key=_written_at)] if renews else []
-        for path in self._missing() or oldest:
-            free = os.statvfs(self._folder)
-            if free.f_bavail * free.f_frsize < 2 * PIECES * PIECE:
+        for path in self._missing_pieces() or oldest:
+            free = os.statvfs(self._directory)
+            if free.f_bavail * free.f_frsize < 2 * PIECE_COUNT * PIECE_BYTES:
                 return
-            write_synced(path, os.urandom(PIECE), PRIVATE_MODE)  # ZFS would compress zeros to nothing
+            write_synced(path, os.urandom(PIECE_BYTES), PRIVATE_MODE)  # ZFS would compress zeros to nothing
 
     async def keep_filled(self) -> None:
         """Refill the reserve periodically until the daemon ends."""
         loop = asyncio.get_running_loop()
         for count in itertools.count():
             with suppress(OSError, SundogError):
-                await in_thread(loop, partial(self.fill, renews=count % _RENEW_EVERY == 0))
-            await asyncio.sleep(_REFILL_EVERY_S)
+                await in_thread(loop, partial(self.fill, renews=count % _REFILLS_PER_RENEWAL == 0))
+            await asyncio.sleep(_REFILL_INTERVAL_S)
 
 
 def _written_at(path: str) -> float:

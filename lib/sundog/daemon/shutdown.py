@@ -7,83 +7,85 @@ import asyncio
 from concurrent.futures import Executor
 
 from sundog.config import time_limits
-from sundog.daemon.groups.host import Surroundings
-from sundog.daemon.leaving.handover import await_current_ledger, unless_called_off
+from sundog.daemon.groups.host import HostOperations
+from sundog.daemon.leaving.handover import await_current_ledger, run_unless_reenabled
 from sundog.daemon.loop import Daemon
 from sundog.daemon.readiness import Readiness
 from sundog.errors import SundogError
 
-_ASK_AGAIN_S = 1.0
-_TAKEN_BACK_WITHIN_S = 1.0
+_POLL_S = 1.0
+_FAILFAST_TIMEOUT_S = 1.0
 
 
 class Shutdown:
     """Drives the shutdown. `begun` is set once the daemon has adopted the groups that run on this node."""
 
     def __init__(
-        self, daemon: Daemon, host: Surroundings, readiness: Readiness, fast: Executor, begun: asyncio.Event
+        self, daemon: Daemon, host: HostOperations, readiness: Readiness, fast: Executor, begun: asyncio.Event
     ) -> None:
         self.daemon = daemon
         self.host = host
         self.readiness = readiness
-        self.fast = fast
-        self.begun = begun
+        self.fast_executor = fast
+        self.adopted = begun
         self.loop = daemon.loop
-        self.leaving = False  # SMF has asked the coordinator to stop
-        self.handing_over = asyncio.Lock()
+        self.is_requested = False  # SMF has asked the coordinator to stop
+        self.handover_lock = asyncio.Lock()
 
     def begin(self) -> None:
         """Start the shutdown that SMF has requested."""
-        self._stop_in_time()  # before SMF is queried, which may hang
-        self.leaving = True
-        self.daemon.begin(self._leave())
+        self._set_deadline()  # before SMF is queried, which may hang
+        self.is_requested = True
+        self.daemon.start_task(self._shut_down())
 
-    def _stop_in_time(self) -> None:
+    def _set_deadline(self) -> None:
         """Have failfast reset the host if the shutdown hangs. A handover that is under way keeps its deadline."""
-        if not self.handing_over.locked():
-            self.daemon.orders.stop_by(self.loop.time() + time_limits.shutdown_s(self.daemon.settlement.cluster))
+        if not self.handover_lock.locked():
+            self.daemon.failfast_settings.set_shutdown_deadline(
+                self.loop.time() + time_limits.shutdown_s(self.daemon.rollout.cluster)
+            )
 
-    async def take_back(self) -> None:
+    async def clear_deadline(self) -> None:
         """Clear the shutdown deadline before the daemon exits, for whatever reason: SMF may start no successor to clear
         it.
 
         Groups that still run remain protected by the lease's deadline.
         """
-        if self.leaving:
-            self.daemon.orders.stop_by(None)
-            await self.daemon.orders.confirmed(_TAKEN_BACK_WITHIN_S)
+        if self.is_requested:
+            self.daemon.failfast_settings.set_shutdown_deadline(None)
+            await self.daemon.failfast_settings.wait_for_acknowledgement(_FAILFAST_TIMEOUT_S)
 
-    async def _leave(self) -> None:
-        if await self._disabled():
+    async def _shut_down(self) -> None:
+        if await self._is_disabled():
             # until then the running groups are unknown, and failfast would be disarmed while they run
-            await self.begun.wait()
-            await unless_called_off(self.daemon, self._hand_over(), self._disabled)
-        self.daemon.end(None)
+            await self.adopted.wait()
+            await run_unless_reenabled(self.daemon, self._hand_over(), self._is_disabled)
+        self.daemon.terminate(None)
 
-    async def go_down(self) -> None:
+    async def follow_host_shutdown(self) -> None:
         """Hand the groups over when the host shuts down.
 
         The host stops the groups first, so SMF's signal would only arrive when nothing is left to hand over.
         """
-        await self.daemon.execution.goes_down.wait()
-        self._stop_in_time()
+        await self.daemon.execution.shutting_down.wait()
+        self._set_deadline()
         await self._hand_over()
-        while await self._disabled():
-            await asyncio.sleep(_ASK_AGAIN_S)
-        self.daemon.end(None)  # the host stays up after all, so SMF starts a new daemon that accepts groups again
+        while await self._is_disabled():
+            await asyncio.sleep(_POLL_S)
+        self.daemon.terminate(None)  # the host stays up after all, so SMF starts a new daemon that accepts groups again
 
     async def _hand_over(self) -> None:
-        async with self.handing_over:
+        async with self.handover_lock:
             self.readiness.handed_over = True
             self.readiness.report()
-            self.daemon.chronicle.leave()
+            self.daemon.history_recorder.record_shutdown()
             await await_current_ledger(self.daemon)
-            await self.daemon.leave_orderly()
+            await self.daemon.shut_down_gracefully()
             held = self.daemon.node.ledger.groups_assigned_to(self.daemon.name, self.daemon.boot.boot_id)
-            self.daemon.chronicle.stopped(held.keys() - set(self.daemon.execution.active()))
+            self.daemon.history_recorder.record_stopped_groups(held.keys() - set(self.daemon.execution.active()))
             await self.daemon.history.hand_over()
 
-    async def _disabled(self) -> bool:
+    async def _is_disabled(self) -> bool:
         """Return whether the coordinator's service is disabled, retrying until SMF answers.
 
         The query has its own executor, because a hung pool may block the usual thread.
@@ -91,13 +93,13 @@ class Shutdown:
         last_error = ""
         while True:
             try:
-                return await self.loop.run_in_executor(self.fast, self.host.coordinator_disabled)
+                return await self.loop.run_in_executor(self.fast_executor, self.host.is_coordinator_disabled)
             except SundogError as error:
                 if str(error) != last_error:
                     last_error = str(error)
-                    self.daemon.tell(
+                    self.daemon.log(
                         "SVCS-FAILED",
                         "error",
                         f"cannot determine whether the coordinator must stop its groups: {last_error}",
                     )
-            await asyncio.sleep(_ASK_AGAIN_S)
+            await asyncio.sleep(_POLL_S)

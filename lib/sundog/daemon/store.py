@@ -14,22 +14,22 @@ from typing import Optional
 
 from sundog.config.install import sync_directory, write_failure_hint
 from sundog.core.ledger.effects import VoteState
-from sundog.daemon.reserve import Reserve
+from sundog.daemon.reserve import DiskReserve
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.codec import FrameError, pack, unpack
 from sundog.solaris.log import log
 
-PLACE = 1 << 20
+SLOT_BYTES = 1 << 20
 _MAGIC = b"SUNDOGV1"
-_COUNT = 64  # the count file is written in one piece
-_HEAD = struct.Struct(">8sQI32s")  # magic, sequence, length, SHA-256 of sequence and text
+_COUNT_FILE_BYTES = 64  # the count file is written in one piece
+_HEADER = struct.Struct(">8sQI32s")  # magic, sequence, length, SHA-256 of sequence and text
 
 
 class StoreFailed(SundogError):
     """The vote file could not be read or written, so the node must not vote."""
 
 
-class Store:
+class VoteStore:
     """The vote file at `path`, which is opened once and kept open.
 
     Methods raise StoreFailed. They raise ConfigProblem if both slots are damaged, or if another version of Sundog wrote
@@ -38,7 +38,7 @@ class Store:
 
     def __init__(self, path: str) -> None:
         self.path = path
-        self.reserve = Reserve(os.path.dirname(path), lambda text: log(f"sundogd: {text}"))
+        self.reserve = DiskReserve(os.path.dirname(path), lambda text: log(f"sundogd: {text}"))
         self._remedy = write_failure_hint(os.path.dirname(path))
         try:
             is_new = not os.path.exists(path)
@@ -48,12 +48,12 @@ class Store:
         except OSError as error:
             raise StoreFailed(f"{path}: {error.strerror}", self._remedy) from None
         self._sequence = 0
-        self._count: Optional[int] = None  # descriptor of the count file
+        self._count_fd: Optional[int] = None  # descriptor of the count file
 
     def load(self) -> VoteState:
         """Return the newest intact record, or an empty one if nothing was ever written."""
-        raw = [os.pread(self._fd, PLACE, index * PLACE) for index in (0, 1)]
-        records = [record for record in map(_whole, raw) if record is not None]
+        raw = [os.pread(self._fd, SLOT_BYTES, index * SLOT_BYTES) for index in (0, 1)]
+        records = [record for record in map(_parse_slot, raw) if record is not None]
         stored: Optional[VoteState]
         if not records:
             if any(slot.strip(b"\0") for slot in raw):
@@ -75,19 +75,19 @@ class Store:
     def save(self, stored: VoteState) -> None:
         """Write the record. It is durable when this method returns."""
         text = pack(stored)
-        if _HEAD.size + len(text) > PLACE:
+        if _HEADER.size + len(text) > SLOT_BYTES:
             raise StoreFailed(
-                f"{self.path}: the record has {len(text)} bytes; the limit is {PLACE - _HEAD.size}",
+                f"{self.path}: the record has {len(text)} bytes; the limit is {SLOT_BYTES - _HEADER.size}",
                 "make the configuration smaller: fewer groups in one cluster",
             )
         sequence = self._sequence + 1
-        raw = _HEAD.pack(_MAGIC, sequence, len(text), _digest(sequence, text)) + text
+        raw = _HEADER.pack(_MAGIC, sequence, len(text), _digest(sequence, text)) + text
         try:
-            self.reserve.write(partial(self._write, raw, (sequence % 2) * PLACE))
+            self.reserve.write(partial(self._write, raw, (sequence % 2) * SLOT_BYTES))
         except OSError as error:
             raise StoreFailed(f"{self.path}: {error.strerror}", self._remedy) from None
         self._sequence = sequence
-        self._tell(stored.store_id)
+        self._write_count(stored.store_id)
 
     def _write(self, raw: bytes, offset: int) -> None:
         """Write and sync one slot. Raises OSError."""
@@ -97,26 +97,26 @@ class Store:
             raise OSError(errno.ENOSPC, f"only {written} of {len(raw)} bytes could be written")
         os.fdatasync(self._fd)
 
-    def _tell(self, store_id: str) -> None:
+    def _write_count(self, store_id: str) -> None:
         """Update the count file without syncing it.
 
         The count must never be ahead of the record, and is seldom far behind.
         """
         try:
-            if self._count is None:
-                self._count = os.open(f"{self.path}.count", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
-            os.pwrite(self._count, f"{self._sequence} {store_id}".ljust(_COUNT).encode(), 0)
+            if self._count_fd is None:
+                self._count_fd = os.open(f"{self.path}.count", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+            os.pwrite(self._count_fd, f"{self._sequence} {store_id}".ljust(_COUNT_FILE_BYTES).encode(), 0)
         except OSError:
             pass  # the record itself is safe; without the count, an older copy is less likely to be detected
 
-    def lacks(self, stored: VoteState) -> int:
+    def count_missing_records(self, stored: VoteState) -> int:
         """Return how many records are known to be newer than the one that `load` found.
 
         More than 0 means an older copy.
         """
         try:
             with open(f"{self.path}.count", encoding="ascii", errors="replace") as file:
-                sequence, _, store_id = file.read(_COUNT).strip().partition(" ")
+                sequence, _, store_id = file.read(_COUNT_FILE_BYTES).strip().partition(" ")
             return max(0, int(sequence) - self._sequence) if store_id == stored.store_id else 0
         except (OSError, ValueError):
             return 0
@@ -133,25 +133,25 @@ class Store:
 
     def close(self) -> None:
         os.close(self._fd)
-        if self._count is not None:
-            os.close(self._count)
+        if self._count_fd is not None:
+            os.close(self._count_fd)
 
 
 def _digest(sequence: int, text: bytes) -> bytes:
     return hashlib.sha256(sequence.to_bytes(8, "big") + text).digest()
 
 
-def _whole(raw: bytes) -> Optional[tuple[int, Optional[VoteState]]]:
+def _parse_slot(raw: bytes) -> Optional[tuple[int, Optional[VoteState]]]:
     """Return the sequence number and the record of a slot, or None if the slot is damaged.
 
     The record is None if another version of Sundog wrote it.
     """
-    if len(raw) < _HEAD.size:
+    if len(raw) < _HEADER.size:
         return None
     if raw[:7] == _MAGIC[:7] and raw[:8] != _MAGIC:
         return 0, None
-    magic, sequence, length, digest = _HEAD.unpack_from(raw)
-    text = raw[_HEAD.size : _HEAD.size + length]
+    magic, sequence, length, digest = _HEADER.unpack_from(raw)
+    text = raw[_HEADER.size : _HEADER.size + length]
     if magic != _MAGIC or _digest(sequence, text) != digest:
         return None
     try:

@@ -7,10 +7,10 @@ from typing import Any, Callable, Coroutine, Mapping
 from sundog.errors import NoThread, SundogError
 
 #: Errors that a peer, a client or a host command can cause at any time.
-_EXPECTED = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, SundogError)
+_EXPECTED_ERRORS = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, SundogError)
 
 
-class Tasks:
+class TaskSet:
     """Holds tasks until they end.
 
     A failure goes to the loop's exception handler, with a description, and ends the daemon.
@@ -18,26 +18,26 @@ class Tasks:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, description: str) -> None:
         self._loop = loop
-        self._what = description
+        self._description = description
         self._running: "set[asyncio.Task[None]]" = set()
 
-    def begin(self, work: Coroutine[Any, Any, None]) -> "asyncio.Task[None]":
+    def start_task(self, work: Coroutine[Any, Any, None]) -> "asyncio.Task[None]":
         task = self._loop.create_task(work)
         # The loop itself keeps only weak references.
         self._running.add(task)
-        task.add_done_callback(self._ended)
+        task.add_done_callback(self._on_done)
         return task
 
-    def _ended(self, task: "asyncio.Task[None]") -> None:
+    def _on_done(self, task: "asyncio.Task[None]") -> None:
         self._running.discard(task)
         if not task.cancelled() and task.exception() is not None:
-            self._loop.call_exception_handler({"message": self._what, "exception": task.exception()})
+            self._loop.call_exception_handler({"message": self._description, "exception": task.exception()})
 
     def cancel(self) -> None:
         for task in self._running:
             task.cancel()
 
-    async def over(self) -> None:
+    async def wait_all(self) -> None:
         """Wait until the tasks that are running now have ended."""
         await asyncio.gather(*self._running, return_exceptions=True)
 
@@ -47,9 +47,9 @@ def is_abandoned_error(context: Mapping[str, Any]) -> bool:
 
     A caller that is cancelled or times out in `wait`, `wait_for` or `shield` leaves its work behind. If that work then
     fails, asyncio reports its future: at garbage collection, or at once for `shield` in recent versions. Work that the
-    daemon needs runs in `Tasks`, whose reports name no future.
+    daemon needs runs in `TaskSet`, whose reports name no future.
     """
-    return "future" in context and isinstance(context.get("exception"), _EXPECTED)
+    return "future" in context and isinstance(context.get("exception"), _EXPECTED_ERRORS)
 
 
 def in_thread(loop: asyncio.AbstractEventLoop, call: Callable[[], Any]) -> "asyncio.Future[Any]":

@@ -10,16 +10,16 @@ from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
 
-class Windows:
+class FailbackWindows:
     def __init__(self, daemon: Coordinator) -> None:
         self._daemon = daemon
-        self._look_at = 0.0
+        self._next_check_at = 0.0
 
-    def look(self, now: float) -> None:
+    def check_windows(self, now: float) -> None:
         daemon = self._daemon
-        if now < self._look_at or daemon.node.leader != daemon.name:
+        if now < self._next_check_at or daemon.node.leader != daemon.name:
             return
-        self._look_at = now + daemon.cluster.timing.timeout_s
+        self._next_check_at = now + daemon.cluster.timing.timeout_s
         local_time = time.localtime()
         groups = daemon.cluster.groups
         due = [
@@ -31,9 +31,9 @@ class Windows:
             and is_window_open(groups[name].failback, 60 * local_time.tm_hour + local_time.tm_min)
         ]
         if due:
-            daemon.begin(self._tell(due))
+            daemon.start_task(self._report_open(due))
 
-    async def _tell(self, groups: list[str]) -> None:
+    async def _report_open(self, groups: list[str]) -> None:
         try:
             await self._daemon.request(OpenFailbackWindow(tuple(groups)))
         except NotPermitted:

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
-from sundog.daemon.control import MOST_OF_A_USER
+from sundog.daemon.control import MAX_CONNECTIONS_PER_USER
 from sunlab.demo import console
 from sunlab.lab import Lab
 
@@ -151,7 +151,7 @@ def test_a_user_with_many_connections_keeps_out_no_command_method_or_monitor(sit
         stdout=subprocess.PIPE,
     ) as holder:
         try:
-            assert int(holder.stdout.readline()) == MOST_OF_A_USER
+            assert int(holder.stdout.readline()) == MAX_CONNECTIONS_PER_USER
             site.lab.exec("n1", ["sundog", "group", "offline", "tcp"], timeout=PATIENCE_S)
             site.sh("n1", f"svcadm disable -s {MONITOR}; svcadm enable {MONITOR}")
             site.lab.exec("n1", ["sundog", "group", "online", "tcp"], timeout=PATIENCE_S)

@@ -9,8 +9,8 @@ from typing import Any, Optional
 
 from simulation.world import World
 from sundog.core.ledger.requests import LeaderRequest
-from sundog.daemon.answers.links import matrix
-from sundog.daemon.answers.pulses import Pulses
+from sundog.daemon.answers.links import build_link_matrix
+from sundog.daemon.answers.pulses import DiskHeartbeatWatch
 from sundog.errors import NotPermitted
 
 
@@ -20,7 +20,7 @@ class Watched:
     def __init__(self, world: World) -> None:
         self.world = world
         self.told: list[tuple[str, str, str]] = []  # code, reporting node, reported node
-        self._pulses: dict[str, Pulses] = {}
+        self._pulses: dict[str, DiskHeartbeatWatch] = {}
 
     def run(self, for_s: float) -> "Watched":
         for _ in range(int(for_s * 10)):
@@ -29,8 +29,8 @@ class Watched:
                 if machine.node is not None:
                     known = self._pulses.get(key)
                     if known is None or known.node is not machine.node:
-                        known = self._pulses[key] = Pulses(machine.node, self._teller(key))
-                    known.look(machine.clock.read(), machine.node.cluster)
+                        known = self._pulses[key] = DiskHeartbeatWatch(machine.node, self._teller(key))
+                    known.check_heartbeats(machine.clock.read(), machine.node.cluster)
         return self
 
     def _teller(self, key: str):
@@ -71,7 +71,7 @@ class Watched:
             loop=SimpleNamespace(time=machine.clock.read),
             members=lambda: [name for name, member in known.ledger.members.items() if member.joined],
         )
-        told = asyncio.run(matrix(daemon))["links"]
+        told = asyncio.run(build_link_matrix(daemon))["links"]
         return {
             f"{one['to']} {one['from']}": (one["state"], one["for_s"] and int(one["for_s"]))
             for one in told
@@ -170,7 +170,7 @@ def test_a_partition_that_is_taken_out_of_the_configuration_is_watched_no_more()
     watched.run(20)
     machine = watched.world.machines["n2"]
     assert machine.node is not None
-    watched._pulses["n2"].look(machine.clock.read() + 10, replace(machine.node.cluster, holders={}))
+    watched._pulses["n2"].check_heartbeats(machine.clock.read() + 10, replace(machine.node.cluster, holders={}))
     assert watched.silent("n2") == {}
 
 

@@ -9,7 +9,7 @@ import pytest
 from sundog.cli.main import run
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.daemon import chronicle
-from sundog.daemon.chronicle import Chronicle
+from sundog.daemon.chronicle import HistoryRecorder
 from sundog.errors import ConfigProblem
 from sundog.incident import words
 from sundog.incident.read import FILE, entries
@@ -183,12 +183,12 @@ def ledger(version: int, joined: bool = True, **groups: GroupEntry) -> Ledger:
     return Ledger(version, members={"n1": Member("boot1", 1, "1", joined)}, groups=groups)
 
 
-def follow(told: Chronicle, before: Ledger, after: Ledger, leads: bool = True) -> None:
-    told.follow(before, after, leads, {}, lambda node: 2.5)
+def follow(told: HistoryRecorder, before: Ledger, after: Ledger, leads: bool = True) -> None:
+    told.record_ledger_change(before, after, leads, {}, lambda node: 2.5)
 
 
 def test_each_host_writes_what_changes_in_the_ledger(tmp_path: Path) -> None:
-    told = Chronicle("n2", str(tmp_path), print, lambda *_: None)
+    told = HistoryRecorder("n2", str(tmp_path), print, lambda *_: None)
     runs = ledger(4, db=GroupEntry("online", "n1", 1))
     waits = ledger(5, False, db=GroupEntry("online", "n1", 1, reason="waits for fencing of n1"))
     follow(told, runs, waits)
@@ -206,7 +206,7 @@ def test_each_host_writes_what_changes_in_the_ledger(tmp_path: Path) -> None:
 
 
 def test_what_has_changed_while_a_host_was_away_is_marked_so(tmp_path: Path) -> None:
-    told = Chronicle("n2", str(tmp_path), print, lambda *_: None)
+    told = HistoryRecorder("n2", str(tmp_path), print, lambda *_: None)
     one, two, three = (ledger(number, db=GroupEntry("online", f"n{number}", number)) for number in (1, 2, 3))
     follow(told, one, two, leads=False)
     follow(told, two, three, leads=False)
@@ -215,8 +215,8 @@ def test_what_has_changed_while_a_host_was_away_is_marked_so(tmp_path: Path) -> 
 
 def test_what_only_the_owner_knows_is_copied_from_its_journal(tmp_path: Path) -> None:
     journal = Journal(str(tmp_path / "journal"), print)
-    told = Chronicle("n2", str(tmp_path), print, lambda *_: None)
-    journal.follow(told.hear)
+    told = HistoryRecorder("n2", str(tmp_path), print, lambda *_: None)
+    journal.follow(told.record_journal_entry)
     follow(told, ledger(6), ledger(7))
     journal.add("FENCED", "notice", "n1 is off", "", "n1")
     heard = journal.add("RESTARTING", "notice", "db of group db is restarted on n2: refused", "db", "n2")
@@ -227,11 +227,11 @@ def test_what_only_the_owner_knows_is_copied_from_its_journal(tmp_path: Path) ->
 
 def test_a_host_that_hears_no_leader_says_so_after_a_while_and_once(tmp_path: Path) -> None:
     said: list[tuple[str, ...]] = []
-    told = Chronicle("n2", str(tmp_path), print, lambda *line: said.append(line))
+    told = HistoryRecorder("n2", str(tmp_path), print, lambda *line: said.append(line))
     for at, leader in ((0, ""), (29, ""), (31, ""), (99, ""), (100, "n1"), (125, ""), (129, ""), (130, "n1")):
-        told.look(at, leader, 7, lambda: "2 of 3 votes must agree")
+        told.check_leader(at, leader, 7, lambda: "2 of 3 votes must agree")
     assert [(line[0], line[2]) for line in said] == [
-        ("NO-LEADER", f"n2 has had no leader for {chronicle.LEADERLESS_S:g} s: 2 of 3 votes must agree"),
+        ("NO-LEADER", f"n2 has had no leader for {chronicle.NO_LEADER_DELAY_S:g} s: 2 of 3 votes must agree"),
         ("LEADER-BACK", "n1 is the leader"),
     ]
 

@@ -8,7 +8,7 @@ import pytest
 
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.upkeep import CLUSTER, MaintenanceRecord, record_key
-from sundog.daemon.chronicle import Chronicle
+from sundog.daemon.chronicle import HistoryRecorder
 from sundog.incident import words
 from sundog.incident.read import entries
 from sundog.incident.story import incidents
@@ -24,10 +24,10 @@ class Owner:
             groups={"web": GroupEntry("online", "n2", 1)},
             maintenance=dict.fromkeys(suspended, MaintenanceRecord("patches", "root", 0)),
         )
-        self.chronicle = Chronicle("n2", self.folder, print, lambda *_: None, lambda: self.ledger)
+        self.chronicle = HistoryRecorder("n2", self.folder, print, lambda *_: None, lambda: self.ledger)
 
     def says(self, code: str, text: str) -> None:
-        self.chronicle.hear(stamped(code, "warning", text, "web", "n2"))
+        self.chronicle.record_journal_entry(stamped(code, "warning", text, "web", "n2"))
 
     def finds_ill(self, reason: str = "it is halted") -> None:
         self.says("RESOURCE-ILL", f"zone of group web is ill on n2: {reason}")
@@ -39,7 +39,7 @@ class Owner:
             groups={"web": GroupEntry(state, "n2", 1)},
             maintenance={name: one for name, one in before.maintenance.items() if name not in resumed},
         )
-        self.chronicle.follow(before, self.ledger, True, {}, lambda node: 0.0)
+        self.chronicle.record_ledger_change(before, self.ledger, True, {}, lambda node: 0.0)
 
     def ill(self) -> list[str]:
         return [

@@ -113,17 +113,17 @@ def test_the_leader_ends_what_is_over_by_its_clock_and_nothing_else() -> None:
         "node n2": MaintenanceRecord("a", "b", 1),
     }
     node = SimpleNamespace(ledger=Ledger(maintenance=entries), leader="n2")
-    daemon: Any = SimpleNamespace(name="n1", node=node, request=request, begin=asyncio.run)
+    daemon: Any = SimpleNamespace(name="n1", node=node, request=request, start_task=asyncio.run)
 
     async def check_strays(group: str) -> str:
         asked.append(("check", group))
         return ""
 
-    looks = ends.Ends(daemon, check_strays)
-    looks.look()
+    looks = ends.MaintenanceExpiry(daemon, check_strays)
+    looks.end_expired()
     assert asked == []
     node.leader = "n1"
-    looks.look()
+    looks.end_expired()
     assert asked == [
         ("check", ""),
         EndMaintenance(node="n1", expired_at=now - 1),

@@ -8,7 +8,7 @@ import pytest
 
 from sundog.control.rights import Denied, Rights, check_permission, filter_reply
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.groups.findings import Seen
+from sundog.daemon.groups.findings import InstanceStatus
 from sundog.daemon.operations import resources
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.coordinator import group, status
@@ -122,7 +122,7 @@ def test_a_restart_that_cannot_be_done_is_refused_and_one_that_fails_says_so(sho
         assert "process 312" in await refusal()
 
         smf.enable = lambda fmris: smf.now.update(
-            {fmri: Seen("maintenance", False) for fmri in fmris if fmri.endswith(",other")}
+            {fmri: InstanceStatus("maintenance", False) for fmri in fmris if fmri.endswith(",other")}
         )
         answer = await operator.reads("resource", "restart", "other")
         assert (answer["ok"], answer["result"], answer["changed"]) == (False, "failed", True)
@@ -145,5 +145,5 @@ def test_a_stopped_resource_is_not_listed_with_its_last_good_check(state, checke
     daemon = SimpleNamespace(node=SimpleNamespace(ledger=Ledger()))
     web = SimpleNamespace(name="web", resources=[SimpleNamespace(name="app", type="exec", needs=())])
     seen = {"resources": {"app": state}, "watch": {"app": {"state": checked, "said": "696"}}}
-    (row,) = resources._rows(daemon, web, "n1", seen)
+    (row,) = resources._resource_rows(daemon, web, "n1", seen)
     assert (row["state"], row["health"], row["said"]) == (state, shown, "696" if shown else "")

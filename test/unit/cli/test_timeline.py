@@ -5,8 +5,8 @@ import json
 import pytest
 
 from sundog.cli.main import run
-from sundog.daemon.groups.durations import Durations
-from sundog.daemon.operations.history import with_missed
+from sundog.daemon.groups.durations import MethodDurations
+from sundog.daemon.operations.history import merge_moves
 from sundog.incident.moves import ANSWERED, NOTICED, PASSED_ON, STARTED, STOPPED, moves, with_answers
 
 
@@ -157,23 +157,25 @@ def test_the_last_move_is_drawn_beside_earlier_ones(tmp_path, capsys):
 
 def test_the_journal_has_how_long_each_resource_took():
     now = [0.0]
-    steps = Durations(lambda: now[0])
+    steps = MethodDurations(lambda: now[0])
     resource = "svc:/system/sundog/resource/{}:web,{}".format
-    assert steps.beside("GROUP-STARTING", "web") == {}
+    assert steps.extra_fields("GROUP-STARTING", "web") == {}
     for at, name, kind in ((1.0, "data", "zpool"), (3.0, "ip", "floating-ip")):
         now[0] = at
-        steps.begins("web", name)
+        steps.record_begin("web", name)
         now[0] = at + 0.5
-        steps.ends("web", resource(kind, name))
-    steps.ends("web", "svc:/system/sundog/group:web")
+        steps.record_end("web", resource(kind, name))
+    steps.record_end("web", "svc:/system/sundog/group:web")
     now[0] = 4.0
-    assert steps.beside("GROUP-ONLINE", "web") == {"steps": {"zpool data": [3.0, 2.5], "floating-ip ip": [1.0, 0.5]}}
-    steps.ends("web", resource("zpool", "data"))  # stopped from outside Sundog
-    steps.beside("GROUP-STOPPING", "web")
+    assert steps.extra_fields("GROUP-ONLINE", "web") == {
+        "steps": {"zpool data": [3.0, 2.5], "floating-ip ip": [1.0, 0.5]}
+    }
+    steps.record_end("web", resource("zpool", "data"))  # stopped from outside Sundog
+    steps.extra_fields("GROUP-STOPPING", "web")
     now[0] = 6.0
-    steps.ends("web", resource("zpool", "data"))
-    assert steps.beside("GROUP-STOPPED", "web") == {"steps": {"zpool data": [2.0, 0.0]}}
-    assert steps.beside("ASSIGNED", "web") == {}
+    steps.record_end("web", resource("zpool", "data"))
+    assert steps.extra_fields("GROUP-STOPPED", "web") == {"steps": {"zpool data": [2.0, 0.0]}}
+    assert steps.extra_fields("ASSIGNED", "web") == {}
 
 
 def test_a_host_that_was_away_adds_the_moves_that_it_missed_and_doubles_none():
@@ -182,4 +184,4 @@ def test_a_host_that_was_away_adds_the_moves_that_it_missed_and_doubles_none():
 
     own = [move(0, "n1"), move(900, "n2")]
     missed = move(100, "n2")
-    assert with_missed(own, [move(1, "n1"), missed, move(870, "n2", 31)]) == [own[0], missed, own[1]]
+    assert merge_moves(own, [move(1, "n1"), missed, move(870, "n2", 31)]) == [own[0], missed, own[1]]

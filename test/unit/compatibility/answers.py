@@ -108,7 +108,7 @@ def collect(tree: Path, folder: Path, is_complete: Callable[[Lists], bool]) -> L
 
     Some fields appear only when a report from another node has arrived, so one round of queries may be too early.
     """
-    from sundog.daemon.main import Run
+    from sundog.daemon.main import DaemonRun
     from sundog.resource import parameters
 
     is_first_release = (tree / "test/unit/test_daemon_three.py").exists()
@@ -116,8 +116,8 @@ def collect(tree: Path, folder: Path, is_complete: Callable[[Lists], bool]) -> L
     source = CONFIGURATION if is_first_release else CONFIGURATION + MONITORS_AND_ALERTS
     lists: Lists = {"json": set(), "columns": set()}
 
-    def run_with_real_types(paths: Any, host: Any, types: Any, name: str) -> Run:
-        return Run(paths, host, parameters(), name)
+    def run_with_real_types(paths: Any, host: Any, types: Any, name: str) -> DaemonRun:
+        return DaemonRun(paths, host, parameters(), name)
 
     async def scene(cluster: Any) -> None:
         client = Client(cluster, folder, lists)

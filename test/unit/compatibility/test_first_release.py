@@ -85,7 +85,7 @@ def test_request_explain_is_not_journalled_or_counted_as_an_action(tmp_path, mon
         return {"ok": True, "text": "", "verdicts": {"n1": "chosen"}}
 
     counted = []
-    monkeypatch.setattr(allowance.Allowances, "take", lambda self, user, rights, name: counted.append(name))
+    monkeypatch.setattr(allowance.RateLimiter, "count_request", lambda self, user, rights, name: counted.append(name))
     monkeypatch.setattr(control, "peer_uid", lambda connection: UIDS["reader"])
     with coordinator(tmp_path) as desk:
         users(monkeypatch)

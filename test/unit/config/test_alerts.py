@@ -13,7 +13,7 @@ from sundog.config.diff import diff
 from sundog.config.load import validate
 from sundog.config.sections.alerts import AlertCondition
 from sundog.core.ledger import formats
-from sundog.daemon.settings.resource_keys import must_be_readable_by_all
+from sundog.daemon.settings.resource_keys import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
 from sundog.incident.words import KINDS
 from sundog.resource import parameters
@@ -101,11 +101,11 @@ def test_an_error_in_a_url_does_not_quote_its_secret(keys: str) -> None:
 def test_a_new_key_waits_until_every_node_can_read_it(keys: str, new: str) -> None:
     earlier = SimpleNamespace(format=formats.SECOND)
     current = SimpleNamespace(format=formats.THIRD)
-    must_be_readable_by_all(read(f"alerts: {{ops: {{{keys}}}}}\n").cluster, earlier)
+    check_readable_by_all_nodes(read(f"alerts: {{ops: {{{keys}}}}}\n").cluster, earlier)
     changed = read(f"alerts: {{ops: {{{keys}, {new}}}}}\n").cluster
-    must_be_readable_by_all(changed, current)
+    check_readable_by_all_nodes(changed, current)
     with pytest.raises(ConfigProblem, match=f"alerts.ops.{new.partition(':')[0]}.*: not every node"):
-        must_be_readable_by_all(changed, earlier)
+        check_readable_by_all_nodes(changed, earlier)
 
 
 def test_an_alert_is_tried_before_it_is_applied(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -18,7 +18,7 @@ from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness import WitnessConfig
 from sundog.config.witness import validate as examine_witness
 from sundog.daemon import start
-from sundog.daemon.holders.workers import maker
+from sundog.daemon.holders.workers import worker_factory
 from sundog.errors import ConfigProblem
 from sundog.support.host.lacks import holder_objections
 from unit.two_nodes import TWO, WITNESS, cluster, read
@@ -185,7 +185,7 @@ def test_without_kazoo_the_check_and_the_start_say_so(monkeypatch: pytest.Monkey
     monkeypatch.setitem(sys.modules, "kazoo.client", None)
     assert "kazoo, which is not installed" in holder_objections(ZooKeeperHolder("zookeeper", ()))[0]
     with pytest.raises(ConfigProblem, match="pip install kazoo"):
-        maker(asyncio.new_event_loop(), cluster(ENSEMBLE), "n1", bytes(32), None, None, print, print, None)  # type: ignore[arg-type]
+        worker_factory(asyncio.new_event_loop(), cluster(ENSEMBLE), "n1", bytes(32), None, None, print, print, None)  # type: ignore[arg-type]
 
 
 GOOD = """listen: 10.9.0.9:3122

@@ -122,7 +122,7 @@ def test_a_group_without_an_incident_has_zeros():
 def test_only_an_unplanned_change_of_host_is_a_failover():
     def incident(age_s, asked, *nodes):
         return SimpleNamespace(
-            asked=asked,
+            log_request=asked,
             groups=[Fared("web", SERVES, "n1", "", instant(1e9 - age_s), 2, "", "")],
             entries=[{"code": "GROUP-ONLINE", "group": "web", "node": one} for one in nodes],
         )
@@ -167,11 +167,11 @@ def test_a_host_that_was_down_takes_the_time_away_from_another(tmp_path):
     call = SimpleNamespace(
         daemon=SimpleNamespace(
             journal=SimpleNamespace(path=str(tmp_path / "n1/journal")),
-            children=SimpleNamespace(call=child),
+            child_runner=SimpleNamespace(call=child),
             peers=SimpleNamespace(up=lambda: ["n2"], ask_all=ask_all),
         )
     )
-    assert [asyncio.run(history.outages(call, here))["outages"]["1d"]["web"] for here in (True, False)] == [
+    assert [asyncio.run(history.sum_outages(call, here))["outages"]["1d"]["web"] for here in (True, False)] == [
         {"failovers": 1, "planned_s": 0, "unplanned_s": away_s} for away_s in (0, 7)
     ]
 

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 from sundog.config.model import Rules
 from sundog.core.ledger import request_codec
 from sundog.daemon import callers
-from sundog.daemon.control import Control
+from sundog.daemon.control import ControlServer
 from sundog.errors import NotPermitted
 from sundog.journal.audited import AuditedJournal
 from unit.coordinator import group, status
@@ -28,8 +28,10 @@ def users(monkeypatch):
     """Install the test users, and return their authorisations by name. A test may change them at any time."""
     held = dict(HELD)
     names = {uid: name for name, uid in UIDS.items()}
-    monkeypatch.setattr(callers, "account", lambda who: (names.get(who, who), held.get(names.get(who, who), [])))
-    monkeypatch.setattr(callers, "KEPT_S", 0)
+    monkeypatch.setattr(
+        callers, "look_up_account", lambda who: (names.get(who, who), held.get(names.get(who, who), []))
+    )
+    monkeypatch.setattr(callers, "CACHE_TTL_S", 0)
     return held
 
 
@@ -67,14 +69,14 @@ class Shop:
 
     def becomes(self, **changes):
         self.now = {**self.now, **changes}
-        self.loop.call_soon_threadsafe(self.control.changed)
+        self.loop.call_soon_threadsafe(self.control.notify_watchers)
 
     def said(self):
         return [entry["text"] for entry in self.journal.last(100)]
 
     def start(self):
         async def begin():
-            self.control = Control(self.loop, self.path, self, self.journal)
+            self.control = ControlServer(self.loop, self.path, self, self.journal)
             await self.control.open()
 
         asyncio.run_coroutine_threadsafe(begin(), self.loop).result(30)

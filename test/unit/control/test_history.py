@@ -97,9 +97,9 @@ def test_the_others_keep_the_last_words_of_a_host_and_tell_how_long_its_group_wa
         two, three = (one for one in cluster.machines if one is not owner)
         daemon = owner.run.daemon
         daemon.deadline.expire = lambda: None
-        daemon.tell("NOTE", "notice", "the last line")
-        daemon.health.troubles["root_disk"].text = "root_disk: no answer from the host"
-        daemon.health.condemn()
+        daemon.log("NOTE", "notice", "the last line")
+        daemon.host_health.problems["root_disk"].text = "root_disk: no answer from the host"
+        daemon.host_health.condemn()
         await owner.power_off()
         await cluster.until(
             lambda: "GROUP-BACK" in codes(two) + codes(three) and cluster.entry(three.name).state == "online", 30

@@ -25,7 +25,7 @@ def test_a_coordinator_asks_the_others_and_is_told_why_one_does_not_answer(tmp_p
         with pytest.raises(peers.Unreachable, match="another key"):
             await peers.PeerClient(own.cluster, "n1", bytes(32)).ask("n2", STATUS, 30)
 
-        cluster["n2"].run.daemon.settlement.server.requests = None
+        cluster["n2"].run.daemon.rollout.server.requests = None
         await cluster["n3"].kill()
         answers = await own.ask_all(STATUS, within_s=30)
         assert [(one["unreachable"], one["older"]) for one in answers.values()] == [(True, True), (True, False)]

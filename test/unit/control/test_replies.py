@@ -12,7 +12,7 @@ from sundog.control.operations import OPERATIONS
 from sundog.control.replies.schema import build_components, find_records, list_fields
 from sundog.control.replies.table import REPLY_TYPES, TOP_LEVEL_TYPES
 from sundog.daemon.loop import Daemon
-from sundog.daemon.operations import Call
+from sundog.daemon.operations import ClientCall
 from unit.replies import checked_replies, reply_errors
 
 RIGHTS = {"read": True, "manage": False, "configure": False, "groups": ["web"]}
@@ -53,12 +53,12 @@ def test_optional_field_may_be_absent():
 
 
 def test_wrong_reply_of_a_real_coordinator_fails_the_test(monkeypatch):
-    call = Call(Mock(daemon=Mock(spec=Daemon)), Mock(), Mock(), 0)
+    call = ClientCall(Mock(daemon=Mock(spec=Daemon)), Mock(), Mock(), 0)
     call.name = "network"
     with monkeypatch.context() as patch:
-        patch.setattr(Call, "say", AsyncMock())  # Hides the wrong reply from the check around this test.
+        patch.setattr(ClientCall, "send_reply", AsyncMock())  # Hides the wrong reply from the check around this test.
         with pytest.raises(AssertionError, match="'unknown' was unexpected"), checked_replies():
-            asyncio.run(call.say({"ok": True, "unknown": 1}))
+            asyncio.run(call.send_reply({"ok": True, "unknown": 1}))
 
 
 def test_methods_and_the_command_do_not_import_the_reply_types():

@@ -182,7 +182,7 @@ def test_a_user_s_connections_and_lines_are_limited_and_root_still_gets_in(shop)
         shop.called_by("operator").ask(op="note", text="x" * 70_000)
     reader = shop.called_by("reader")
     with ExitStack() as stack:
-        for _ in range(control.MOST_OF_A_USER):
+        for _ in range(control.MAX_CONNECTIONS_PER_USER):
             stack.enter_context(reader.open(op="watch")).next(30)
         with pytest.raises(client.Refused, match="too many"):
             reader.status()
@@ -205,7 +205,7 @@ def test_a_connection_counts_for_its_user_until_the_last_answer_is_sent(shop, mo
     close = asyncio.StreamWriter.close
     closing = threading.Event()
     monkeypatch.setattr(control, "peer_uid", with_small_buffer)
-    monkeypatch.setattr(control, "MOST_OF_A_USER", 1)
+    monkeypatch.setattr(control, "MAX_CONNECTIONS_PER_USER", 1)
     monkeypatch.setattr(asyncio.StreamWriter, "close", noting_the_end)
     shop.becomes(cluster="x" * 40_000)
     with socket.socket(socket.AF_UNIX) as slow:

@@ -9,8 +9,8 @@ from types import SimpleNamespace
 import pytest
 
 from sundog.daemon import main
-from sundog.daemon.groups.attend import Attendant, Questions
-from sundog.daemon.tasks import Tasks
+from sundog.daemon.groups.attend import StopChecker, StopQueries
+from sundog.daemon.tasks import TaskSet
 from sundog.errors import NotPermitted, SundogError
 
 EXPECTED = [
@@ -26,7 +26,7 @@ def crash_after(scene):
 
     async def run():
         coordinator = SimpleNamespace(crash=None, ended=asyncio.Event())
-        asyncio.get_running_loop().set_exception_handler(partial(main.Run._crashed, coordinator))
+        asyncio.get_running_loop().set_exception_handler(partial(main.DaemonRun._handle_loop_exception, coordinator))
         await scene()
         await asyncio.sleep(0)
         gc.collect()
@@ -50,7 +50,7 @@ async def abandon_shielded(make_error):
 @pytest.mark.parametrize("make_error", EXPECTED)
 def test_an_expected_error_of_abandoned_work_is_only_logged(make_error, monkeypatch):
     logged = []
-    monkeypatch.setattr(main, "say", logged.append)
+    monkeypatch.setattr(main, "log_line", logged.append)
     assert crash_after(partial(abandon_shielded, make_error)) is None
     assert any(type(make_error()).__name__ in line for line in logged)
 
@@ -61,9 +61,9 @@ def test_a_defect_in_abandoned_work_ends_the_coordinator():
 
 def test_any_error_of_a_task_that_the_coordinator_needs_ends_it():
     async def scene():
-        tasks = Tasks(asyncio.get_running_loop(), "a task of the daemon")
-        tasks.begin(fail(ConnectionResetError))
-        await tasks.over()
+        tasks = TaskSet(asyncio.get_running_loop(), "a task of the daemon")
+        tasks.start_task(fail(ConnectionResetError))
+        await tasks.wait_all()
 
     assert isinstance(crash_after(scene), ConnectionResetError)
 
@@ -72,15 +72,15 @@ def test_a_command_may_fail_after_the_stop_that_asked_for_it_was_replaced():
     threads = []
     may_fail = threading.Event()
 
-    class Failing(Questions):
+    class Failing(StopQueries):
         def lost(self, group):
             threads.append(threading.current_thread())
             may_fail.wait(60)
             raise SundogError("zpool does not answer")
 
     async def scene():
-        attendant = Attendant(asyncio.get_running_loop(), Failing())
-        stop = asyncio.ensure_future(attendant.before(SimpleNamespace(resources=())))
+        attendant = StopChecker(asyncio.get_running_loop(), Failing())
+        stop = asyncio.ensure_future(attendant.check_before_stop(SimpleNamespace(resources=())))
         while not threads:
             await asyncio.sleep(0.001)
         stop.cancel()

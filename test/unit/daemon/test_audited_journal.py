@@ -7,7 +7,7 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.control.rights import ALL_RIGHTS, Rights
-from sundog.daemon.allowance import Allowances, RateLimited
+from sundog.daemon.allowance import RateLimited, RateLimiter
 from sundog.incident import clocks, entries
 from sundog.incident.entries import Choice
 from sundog.journal.audited import AuditedJournal
@@ -95,21 +95,21 @@ def test_a_follower_misses_no_line_of_a_run_that_reuses_lost_numbers(opened, tmp
 
 def test_each_user_has_an_allowance_that_only_time_refills():
     now = [0.0]
-    allowances = Allowances(lambda: now[0])
+    allowances = RateLimiter(lambda: now[0])
     ann = Rights(groups=frozenset({"web"}))
     for _ in range(60):
-        allowances.take("ann", ann, "note")
+        allowances.count_request("ann", ann, "note")
     with pytest.raises(RateLimited) as refused:
-        allowances.take("ann", ann, "note")
+        allowances.count_request("ann", ann, "note")
     assert refused.value.fields == {"wait_s": 10}
-    allowances.take("ann", ann, "request")
-    allowances.take("bob", ann, "note")
+    allowances.count_request("ann", ann, "request")
+    allowances.count_request("bob", ann, "note")
     for _ in range(3000):
-        allowances.take("root", ALL_RIGHTS, "note")
+        allowances.count_request("root", ALL_RIGHTS, "note")
     now[0] += 10
-    allowances.take("ann", ann, "note")
+    allowances.count_request("ann", ann, "note")
     with pytest.raises(RateLimited):
-        allowances.take("ann", ann, "note")
+        allowances.count_request("ann", ann, "note")
 
 
 def line(host, seq, at, set_back_s=0):

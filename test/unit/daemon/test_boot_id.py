@@ -14,13 +14,13 @@ def test_a_start_that_was_cut_short_keeps_no_later_one_out(tmp_path: Path, monke
     with monkeypatch.context() as killed:
         killed.setattr(os, "link", lambda *_: 1 / 0)
         with pytest.raises(ZeroDivisionError):
-            boot.boot_id(path)
-    made = boot.boot_id(path)
-    assert len(made) == 32 and boot.boot_id(path) == made
+            boot.load_boot_id(path)
+    made = boot.load_boot_id(path)
+    assert len(made) == 32 and boot.load_boot_id(path) == made
     assert os.listdir(tmp_path) == ["boot_id"]
 
 
 def test_what_is_no_boot_id_is_named(tmp_path: Path) -> None:
     (tmp_path / "boot_id").write_text("x")
     with pytest.raises(ConfigProblem, match="not a valid boot ID; remove"):
-        boot.boot_id(str(tmp_path / "boot_id"))
+        boot.load_boot_id(str(tmp_path / "boot_id"))

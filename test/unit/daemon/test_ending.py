@@ -13,8 +13,8 @@ def test_a_node_is_stopped_in_an_orderly_way_while_a_pool_hangs_and_smf_is_slow_
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
         node.smf.pools_answer.clear()
         node.smf.disabled = [SundogError("svcprop does not answer"), True]
-        node.run.readiness.look()
-        node.run._asked_to_end()
+        node.run.readiness.start_preflight()
+        node.run._handle_signal()
         await cluster.until(lambda: node.deadline.stop.at is not None)
         assert node.runs()
         await cluster.until(lambda: node.task.done())
@@ -29,7 +29,7 @@ def test_a_coordinator_that_is_only_restarted_leaves_no_deadline_for_a_shutdown(
     async def scene(cluster: Three) -> None:
         node = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
-        node.run._asked_to_end()
+        node.run._handle_signal()
         await cluster.until(lambda: node.task.done())
         await cluster.until(lambda: node.deadline.stop.at is None)
         assert node.runs() and node.deadline.lease.at is not None
@@ -52,7 +52,7 @@ def test_a_daemon_that_is_asked_to_end_while_it_begins_learns_first_what_runs_he
         node.smf.disabled = [True]
         node.start()
         await cluster.until(lambda: hasattr(node.run, "daemon"))
-        node.run._asked_to_end()
+        node.run._handle_signal()
         await asyncio.sleep(0.1)
         assert node.deadline.lease.at is not None and not node.task.done()
         answers.set()

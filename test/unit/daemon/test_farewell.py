@@ -1,26 +1,26 @@
 """The order in which voters may shut down, when one or all of them are stopped."""
 
-from sundog.daemon.leaving.farewell import Around, is_needed, turn
+from sundog.daemon.leaving.farewell import ShutdownView, is_vote_needed, shutdown_round
 
 THREE = {"n1": "a", "n2": "b", "n3": "c"}
 DISK = {"n1": "a", "n2": "b", "disk1": "d"}
 FIVE = {f"n{number}": "x" for number in range(1, 6)}
 
 
-def seen(name: str, votes: dict[str, str], silent: str = "", owner: str = "n1") -> Around:
-    return Around(name, set(FIVE), [votes], set(silent.split()), {owner})
+def seen(name: str, votes: dict[str, str], silent: str = "", owner: str = "n1") -> ShutdownView:
+    return ShutdownView(name, set(FIVE), [votes], set(silent.split()), {owner})
 
 
 def test_a_vote_is_needed_only_by_a_node_that_has_groups_and_no_majority_without() -> None:
-    assert not is_needed(seen("n2", THREE))
-    assert is_needed(seen("n3", THREE, silent="n2"))
-    assert not is_needed(seen("n3", THREE, silent="n2", owner="n3"))
-    assert not is_needed(seen("n4", THREE, silent="n2"))
-    assert not is_needed(seen("n2", DISK))
+    assert not is_vote_needed(seen("n2", THREE))
+    assert is_vote_needed(seen("n3", THREE, silent="n2"))
+    assert not is_vote_needed(seen("n3", THREE, silent="n2", owner="n3"))
+    assert not is_vote_needed(seen("n4", THREE, silent="n2"))
+    assert not is_vote_needed(seen("n2", DISK))
 
 
 def test_those_that_end_at_once_go_in_turns_so_many_as_the_votes_allow() -> None:
-    assert [turn(seen(name, THREE)) for name in ("n2", "n3")] == [0, 1]
-    assert turn(seen("n3", THREE, silent="n1")) == 0
-    assert [turn(seen(f"n{number}", FIVE)) for number in range(2, 6)] == [0, 0, 1, 1]
-    assert turn(seen("n2", DISK)) == 0
+    assert [shutdown_round(seen(name, THREE)) for name in ("n2", "n3")] == [0, 1]
+    assert shutdown_round(seen("n3", THREE, silent="n1")) == 0
+    assert [shutdown_round(seen(f"n{number}", FIVE)) for number in range(2, 6)] == [0, 0, 1, 1]
+    assert shutdown_round(seen("n2", DISK)) == 0

@@ -11,8 +11,8 @@ import pytest
 from sundog.config.model import Protection, Timing
 from sundog.core.ledger.effects import SetDeadline
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.daemon.effects import Effects
-from sundog.daemon.groups.track import Seen
+from sundog.daemon.effects import EffectRunner
+from sundog.daemon.groups.track import InstanceStatus
 from sundog.daemon.leaving import handover
 from sundog.daemon.loop import Daemon
 from sundog.errors import SundogError
@@ -57,13 +57,13 @@ def left(unsure: bool) -> Parts:
     """Shut down a daemon whose lease ends at 5, grant it another lease, and return what failfast has received."""
     parts: Any = Parts()
     daemon = Daemon.__new__(Daemon)
-    daemon.execution = daemon.deadline = daemon.orders = parts
-    daemon.leaving, daemon._effects = False, Effects(daemon, parts, parts)
-    daemon._unsure = unsure
+    daemon.execution = daemon.deadline = daemon.failfast_settings = parts
+    daemon.is_shutting_down, daemon._effects = False, EffectRunner(daemon, parts, parts)
+    daemon._may_have_unknown_groups = unsure
     daemon.node = daemon.boot = daemon.loop = daemon.cluster = parts  # type: ignore[assignment]
     daemon.name = "n1"
     daemon._effects._set_deadline(SetDeadline(5.0))
-    asyncio.run(daemon.leave_orderly())
+    asyncio.run(daemon.shut_down_gracefully())
     daemon._effects._set_deadline(SetDeadline(9.0))
     return parts
 
@@ -92,14 +92,14 @@ def test_a_node_whose_vote_file_is_lost_ends_with_its_lease_though_all_is_disabl
         node = await settled(cluster, "n1")
         for machine in cluster.machines:
             await machine.kill()
-        node.smf.now = dict.fromkeys(node.smf.now, Seen("disabled", False))
+        node.smf.now = dict.fromkeys(node.smf.now, InstanceStatus("disabled", False))
         os.unlink(os.path.join(node.paths.var, "ledger"))
         await asyncio.sleep(0.05)  # the last message of the daemon that was killed
         standing = node.deadline.lease.at
         node.smf.disabled = [True]
         node.start()
         await cluster.until(lambda: hasattr(node.run, "begun") and node.run.begun.is_set())
-        node.run._asked_to_end()
+        node.run._handle_signal()
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert standing is not None and node.deadline.lease.at == standing
 
@@ -125,7 +125,7 @@ def test_a_daemon_that_cannot_begin_leaves_no_deadline_for_its_end(tmp_path: Any
         node.start()
         node.smf.states = fails  # type: ignore[method-assign]
         await cluster.until(lambda: hasattr(node.run, "daemon"))
-        node.run._asked_to_end()
+        node.run._handle_signal()
         await cluster.until(lambda: node.deadline.stop.at is not None)
         go.set()
         await cluster.until(lambda: node.task is not None and node.task.done())
@@ -150,7 +150,7 @@ def test_a_restart_takes_its_deadline_back_though_failfast_was_away_for_a_moment
                 node.reply(datagram, sender)
 
         asyncio.get_running_loop().add_reader(node.failfast.fileno(), answer)
-        node.run._asked_to_end()
+        node.run._handle_signal()
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert lost and node.deadline.stop.at is None
 
@@ -168,7 +168,7 @@ _MORE = "".join(
 async def leaves(cluster: Three, node: Machine, by: str = "") -> None:
     """Run `svcadm disable coordinator`, and check that the node leaves nothing for which it would have to be fenced."""
     node.smf.disabled = [True]
-    node.run._asked_to_end()
+    node.run._handle_signal()
     await cluster.until(lambda: node.task is not None and node.task.done(), 10)
     assert not any(map(node.runs, _GROUPS)) and node.deadline.lease.at is None
     other = next(machine for machine in cluster.machines if machine.name == by or not by and machine is not node).run
@@ -236,7 +236,7 @@ def test_who_has_nothing_left_votes_on_until_the_last_has_stopped_its_groups(tmp
         for machine in cluster.machines:
             machine.run.daemon.deadline.expire = lambda name=machine.name: resets.append(name)
             machine.smf.disabled = [True]
-            machine.run._asked_to_end()
+            machine.run._handle_signal()
         await cluster.until(
             lambda: all(machine.task is not None and machine.task.done() for machine in cluster.machines), slow + 15
         )
@@ -268,7 +268,7 @@ def test_the_last_host_serves_on_when_the_others_are_disabled_one_after_the_othe
         await asyncio.sleep(2.5)  # longer than a lease
         assert cluster.owner() == "n1" and node.deadline.lease.at is not None and node.run.node.leader == "n1"
         node.smf.disabled = [True]
-        node.run._asked_to_end()
+        node.run._handle_signal()
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert not cluster.owner() and node.deadline.lease.at is None and not resets
 
@@ -276,7 +276,7 @@ def test_the_last_host_serves_on_when_the_others_are_disabled_one_after_the_othe
 
 
 def test_a_coordinator_goes_on_for_a_group_that_somebody_uses(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(handover, "_FIRST_PAUSE_S", 0.3)
+    monkeypatch.setattr(handover, "_FIRST_RETRY_S", 0.3)
 
     async def scene(cluster: Three) -> None:
         node = await settled(cluster, "n1")
@@ -284,7 +284,7 @@ def test_a_coordinator_goes_on_for_a_group_that_somebody_uses(tmp_path: Any, mon
         node.smf.holders = lambda group, name: users  # type: ignore[method-assign]
         await cluster.until(lambda: node.run.node.ledger.format > 1)
         node.smf.disabled = [True]
-        node.run._asked_to_end()
+        node.run._handle_signal()
         await cluster.until(lambda: "END-WAITS" in {entry["code"] for entry in node.run.journal.last(100)})
         assert users[0] in (await node.ask(op="status"))["status"]["host"]["coordinator"] and cluster.owner() == "n1"
         first = node.deadline.stop.at
@@ -303,7 +303,7 @@ def test_an_end_that_waits_for_who_uses_a_group_is_called_off_by_svcadm_enable(t
         node.smf.holders = lambda group, name: ["process 312 (sh) of ann sits in /tank"]  # type: ignore[method-assign]
         await cluster.until(lambda: node.run.node.ledger.format > 1)
         node.smf.disabled = [True]
-        node.run._asked_to_end()
+        node.run._handle_signal()
         await cluster.until(lambda: "END-WAITS" in {entry["code"] for entry in node.run.journal.last(100)})
         node.smf.disabled = [False]
         await cluster.until(lambda: node.task is not None and node.task.done())
@@ -319,7 +319,7 @@ async def goes_down(node: Machine) -> None:
     """Stop the group as svc.startd does at a host shutdown: dependents stop first, while the coordinator still runs."""
     group = "svc:/system/sundog/group:web"
     node.smf.disabled = [True]
-    node.smf.now[group] = Seen("disabled", False)
+    node.smf.now[group] = InstanceStatus("disabled", False)
     await node.ask(op="outcome", fmri=group, group="web", resource="", method="stop", ok=True)
 
 
@@ -333,7 +333,7 @@ def test_a_host_that_goes_down_hands_its_groups_over_before_its_coordinator_is_t
         await cluster.until(lambda: cluster.entry("n2").state == "online" and node.deadline.lease.at is None)
         await cluster["n2"].power_off()
         await cluster.until(lambda: cluster.owner() == "n3")  # not on its preferred node
-        node.run._asked_to_end()
+        node.run._handle_signal()
         await cluster.until(lambda: "VOTE-NEEDED" in {entry["code"] for entry in node.run.journal.last(100)})
         cluster["n2"].boot()  # without n2, n3 needs the vote of n1
         await cluster.until(lambda: node.task is not None and node.task.done())

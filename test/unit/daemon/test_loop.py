@@ -8,7 +8,7 @@ import pytest
 
 from sundog.core.ledger import effects, events
 from sundog.core.ledger.effects import AnswerPermit, Permit
-from sundog.daemon.effects import Effects
+from sundog.daemon.effects import EffectRunner
 from sundog.daemon.methods.permits import Permits
 
 
@@ -19,12 +19,12 @@ def test_a_fence_that_was_held_up_until_the_node_leads_no_longer_is_not_begun(le
     stub: Any = SimpleNamespace(
         loop=SimpleNamespace(time=lambda: 10.0),
         name="n1",
-        happen=happened.append,
+        submit=happened.append,
         node=SimpleNamespace(leads_until=leads_until),
-        answered=None,
+        handle_answer=None,
         fencer=SimpleNamespace(fence=fenced.append),
     )
-    Effects(stub, stub, stub).by_kind[effects.Fence](order)
+    EffectRunner(stub, stub, stub).handlers[effects.Fence](order)
     assert fenced == ([order] if leads_until == 11.0 else [])
     assert happened == ([] if fenced else [events.FenceDone("n3", "b1", False, "n1 is no longer the leader")])
 
@@ -36,19 +36,19 @@ def test_a_permit_is_asked_for_again_when_the_host_was_paused_while_failfast_ans
         return False
 
     async def confirmed(within_s: float) -> bool:
-        permits.jumps += len(answers)
+        permits.clock_jumps += len(answers)
         return True
 
     def happen(event: events.Event) -> None:
         if isinstance(event, events.PermitRequested):
-            permits.answered(AnswerPermit(event.request_id, answers.pop(0), ""))
+            permits.handle_answer(AnswerPermit(event.request_id, answers.pop(0), ""))
 
     stub: Any = SimpleNamespace(
-        leaving=False,
-        happen=happen,
-        reservations=SimpleNamespace(ready=ready),
+        is_shutting_down=False,
+        submit=happen,
+        reservations=SimpleNamespace(ensure_registered=ready),
         loop=SimpleNamespace(time=lambda: 0.0, create_future=asyncio.Future),
-        deadline=SimpleNamespace(confirmed=confirmed, at=1.0),
+        deadline=SimpleNamespace(wait_for_acknowledgement=confirmed, at=1.0),
     )
     permits = Permits(stub)
     assert asyncio.run(permits.permit("web", "ip")).epoch == 4

@@ -37,7 +37,7 @@ def test_a_node_is_drained_until_the_time_that_was_said_is_over(tmp_path: Any, m
 def test_a_coordinator_that_is_disabled_goes_on_for_a_suspended_group_that_is_to_fail_over(
     tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(handover, "_FIRST_PAUSE_S", 0.3)
+    monkeypatch.setattr(handover, "_FIRST_RETRY_S", 0.3)
 
     async def scene(cluster: Three) -> None:
         one = await settled(cluster, "n1")
@@ -45,7 +45,7 @@ def test_a_coordinator_that_is_disabled_goes_on_for_a_suspended_group_that_is_to
         assert (await cluster["n3"].ask(op="maintain", request="suspend", for_s=300, fail_over=True, **WHY))["ok"]
         await cluster.until(lambda: bool(one.run.node.ledger.maintenance))
         one.smf.disabled = [True]
-        one.run._asked_to_end()
+        one.run._handle_signal()
         await cluster.until(lambda: "END-WAITS" in {entry["code"] for entry in one.run.journal.last(100)})
         assert "web: it is suspended: patching" in (await one.ask(op="status"))["status"]["host"]["coordinator"]
         assert cluster.owner() == "n1" and one.deadline.lease.at is not None
@@ -82,12 +82,12 @@ def test_a_coordinator_that_has_not_yet_heard_of_a_suspension_does_not_stop_the_
         delivers = asyncio.Event()
         monkeypatch.setattr(Lan, "send", lose_ledgers)
         # as if the wait for the owner had timed out
-        monkeypatch.setattr("sundog.daemon.operations.suspending._BEATS", 0)
+        monkeypatch.setattr("sundog.daemon.operations.suspending._MAX_HEARTBEATS", 0)
         assert (await leader.ask(op="maintain", request="suspend", for_s=300, **WHY))["ok"]
         assert not owner.run.node.ledger.maintenance
         delivers.set()
         owner.smf.disabled = [True]
-        owner.run._asked_to_end()
+        owner.run._handle_signal()
         await cluster.until(lambda: owner.task is not None and owner.task.done())
         assert owner.runs() and owner.name in leader.run.node.ledger.detached
 

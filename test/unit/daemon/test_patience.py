@@ -62,7 +62,7 @@ def test_a_group_whose_instances_cannot_be_made_goes_elsewhere(
     tmp_path: Any, away: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The coordinator restarts in the middle of an apply while another group runs, and svccfg keeps failing."""
-    monkeypatch.setattr(settle, "_HELD_FOR_S", 1.0)
+    monkeypatch.setattr(settle, "_MAX_START_DELAY_S", 1.0)
 
     def fails(_: Any) -> None:
         raise SundogError("svccfg: repository server unavailable")

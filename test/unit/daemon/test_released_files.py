@@ -14,10 +14,10 @@ from sundog.config.load import load
 from sundog.config.model import DiskHolder
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import STARTING
-from sundog.daemon.boot import recall
-from sundog.daemon.holders.known import Racks
-from sundog.daemon.settings.bundle import Shelf
-from sundog.daemon.store import Store
+from sundog.daemon.boot import load_stored_state
+from sundog.daemon.holders.known import QuorumDeviceRegistry
+from sundog.daemon.settings.bundle import BundleStore
+from sundog.daemon.store import VoteStore
 from sundog.journal.writer import Journal
 from sundog.link.key import load_key
 from sundog.link.partition.disk import SlotDisk
@@ -36,8 +36,8 @@ def host(tmp_path: Path) -> Path:
 
 def test_the_vote_file_gives_back_the_ledger_and_goes_on_counting_starts(host: Path) -> None:
     var = host / "var/sundog"
-    store = Store(str(var / "ledger"))
-    stored = recall(store, str(var / "incarnation"), str(host / "incarnation"))
+    store = VoteStore(str(var / "ledger"))
+    stored = load_stored_state(store, str(var / "incarnation"), str(host / "incarnation"))
     ledger = stored.ledger
     group = stored.ledger.groups["tcp"]
     assert (group.state, group.owner, group.epoch, group.identities) == (STARTING, "n2", 4, {})
@@ -46,19 +46,19 @@ def test_the_vote_file_gives_back_the_ledger_and_goes_on_counting_starts(host: P
     assert stored.incarnation > 4096
     store.save(stored)
     store.close()
-    assert Store(str(var / "ledger")).load() == stored
+    assert VoteStore(str(var / "ledger")).load() == stored
 
 
 def test_the_configuration_that_was_in_force_is_found_and_read(host: Path) -> None:
     cluster = load(str(host / "etc/sundog/cluster.yaml"), parameters())
-    stored = Store(str(host / "var/sundog/ledger")).load()
+    stored = VoteStore(str(host / "var/sundog/ledger")).load()
     assert cluster.digest == stored.ledger.config_digest
-    bundle = Shelf(str(host / "var/sundog/bundles"), str(host / "etc/sundog")).get(cluster.digest)
+    bundle = BundleStore(str(host / "var/sundog/bundles"), str(host / "etc/sundog")).get(cluster.digest)
     assert bundle is not None and bundle.source == cluster.source
 
 
 def test_the_vote_disk_keeps_its_life_and_all_votes(host: Path) -> None:
-    stored = Store(str(host / "var/sundog/ledger")).load()
+    stored = VoteStore(str(host / "var/sundog/ledger")).load()
     disk = SlotDisk(str(host / "disk"), "site", ("n1", "n2"), "n1", load_key(str(host / "etc/sundog/key")))
     blocks = {block.writer: block for block in disk.exchange(None)}
     assert disk.life == stored.ledger.voters["disk1"] and set(blocks) == {"n1", "n2"}
@@ -69,7 +69,9 @@ def test_the_vote_disk_keeps_its_life_and_all_votes(host: Path) -> None:
 
 
 def test_the_places_of_vote_holders_are_known(host: Path) -> None:
-    assert Racks(str(host / "var/sundog/holders")).known == {"disk1": DiskHolder("disk1", "/dev/rdsk/c0t5d0s6")}
+    assert QuorumDeviceRegistry(str(host / "var/sundog/holders")).devices == {
+        "disk1": DiskHolder("disk1", "/dev/rdsk/c0t5d0s6")
+    }
 
 
 def test_the_journal_goes_on(host: Path) -> None:

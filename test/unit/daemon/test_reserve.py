@@ -15,9 +15,9 @@ def contents(folder):
 
 @pytest.fixture
 def filled(tmp_path):
-    space = reserve.Reserve(str(tmp_path), lambda text: None)
+    space = reserve.DiskReserve(str(tmp_path), lambda text: None)
     space.fill()
-    for number in range(1, reserve.PIECES + 1):
+    for number in range(1, reserve.PIECE_COUNT + 1):
         os.utime(tmp_path / f"reserve.{number}", (number, number))
     return space
 
@@ -28,14 +28,14 @@ def test_a_running_coordinator_writes_every_piece_again(tmp_path, filled, monkey
 
     async def sleep(seconds):
         rounds.append(seconds)
-        if sum(rounds) >= reserve.PIECES * 3600:
+        if sum(rounds) >= reserve.PIECE_COUNT * 3600:
             raise asyncio.CancelledError
 
     monkeypatch.setattr(asyncio, "sleep", sleep)
     with pytest.raises(asyncio.CancelledError):
         asyncio.run(filled.keep_filled())
     present = contents(tmp_path)
-    assert present.keys() == snapshot.keys() and {len(one) for one in present.values()} == {reserve.PIECE}
+    assert present.keys() == snapshot.keys() and {len(one) for one in present.values()} == {reserve.PIECE_BYTES}
     assert not set(present.values()) & set(snapshot.values())
 
 

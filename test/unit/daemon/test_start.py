@@ -51,7 +51,7 @@ def run_with_hanging_thread() -> None:
         ThreadPoolExecutor(1).submit(threading.Event().wait)
         return HANGING_STATUS
 
-    main.Run = lambda *parts: MagicMock(serve=serve)
+    main.DaemonRun = lambda *parts: MagicMock(serve=serve)
     main.be_urgent = main.require_global_zone = str
     main.main()
 

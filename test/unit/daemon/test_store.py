@@ -11,8 +11,8 @@ from sundog.core.ledger import incarnation
 from sundog.core.ledger.effects import VoteState
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.boot import boot_id, recall, set_copy_aside
-from sundog.daemon.store import _HEAD, _MAGIC, PLACE, Store, StoreFailed, _digest
+from sundog.daemon.boot import load_boot_id, load_stored_state, set_aside_cloned_vote_file
+from sundog.daemon.store import _HEADER, _MAGIC, SLOT_BYTES, StoreFailed, VoteStore, _digest
 from sundog.errors import ConfigProblem, SundogError
 from sundog.journal.writer import Journal
 from sundog.link.codec import pack
@@ -20,18 +20,18 @@ from sundog.link.codec import pack
 
 def test_a_record_that_cannot_be_written_is_told_with_what_to_look_at(tmp_path, monkeypatch):
     with pytest.raises(StoreFailed) as failed:
-        Store(str(tmp_path / "gone" / "ledger"))
+        VoteStore(str(tmp_path / "gone" / "ledger"))
     assert str(failed.value) == (
         f"{tmp_path}/gone/ledger: No such file or directory; check 'df -h {tmp_path}/gone' and 'ls -ld {tmp_path}/gone'"
     )
-    store = Store(str(tmp_path / "ledger"))
+    store = VoteStore(str(tmp_path / "ledger"))
     monkeypatch.setattr("sundog.daemon.store.os.pwrite", full)
     with pytest.raises(StoreFailed, match=f"ledger: No space left on device; check 'df -h {tmp_path}'"):
         store.save(stored(1))
     store.close()
-    monkeypatch.setattr("sundog.daemon.store.PLACE", 100)
+    monkeypatch.setattr("sundog.daemon.store.SLOT_BYTES", 100)
     with pytest.raises(StoreFailed, match="fewer groups in one cluster"):
-        Store(str(tmp_path / "ledger")).save(stored(1))
+        VoteStore(str(tmp_path / "ledger")).save(stored(1))
 
 
 def full(*_):
@@ -48,7 +48,7 @@ def path(tmp_path):
 
 
 def kept(path) -> VoteState:
-    store = Store(str(path))
+    store = VoteStore(str(path))
     try:
         return store.load()
     finally:
@@ -56,7 +56,7 @@ def kept(path) -> VoteState:
 
 
 def write(path, *numbers: int) -> None:
-    store = Store(str(path))
+    store = VoteStore(str(path))
     store.load()
     for number in numbers:
         store.save(stored(number))
@@ -78,7 +78,7 @@ def test_the_last_record_saved_is_the_one_found(path):
 def test_a_torn_write_leaves_the_record_before(path, cut):
     write(path, 1, 2)
     raw = bytearray(path.read_bytes())
-    raw[PLACE * 0 + cut] ^= 0x55
+    raw[SLOT_BYTES * 0 + cut] ^= 0x55
     path.write_bytes(bytes(raw))
     assert kept(path) == stored(1)
 
@@ -87,7 +87,7 @@ def test_two_damaged_copies_are_refused_and_not_taken_for_a_new_node(path):
     write(path, 1, 2)
     raw = bytearray(path.read_bytes())
     raw[30] ^= 1
-    raw[PLACE + 30] ^= 1
+    raw[SLOT_BYTES + 30] ^= 1
     path.write_bytes(bytes(raw))
     with pytest.raises(ConfigProblem, match="damaged"):
         kept(path)
@@ -96,7 +96,7 @@ def test_two_damaged_copies_are_refused_and_not_taken_for_a_new_node(path):
 def test_a_record_of_another_version_is_refused_and_not_overwritten(path):
     write(path, 1, 2)
     raw = bytearray(path.read_bytes())
-    raw[PLACE + 7] = ord("9")
+    raw[SLOT_BYTES + 7] = ord("9")
     path.write_bytes(bytes(raw))
     with pytest.raises(ConfigProblem, match="another version"):
         kept(path)
@@ -105,7 +105,7 @@ def test_a_record_of_another_version_is_refused_and_not_overwritten(path):
 
 def test_a_whole_record_that_cannot_be_read_is_of_another_version(path):
     text = pack(Block("n1"))
-    path.write_bytes(_HEAD.pack(_MAGIC, 7, len(text), _digest(7, text)) + text)
+    path.write_bytes(_HEADER.pack(_MAGIC, 7, len(text), _digest(7, text)) + text)
     with pytest.raises(ConfigProblem, match="another version"):
         kept(path)
 
@@ -121,9 +121,9 @@ def room():
 @pytest.mark.parametrize("left", [0, 1, 100])
 def test_a_record_that_does_not_get_onto_a_full_disk_whole_is_not_acknowledged(path, room, left):
     write(path, 1, 2)
-    store = Store(str(path))
+    store = VoteStore(str(path))
     store.load()
-    room(PLACE + left)
+    room(SLOT_BYTES + left)
     with pytest.raises(StoreFailed, match="ledger: "):
         store.save(stored(3))
     assert kept(path) == stored(2)
@@ -140,9 +140,9 @@ class Host:
         self.ledger, self.lasting, self.this_boot = (place / name for name in ("ledger", "incarnation", "run"))
 
     def start(self) -> VoteState:
-        store = Store(str(self.ledger))
+        store = VoteStore(str(self.ledger))
         try:
-            return recall(store, str(self.lasting), str(self.this_boot))
+            return load_stored_state(store, str(self.lasting), str(self.this_boot))
         finally:
             store.close()
 
@@ -188,7 +188,7 @@ def test_an_older_vote_file_is_not_trusted_however_often_it_is_started(host):
 
 def test_a_copy_of_the_vote_file_made_during_the_same_start_is_not_trusted(host):
     first = host.start()
-    store = Store(str(host.ledger))
+    store = VoteStore(str(host.ledger))
     store.load()
     store.save(first)
     copy = host.ledger.read_bytes()
@@ -224,10 +224,10 @@ def test_a_crash_between_vote_file_and_incarnation_costs_nothing(host):
 
 def test_the_boot_id_stays_until_the_next_boot(tmp_path):
     path = tmp_path / "boot_id"
-    first = boot_id(str(path))
-    assert boot_id(str(path)) == first
+    first = load_boot_id(str(path))
+    assert load_boot_id(str(path)) == first
     path.unlink()
-    assert boot_id(str(path)) != first
+    assert load_boot_id(str(path)) != first
 
 
 def test_the_journal_is_there_again_after_a_restart_even_with_a_torn_last_line(tmp_path):
@@ -268,22 +268,22 @@ def test_a_follower_gets_every_new_entry_until_it_stops(tmp_path):
 def test_a_vote_file_whose_file_system_is_a_clone_is_set_aside_once(tmp_path):
     ledger = tmp_path / "ledger"
     ledger.write_bytes(b"votes")
-    assert set_copy_aside(str(tmp_path), "") == ""  # not on ZFS
-    assert set_copy_aside(str(tmp_path), "1700000000") == ""  # the first start that sees it
-    assert set_copy_aside(str(tmp_path), "1700000000") == ""
+    assert set_aside_cloned_vote_file(str(tmp_path), "") == ""  # not on ZFS
+    assert set_aside_cloned_vote_file(str(tmp_path), "1700000000") == ""  # the first start that sees it
+    assert set_aside_cloned_vote_file(str(tmp_path), "1700000000") == ""
     with pytest.raises(SundogError, match="zfs"):  # zfs did not respond, so this may be a clone
-        set_copy_aside(str(tmp_path), "")
-    assert set_copy_aside(str(tmp_path), "1800000000") == f"{ledger}.copied"
+        set_aside_cloned_vote_file(str(tmp_path), "")
+    assert set_aside_cloned_vote_file(str(tmp_path), "1800000000") == f"{ledger}.copied"
     assert not ledger.exists() and (tmp_path / "ledger.copied").read_bytes() == b"votes"
     ledger.write_bytes(b"new")
-    assert set_copy_aside(str(tmp_path), "1800000000") == "" and ledger.exists()
+    assert set_aside_cloned_vote_file(str(tmp_path), "1800000000") == "" and ledger.exists()
 
 
 def test_a_start_on_a_full_disk_gives_up_reserved_space_and_counts_itself(tmp_path, monkeypatch):
     """The disk accepts the record once two pieces of the reserve are gone, but accepts no new file."""
     counts = [str(tmp_path / name) for name in ("incarnation", "this_boot")]
-    first = Store(str(tmp_path / "ledger"))
-    before = recall(first, *counts).incarnation
+    first = VoteStore(str(tmp_path / "ledger"))
+    before = load_stored_state(first, *counts).incarnation
     first.reserve.fill()
     first.close()
     pwrite = os.pwrite
@@ -292,8 +292,8 @@ def test_a_start_on_a_full_disk_gives_up_reserved_space_and_counts_itself(tmp_pa
     )
     monkeypatch.setattr("sundog.daemon.boot.write_atomically", full)
     monkeypatch.setattr("sundog.daemon.reserve._PAUSE_S", 0)
-    store = Store(str(tmp_path / "ledger"))
-    after = recall(store, *counts)
+    store = VoteStore(str(tmp_path / "ledger"))
+    after = load_stored_state(store, *counts)
     assert after.incarnation > before and not after.distrust and kept(tmp_path / "ledger") == after
     assert int((tmp_path / "incarnation").read_text()) == after.incarnation
     assert len(list(tmp_path.glob("reserve.*"))) == 2

@@ -17,9 +17,9 @@ import pytest
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import GroupEntry
-from sundog.daemon.groups.host import Surroundings
-from sundog.daemon.groups.track import Seen
-from sundog.daemon.main import Paths, Run
+from sundog.daemon.groups.host import HostOperations
+from sundog.daemon.groups.track import InstanceStatus
+from sundog.daemon.main import DaemonPaths, DaemonRun
 from sundog.errors import SundogError
 from sundog.failfast.server import Keeper
 from unit.pauses import without_pauses
@@ -50,13 +50,13 @@ class Task(NamedTuple):
     start: str
 
 
-class Obedient(Surroundings):
+class Obedient(HostOperations):
     """A host whose methods request their permit from the daemon and report to it, as sundog.method does."""
 
     def __init__(self, control: str, hostid: str) -> None:
         self.control = control
         self._hostid = hostid
-        self.now: dict[str, Seen] = {}
+        self.now: dict[str, InstanceStatus] = {}
         self.problems: dict[str, str] = {}
         self.network: dict[str, str] = {}
         self.disabled: "list[Union[bool, SundogError]]" = [False]  # SMF's successive replies; the last one repeats
@@ -66,38 +66,40 @@ class Obedient(Surroundings):
     def hostid(self) -> str:
         return self._hostid
 
-    def unfit(self, cluster: Cluster, node: str, active: tuple[str, ...], known: Any = None) -> dict[str, str]:
+    def find_unready_groups(
+        self, cluster: Cluster, node: str, active: tuple[str, ...], known: Any = None
+    ) -> dict[str, str]:
         self.pools_answer.wait(30)
         return self.problems
 
-    def cut_off(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
+    def find_groups_without_network(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
         return self.network
 
-    def look_no_more(self) -> None:
+    def cancel_checks(self) -> None:
         self.pools_answer.set()
 
-    def states(self) -> Mapping[str, Seen]:
+    def states(self) -> Mapping[str, InstanceStatus]:
         return dict(self.now)
 
     def apply(self, cluster: Cluster) -> None:
         for group in cluster.groups.values():
             for fmri in (*(one.instance(group.name) for one in group.resources), group.instance):
-                self.now.setdefault(fmri, Seen("disabled", False))
+                self.now.setdefault(fmri, InstanceStatus("disabled", False))
 
     def enable(self, fmris: tuple[str, ...]) -> None:
         for fmri in fmris:
             group = fmri.rpartition(":")[2].partition(",")[0]
             permit = self._ask({"op": "permit", "fmri": fmri, "group": group, "resource": "app"})
-            self.now[fmri] = Seen("online" if permit["ok"] else "maintenance", False)
+            self.now[fmri] = InstanceStatus("online" if permit["ok"] else "maintenance", False)
             self._ask({"op": "outcome", "fmri": fmri, "group": group, "resource": "", "method": "start", **permit})
 
     def disable(self, fmris: tuple[str, ...], lasting: bool) -> None:
         for fmri in (one for one in reversed(fmris) if self.now[one].state != "disabled"):
             group = fmri.rpartition(":")[2].partition(",")[0]
             self._ask({"op": "outcome", "fmri": fmri, "group": group, "resource": "", "method": "stop", "ok": True})
-            self.now[fmri] = Seen("disabled", False)
+            self.now[fmri] = InstanceStatus("disabled", False)
 
-    def coordinator_disabled(self) -> bool:
+    def is_coordinator_disabled(self) -> bool:
         reply = self.disabled.pop(0) if len(self.disabled) > 1 else self.disabled[0]
         if isinstance(reply, SundogError):
             raise reply
@@ -122,8 +124,8 @@ class Machine:
 
     def __init__(self, top: str, name: str, text: str, hostid: Optional[str] = None) -> None:
         self.name = name
-        self.paths = Paths(*(os.path.join(top, part) for part in ("etc", "var", "run")))
-        self.paths.make()
+        self.paths = DaemonPaths(*(os.path.join(top, part) for part in ("etc", "var", "run")))
+        self.paths.create_directories()
         with open(os.path.join(self.paths.etc, "cluster.yaml"), "w") as file:
             file.write(text)
         self.smf = Obedient(os.path.join(self.paths.run, "control"), hostid or f"0000000{name[1:]}")
@@ -145,7 +147,7 @@ class Machine:
             self.failfast.sendto(self.deadline.answer(datagram), sender)
 
     def start(self) -> None:
-        run = Run(self.paths, self.smf, {"task": Task}, self.name)
+        run = DaemonRun(self.paths, self.smf, {"task": Task}, self.name)
         run.signals = ()
         self.run = run
         self.task = asyncio.get_running_loop().create_task(run.serve())
@@ -167,7 +169,7 @@ class Machine:
         os.mkdir(self.paths.run)
 
     def runs(self, group: str = "web") -> bool:
-        return self.smf.now.get(f"svc:/system/sundog/group:{group}", Seen("", False)).state == "online"
+        return self.smf.now.get(f"svc:/system/sundog/group:{group}", InstanceStatus("", False)).state == "online"
 
     async def ask(self, **request: Any) -> Any:
         while not os.path.exists(self.smf.control):
@@ -277,22 +279,22 @@ def test_a_link_that_is_lost_is_known_before_the_next_preflight(tmp_path):
         two = cluster["n2"]
         await cluster.until(lambda: cluster.owner() == "n1")
         two.smf.pools_answer.clear()
-        two.run.readiness.look()
+        two.run.readiness.start_preflight()
         two.smf.network = {"web": "ip: interface net1 is failed"}
         assert await two.ask(op="network") == {"ok": True}
         await cluster.until(lambda: "web" in two.run.node._heartbeats.unfit)
         two.smf.network = {}
         two.smf.pools_answer.set()
-        await cluster.until(lambda: two.run.readiness.unfit == {"web": "ip: interface net1 is failed"})
-        two.run.readiness.look()
+        await cluster.until(lambda: two.run.readiness.not_ready == {"web": "ip: interface net1 is failed"})
+        two.run.readiness.start_preflight()
         await cluster.until(lambda: "web" not in two.run.node._heartbeats.unfit)
 
     play(tmp_path, 110, scene)
 
 
 def test_a_link_that_is_back_is_known_before_the_next_preflight(tmp_path, monkeypatch):
-    monkeypatch.setattr("sundog.daemon.readiness.PREFLIGHT_EACH_S", 3600.0)
-    monkeypatch.setattr("sundog.daemon.readiness._FIRST_PREFLIGHT_S", 3600.0)
+    monkeypatch.setattr("sundog.daemon.readiness.PREFLIGHT_INTERVAL_S", 3600.0)
+    monkeypatch.setattr("sundog.daemon.readiness._FIRST_PREFLIGHT_DELAY_S", 3600.0)
 
     async def scene(cluster: Three) -> None:
         two = cluster["n2"]
@@ -300,7 +302,7 @@ def test_a_link_that_is_back_is_known_before_the_next_preflight(tmp_path, monkey
         for network in ({"web": "ip: interface net1 is failed"}, {}):
             two.smf.network = network
             await two.ask(op="network")
-            await cluster.until(lambda wanted=network: two.run.readiness.unfit == wanted)
+            await cluster.until(lambda wanted=network: two.run.readiness.not_ready == wanted)
 
     play(tmp_path, 114, scene)
 
@@ -416,7 +418,7 @@ def test_a_new_configuration_is_in_force_on_every_node(tmp_path):
         assert reply["ok"], reply
         await cluster.until(lambda: cluster.owner("db") == "n2")
         for machine in cluster.machines:
-            await cluster.until(lambda machine=machine: machine.run.daemon.settlement.cluster.source == new)
+            await cluster.until(lambda machine=machine: machine.run.daemon.rollout.cluster.source == new)
             with open(os.path.join(machine.paths.etc, "cluster.yaml")) as file:
                 assert file.read() == new
         assert cluster.owner() == "n1"
@@ -439,7 +441,7 @@ def test_connections_that_cannot_be_accepted_are_told_of_and_end_nothing(tmp_pat
         loop = asyncio.get_running_loop()
         await cluster.until(lambda: cluster.owner() == "n1")
         for _ in range(3):
-            one.run._crashed(
+            one.run._handle_loop_exception(
                 loop,
                 {
                     "message": "socket.accept() out of system resource",
@@ -449,7 +451,9 @@ def test_connections_that_cannot_be_accepted_are_told_of_and_end_nothing(tmp_pat
             )
         assert not one.run.ended.is_set()
         assert [entry["code"] for entry in one.run.journal.last(1000)].count("ACCEPT-FAILED") == 1
-        one.run._crashed(loop, {"message": "a task of the daemon", "exception": OSError(24, "Too many open files")})
+        one.run._handle_loop_exception(
+            loop, {"message": "a task of the daemon", "exception": OSError(24, "Too many open files")}
+        )
         await cluster.until(lambda: one.task.done())
 
     play(tmp_path, 120, scene)

@@ -38,7 +38,7 @@ async def ready(cluster):
 
 
 def within_s(machine):
-    return machine.run.daemon.watched.wanted()["groups"]["web"]["resources"]["app"]["within_s"]
+    return machine.run.daemon.health_tracker.check_list()["groups"]["web"]["resources"]["app"]["within_s"]
 
 
 def test_the_stretch_of_a_group_reaches_its_monitors_and_methods_and_ends_by_itself(tmp_path, monkeypatch):

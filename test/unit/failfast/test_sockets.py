@@ -39,7 +39,7 @@ def test_a_new_coordinator_hides_an_earlier_failfast_and_has_its_deadline_acknow
             keeper.set(10.0)
             asked, sender = failfast.recvfrom(100)
             failfast.sendto(b"ok " + asked.split()[1], sender)
-            assert await keeper.confirmed(20)
+            assert await keeper.wait_for_acknowledgement(20)
             assert is_hidden(sender) and is_hidden(f"{run}/failfast") and not os.path.lexists(f"{run}/coordinator")
 
     with bound_as_before(f"{run}/failfast") as failfast, bound_as_before(f"{run}/coordinator"):

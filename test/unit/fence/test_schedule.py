@@ -10,12 +10,12 @@ import pytest
 from sundog.config.model import FenceLevel
 from sundog.core.ledger.effects import Fence
 from sundog.daemon import fencing
-from sundog.daemon.fencing import FIRST_TEST_S, TEST_EACH_S
+from sundog.daemon.fencing import FIRST_TEST_DELAY_S, TEST_INTERVAL_S
 from sundog.fence.manual import Params as Manual
 from sundog.fence.parts.device import OFF, ON
 from unit.fence.fence_world import World, level
 
-SOON, LATE = FIRST_TEST_S
+SOON, LATE = FIRST_TEST_DELAY_S
 
 
 class Skip(selectors.SelectSelector):
@@ -72,11 +72,11 @@ def test_the_others_are_tested_soon_after_the_start_and_then_every_hour() -> Non
         assert world.asked == ["10.0.0.1"], "not its own device, and not the operator"
         first = world.asked_at[0]
         assert SOON <= first <= LATE
-        await until(first + 3 * TEST_EACH_S + 1)
-        assert world.asked_at == pytest.approx([first + hour * TEST_EACH_S for hour in range(4)])
-        assert fencer.told()["n1"][0]["state"] == ON and world.journal == []
+        await until(first + 3 * TEST_INTERVAL_S + 1)
+        assert world.asked_at == pytest.approx([first + hour * TEST_INTERVAL_S for hour in range(4)])
+        assert fencer.device_states()["n1"][0]["state"] == ON and world.journal == []
         fencer.close()
-        await until(first + 9 * TEST_EACH_S)
+        await until(first + 9 * TEST_INTERVAL_S)
         assert len(world.asked) == 4, "a daemon that ends tests nothing more"
 
     run(scenario)
@@ -102,15 +102,15 @@ def test_a_device_that_fails_is_told_each_hour_and_once_when_it_works_again() ->
         await until(LATE + 1)
         silent = "FENCE-UNREACHABLE n1 fence device of n1: 10.0.0.1 does not answer"
         assert world.journal == [silent]
-        assert fencer.told()["n1"][0]["error"] == "10.0.0.1 does not answer"
-        await until(LATE + 1 + TEST_EACH_S)
+        assert fencer.device_states()["n1"][0]["error"] == "10.0.0.1 does not answer"
+        await until(LATE + 1 + TEST_INTERVAL_S)
         assert world.journal == [silent] * 2
         world.dead = []
-        await until(LATE + 1 + 3 * TEST_EACH_S)
+        await until(LATE + 1 + 3 * TEST_INTERVAL_S)
         assert world.journal == [silent] * 2 + [
             "FENCE-REACHABLE n1 fence device ipmi 10.0.0.1 of n1 is reachable again"
         ]
-        assert fencer.told()["n1"][0]["error"] == ""
+        assert fencer.device_states()["n1"][0]["error"] == ""
         fencer.close()
 
     run(scenario)
@@ -124,8 +124,8 @@ def test_what_changes_is_tested_soon_and_the_hour_counts_from_then() -> None:
         fencer.test_soon()
         await until(1000.0 + LATE + 1)
         assert len(world.asked) == 2 and world.asked_at[1] >= 1000.0 + SOON
-        await until(world.asked_at[1] + TEST_EACH_S + 1)
-        assert world.asked_at[2] == pytest.approx(world.asked_at[1] + TEST_EACH_S) and len(world.asked) == 3
+        await until(world.asked_at[1] + TEST_INTERVAL_S + 1)
+        assert world.asked_at[2] == pytest.approx(world.asked_at[1] + TEST_INTERVAL_S) and len(world.asked) == 3
         fencer.close()
 
     run(scenario)
@@ -175,7 +175,7 @@ def test_a_device_that_says_off_of_a_node_that_speaks_on_fails_its_test(
         world.power["n1"] = OFF
         fencer = world.fencer()
         fencer.close()
-        fencer.heard = lambda node: {"lan": min(last_word_at, asyncio.get_running_loop().time())}
+        fencer.last_heard = lambda node: {"lan": min(last_word_at, asyncio.get_running_loop().time())}
         await until(1.0)
         (device,) = (await fencer.test("n1"))["n1"]
         assert ("reports n1 as 'off', but n1 still sends heartbeats" in device["error"]) == wrong

@@ -5,7 +5,7 @@ from dataclasses import replace
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
-from sundog.daemon.chronicle import Chronicle
+from sundog.daemon.chronicle import HistoryRecorder
 from sundog.daemon.history_store import HistoryStore
 from sundog.incident import queries
 from sundog.incident.cluster_clock import ClusterClock
@@ -46,7 +46,7 @@ class Node:
         self.clock = ClusterClock(
             "", lambda: self.cluster.now - booted_at, lambda: BEGAN + self.cluster.now + self.wall_offset_s
         )
-        self.chronicle = Chronicle(
+        self.chronicle = HistoryRecorder(
             self.name,
             str(self.folder),
             print,
@@ -58,20 +58,20 @@ class Node:
         self.chronicle.bad_monitors = lambda: self.bad_monitors
         self.store = HistoryStore(str(self.folder), "shop")
         self.store.load()
-        self.chronicle.written = lambda entry: self.store.add([entry])
+        self.chronicle.on_written = lambda entry: self.store.add([entry])
 
     def learns(self, ledger, leaving=()):
         before = self.ledger
         self.ledger = ledger
-        self.chronicle.follow(before, ledger, self.cluster.leader == self.name, leaving, lambda node: 3.0)
+        self.chronicle.record_ledger_change(before, ledger, self.cluster.leader == self.name, leaving, lambda node: 3.0)
 
     def looks(self, leader):
-        self.chronicle.look(self.cluster.now, leader, self.ledger.version, lambda: "2 of 3 votes must agree")
+        self.chronicle.check_leader(self.cluster.now, leader, self.ledger.version, lambda: "2 of 3 votes must agree")
 
     def says(self, code, group="", failing_s=0.0, **found):
         """Log an entry whose text is nonsense, so that only its fields can have an effect."""
         self.chronicle.failing_for_s = lambda group, resource: failing_s
-        self.chronicle.hear(
+        self.chronicle.record_journal_entry(
             stamped(code, "warning", "lorem ipsum", group, self.name, finding_fields("no answer", **found))
         )
 
@@ -79,7 +79,7 @@ class Node:
         if other.name == self.cluster.leader:
             self.clock.follow(other.clock.reading(), other.clock.time_of_day())
         for record in fetch(self.store, other.store):
-            self.chronicle.learn(record)
+            self.chronicle.track_record(record)
 
     def incidents(self, **words):
         return queries.incidents(str(self.folder), 1000, **words)["incidents"]

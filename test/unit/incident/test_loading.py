@@ -7,7 +7,7 @@ from types import SimpleNamespace
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.history_sync import HistorySync
-from sundog.daemon.reports.defects import Defects
+from sundog.daemon.reports.defects import InternalErrors
 from sundog.journal.writer import stamped
 from sundog.peers import PeerClient
 
@@ -39,11 +39,11 @@ def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(
         sync = HistorySync(
             loop,
             SlowStore(str(tmp_path), "shop"),
-            SimpleNamespace(learn=learned.append),
+            SimpleNamespace(track_record=learned.append),
             peers,
             lambda: ledger,
             lambda: "n1",
-            Defects("n1", loop.time, print),
+            InternalErrors("n1", loop.time, print),
         )
         first = asyncio.ensure_future(sync.fetch("n1"))
         assert await asyncio.to_thread(has_read.wait, 60)

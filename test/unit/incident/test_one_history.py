@@ -55,7 +55,7 @@ def test_a_node_that_was_down_lists_the_power_cut_as_the_others_do_and_its_own_i
 
 
 def test_a_node_that_joins_later_gets_the_history_and_adds_nothing_to_it(cluster, monkeypatch):
-    monkeypatch.setattr(history_store, "PAGE", 1000)
+    monkeypatch.setattr(history_store, "PAGE_BYTES", 1000)
     cluster.cut_power("n1", "n2")
     before = cluster.incidents()
     cluster.nodes["n4"] = Node(cluster, "n4")
@@ -235,14 +235,14 @@ def drain(cluster):
 
 
 def shut_down(cluster):
-    cluster["n1"].chronicle.leave()
+    cluster["n1"].chronicle.record_shutdown()
     cluster.move("db", "n2", Cause(codes.SHUTDOWN, "n1"))
     cluster.merge()
 
 
 def shut_down_idle(cluster):
     on_n2(cluster)
-    cluster["n1"].chronicle.leave()
+    cluster["n1"].chronicle.record_shutdown()
     cluster.merge()
 
 
@@ -276,7 +276,7 @@ def test_the_shutdown_of_the_last_node_is_no_incident(cluster):
 def test_the_shutdown_of_one_node_after_the_other_is_no_incident(cluster):
     cluster.group("db", "stopping", Cause(codes.SHUTDOWN_NO_NODE, "n1"))
     cluster.group("db", "offline", Cause(codes.SHUTDOWN_NO_NODE, "n1"))
-    cluster["n2"].chronicle.leave()
+    cluster["n2"].chronicle.record_shutdown()
     cluster.now += 3600
     cluster.group("db", "offline", NO_NODE)
     cluster.start("db", "n1", Cause(codes.NODE_AVAILABLE, "n1"))
@@ -284,8 +284,8 @@ def test_the_shutdown_of_one_node_after_the_other_is_no_incident(cluster):
 
 
 def test_a_shutdown_without_quorum_is_no_incident_when_the_cluster_boots_again(cluster):
-    cluster["n1"].chronicle.leave()
-    cluster["n1"].chronicle.stopped(["db"])
+    cluster["n1"].chronicle.record_shutdown()
+    cluster["n1"].chronicle.record_stopped_groups(["db"])
     cluster.now += 3600
     cluster.start("db", "n2", Cause(codes.NODE_REBOOTED, "n1"), force=True)
     assert cluster.incidents() == []

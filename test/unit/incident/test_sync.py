@@ -39,7 +39,7 @@ def test_the_leader_that_lost_its_power_and_its_history_gets_it_back_and_all_lea
         (lost,) = await agreed(cluster, lambda found: found and found[0]["nodes"][0]["back"])
         assert (lost["nodes"][0]["node"], lost["late"]) == (dead.name, False)
 
-        other.run.daemon.tell("HOST-MONITOR-BAD", "error", "monitor disk: full")
+        other.run.daemon.log("HOST-MONITOR-BAD", "error", "monitor disk: full")
         _, bad = await agreed(cluster, lambda found: len(found) == 2)
         assert (await dead.ask(op="incidents", id=bad["id"]))["incidents"] == [bad]
 

@@ -10,7 +10,7 @@ import pytest
 from sundog.config.load import parse, validate
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.settings.resource_keys import must_be_readable_by_all
+from sundog.daemon.settings.resource_keys import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition
 from sundog.link.tcp.certificate import certificate
@@ -95,9 +95,9 @@ def with_monitor(monitor):
 def test_the_key_socket_waits_until_every_node_can_read_it(name):
     cluster = with_monitor(f"{{type: {name}, user: root, socket: /tmp/db}}")
     with pytest.raises(ConfigProblem, match=r"groups\.db\.monitors\.sql\.socket"):
-        must_be_readable_by_all(cluster, Ledger(format=formats.SECOND))
-    must_be_readable_by_all(cluster, Ledger(format=formats.THIRD))
-    must_be_readable_by_all(with_monitor(f"{{type: {name}, user: root}}"), Ledger(format=formats.SECOND))
+        check_readable_by_all_nodes(cluster, Ledger(format=formats.SECOND))
+    check_readable_by_all_nodes(cluster, Ledger(format=formats.THIRD))
+    check_readable_by_all_nodes(with_monitor(f"{{type: {name}, user: root}}"), Ledger(format=formats.SECOND))
 
 
 def test_oracle_has_time_to_register_with_a_listener_that_starts_later():

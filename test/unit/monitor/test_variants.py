@@ -10,7 +10,7 @@ import pytest
 from sundog.config.load import validate
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.settings.resource_keys import must_be_readable_by_all
+from sundog.daemon.settings.resource_keys import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, State
 from sundog.monitor.parts import talk
@@ -231,5 +231,5 @@ def test_a_new_key_is_refused_while_a_node_may_have_an_earlier_version(keys, nam
     )
     cluster = validate(text, name="c.yaml", types=parameters(), fetch=lambda name: "").cluster
     with pytest.raises(ConfigProblem, match=f"groups.db.monitors.it.{named}: not every node"):
-        must_be_readable_by_all(cluster, Ledger(format=formats.SECOND))
-    must_be_readable_by_all(cluster, Ledger(format=formats.THIRD))
+        check_readable_by_all_nodes(cluster, Ledger(format=formats.SECOND))
+    check_readable_by_all_nodes(cluster, Ledger(format=formats.THIRD))

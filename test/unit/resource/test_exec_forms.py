@@ -15,7 +15,7 @@ from sundog.config.fields import AbsPath, Boolean, Command
 from sundog.config.load import validate
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.settings.resource_keys import must_be_readable_by_all
+from sundog.daemon.settings.resource_keys import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition
 from sundog.resource import exec as exec_
@@ -220,6 +220,6 @@ def test_every_wait_follows_long_limits() -> None:
 def test_new_keys_wait_until_every_node_can_read_them(keys: str) -> None:
     cluster = examined(keys).cluster
     with pytest.raises(ConfigProblem, match=f"resources.app.{keys.partition(':')[0]}"):
-        must_be_readable_by_all(cluster, Ledger(format=formats.SECOND))
-    must_be_readable_by_all(cluster, Ledger(format=formats.THIRD))
-    must_be_readable_by_all(examined("timeout: 9m").cluster, Ledger(format=formats.SECOND))
+        check_readable_by_all_nodes(cluster, Ledger(format=formats.SECOND))
+    check_readable_by_all_nodes(cluster, Ledger(format=formats.THIRD))
+    check_readable_by_all_nodes(examined("timeout: 9m").cluster, Ledger(format=formats.SECOND))

@@ -9,7 +9,7 @@ import pytest
 
 from sundog.config.fields import Cidr, Command, PoolName
 from sundog.config.model import Group, Resource
-from sundog.daemon.groups.host import ThisHost
+from sundog.daemon.groups.host import LocalHostOperations
 from sundog.kinds import Permit
 from sundog.resource import exec as exec_type
 from sundog.resource import floating_ip, zpool
@@ -43,7 +43,7 @@ def test_a_pool_counts_as_stopped_only_when_no_start_method_can_import_it_yet(
         assert argv[1] == "list" and not (tmp_path / "imported").exists()
         return Done(tuple(argv), 1, "", "cannot open 'tank': no such pool\n", False, 0.0)
 
-    host = ThisHost()
+    host = LocalHostOperations()
     host.host = Host(run)
     host.stop_directly(Group("web", ("n1",), (Resource("data", "zpool", (), POOL),)), "data")
     assert scripted.alive(method.pid) == []
@@ -70,7 +70,7 @@ def test_a_server_that_a_signal_has_stopped_goes_on_when_it_is_disabled() -> Non
     """Otherwise SMF's SIGTERM would stay pending until the stop method times out."""
     with subprocess.Popen(["sleep", "100"]) as server:
         server.send_signal(signal.SIGSTOP)
-        host = ThisHost()
+        host = LocalHostOperations()
         host.host, _ = scripted.host(ctstat=(0, scripted.contract(71, APP, server.pid), ""), svcadm=(0, "", ""))
         host.disable((APP,), False)
         server.terminate()

@@ -7,7 +7,7 @@ import pytest
 
 from sundog.config.fields import Command, PoolName
 from sundog.config.load import validate
-from sundog.daemon.groups.host import ThisHost
+from sundog.daemon.groups.host import LocalHostOperations
 from sundog.resource import exec as exec_
 from sundog.resource import parameters, zone, zpool
 from sundog.resource.parts import zoneneeds
@@ -133,10 +133,10 @@ def test_a_zone_with_its_own_stack_needs_no_address_of_the_standby(
 ) -> None:
     file.write_text(text)
     cluster = read(IP, "set ip-type=exclusive").cluster
-    this = ThisHost()
-    this._looks = standby(release, zones)
-    assert (not problems_of(this._looks, cluster.groups["web"])) is fits
-    assert (not this.cut_off(cluster, "n2", ())) is fits
+    this = LocalHostOperations()
+    this._check_host = standby(release, zones)
+    assert (not problems_of(this._check_host, cluster.groups["web"])) is fits
+    assert (not this.find_groups_without_network(cluster, "n2", ())) is fits
 
 
 def test_an_address_of_a_zone_that_shares_the_stack_is_in_a_network_of_the_hosts() -> None:
@@ -186,16 +186,16 @@ def test_a_former_owner_follows_the_administrators_in_the_zones_file(
     if before is not None:
         Path(zone.CONFIGURED).mkdir()
         Path(zone.CONFIGURED, "web1").write_text(before)
-    this = ThisHost()
-    this._looks = standby(zones=f"-:web1:{state}:/tank/web1::ipkg:excl\n")
+    this = LocalHostOperations()
+    this._check_host = standby(zones=f"-:web1:{state}:/tank/web1::ipkg:excl\n")
     cluster = read("", "").cluster
-    asked = this._looks.run.asked
+    asked = this._check_host.run.asked
     with zone.turn("web1", wait=True):  # as a start does
-        this.unfit(cluster, "n2", ())
-    this.unfit(cluster, "n2", ("web",))
+        this.find_unready_groups(cluster, "n2", ())
+    this.find_unready_groups(cluster, "n2", ("web",))
     assert not [line for line in asked if "delete" in line]
     for _ in range(2):
-        this.unfit(cluster, "n2", ())
+        this.find_unready_groups(cluster, "n2", ())
     assert [line for line in asked if line.startswith("zonecfg") and "info" not in line] == (
         ["zonecfg -z web1 delete -F", f"zonecfg -z web1 -f {file}"] if anew else []
     )

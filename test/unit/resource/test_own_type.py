@@ -10,7 +10,7 @@ from sundog import alert, fence, method, monitor, resource
 from sundog.config import json_schema, schema
 from sundog.config.load import parse
 from sundog.config.model import Cluster
-from sundog.daemon.groups.host import ThisHost
+from sundog.daemon.groups.host import LocalHostOperations
 from sundog.errors import ConfigProblem, SundogError
 from sundog.words import build_params
 from unit.scripted import host
@@ -51,12 +51,12 @@ def test_a_method_names_the_line_of_a_defect(cluster: Cluster, tmp_path: Path, c
 
 
 def test_the_coordinator_outlives_a_defect_and_looks_at_the_other_groups(cluster: Cluster) -> None:
-    here = ThisHost()
-    here._looks = host(dladm=(0, "net0:phys:down:\n", ""))[0]
+    here = LocalHostOperations()
+    here._check_host = host(dladm=(0, "net0:phys:down:\n", ""))[0]
     assert here.came_up(cluster) == ()
-    unfit = here.unfit(cluster, "n1", ())
+    unfit = here.find_unready_groups(cluster, "n1", ())
     assert "type own is defective" in unfit["web"] and "link net0, which shop0 needs, is down" in unfit["net"]
-    assert here.cut_off(cluster, "n1", ()) == {"net": unfit["net"]}
+    assert here.find_groups_without_network(cluster, "n1", ()) == {"net": unfit["net"]}
     for asked in (here.stop_directly, here.holders):
         with pytest.raises(SundogError, match="line 6"):
             asked(cluster.groups["web"], "app")

@@ -7,7 +7,7 @@ import pytest
 
 from sundog.config.fields import Command, ZoneName
 from sundog.config.model import Cluster, Group, Resource
-from sundog.daemon.groups.host import ThisHost
+from sundog.daemon.groups.host import LocalHostOperations
 from sundog.kinds import Permit
 from sundog.resource import exec as exec_
 from sundog.resource import zone
@@ -351,7 +351,7 @@ def test_time_for_all_ways_is_within_that_of_the_method() -> None:
 
 def test_a_coordinator_that_begins_lets_go_of_zones_whose_pool_has_gone(path: Path) -> None:
     (path / "root").rmdir()
-    this = ThisHost()
+    this = LocalHostOperations()
     this.host, script = world("installed", path, "lipkg")
     group = Group("web", ("n1", "n2"), (Resource("zone", "zone", (), ZONE),))
     this.came_up(Cluster("shop", "/etc/sundog/key", {}, {}, {"web": group}))

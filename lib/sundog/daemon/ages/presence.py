@@ -1,24 +1,24 @@
 """Tracks since when each node has been reachable or silent, for display only."""
 
 
-class Presence:
+class NodeTimestamps:
     """All times and durations are seconds of one monotonic clock."""
 
     def __init__(self, timeout_s: float, began_at: float) -> None:
         self.timeout_s = timeout_s
         self.began_at = began_at
         self._up_since: dict[str, float] = {}
-        self._last: dict[str, float] = {}
+        self._last_seen: dict[str, float] = {}
 
-    def heard(self, name: str, now: float) -> None:
-        if now - self._last.get(name, float("-inf")) > self.timeout_s:
+    def record_heartbeat(self, name: str, now: float) -> None:
+        if now - self._last_seen.get(name, float("-inf")) > self.timeout_s:
             self._up_since[name] = now
-        self._last[name] = now
+        self._last_seen[name] = now
 
-    def heard_lately(self, now: float) -> list[str]:
-        return [name for name, at in self._last.items() if now - at <= self.timeout_s]
+    def recently_seen(self, now: float) -> list[str]:
+        return [name for name, at in self._last_seen.items() if now - at <= self.timeout_s]
 
     def since_s(self, name: str, up: bool, now: float) -> float:
         """Return how long the node has been reachable (if `up`) or silent."""
-        times = self._up_since if up else self._last
+        times = self._up_since if up else self._last_seen
         return round(now - times.get(name, self.began_at), 1)

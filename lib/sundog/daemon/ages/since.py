@@ -12,7 +12,7 @@ from sundog.control.replies.groups import GroupTimes
 from sundog.core.ledger.ledger import GroupEntry
 
 
-class Row(NamedTuple):
+class GroupTimestamp(NamedTuple):
     """A group's state and reason, and when each began.
 
     `at` is in monotonic seconds of this boot; the other times are UTC.
@@ -27,27 +27,29 @@ class Row(NamedTuple):
     why_earlier: bool = False
 
 
-class Since:
+class GroupTimestamps:
     """Takes the time of the first ledger that shows a new state or reason as the time of that change."""
 
     def __init__(self, path: str) -> None:
         self.path = path
         self._groups: Mapping[str, GroupEntry] = {}
-        self._rows: dict[str, Row] = _read(path)
+        self._rows: dict[str, GroupTimestamp] = _load_rows(path)
 
-    def follow(self, now: float, groups: Mapping[str, GroupEntry], late: bool = False) -> None:
+    def update(self, now: float, groups: Mapping[str, GroupEntry], late: bool = False) -> None:
         """Record the changes in a new ledger. `late` is true if this node was absent when they happened."""
         if groups is self._groups:
             return
         before = self._groups
         self._groups = groups
         clock = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
-        rows: dict[str, Row] = {}
+        rows: dict[str, GroupTimestamp] = {}
         for name, entry in groups.items():
             if entry is before.get(name):
                 rows[name] = self._rows[name]
                 continue
-            new = Row(f"{entry.state} {entry.owner} {entry.epoch}", entry.reason, now, clock, clock, late, late)
+            new = GroupTimestamp(
+                f"{entry.state} {entry.owner} {entry.epoch}", entry.reason, now, clock, clock, late, late
+            )
             previous = self._rows.get(name, new)
             if previous.state != new.state:
                 rows[name] = new
@@ -57,9 +59,9 @@ class Since:
                 rows[name] = previous._replace(why=new.why, why_since=clock, why_earlier=late)
         if rows != self._rows:
             self._rows = rows
-            self._keep()
+            self._save()
 
-    def _keep(self) -> None:
+    def _save(self) -> None:
         temporary = f"{self.path}.{os.getpid()}"
         try:
             with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
@@ -69,7 +71,7 @@ class Since:
             # The only loss is that a restarted daemon does not know the times.
             return
 
-    def told(self, now: float, group: str) -> GroupTimes:
+    def status_fields(self, now: float, group: str) -> GroupTimes:
         """Return the group's timestamps for the status."""
         row = self._rows.get(group)
         if row is None:
@@ -82,13 +84,13 @@ class Since:
         return times
 
 
-def _read(path: str) -> dict[str, Row]:
+def _load_rows(path: str) -> dict[str, GroupTimestamp]:
     """Read the rows that an earlier daemon saved in this boot. Return {} if the file is missing or damaged."""
     try:
         with open(path, encoding="utf-8") as file:
             saved: dict[str, list[Any]] = json.load(file)
         return {
-            name: Row(str(state), str(why), float(at), str(since), str(why_since), *map(bool, earlier))
+            name: GroupTimestamp(str(state), str(why), float(at), str(since), str(why_since), *map(bool, earlier))
             for name, (state, why, at, since, why_since, *earlier) in saved.items()
         }
     except (OSError, ValueError, TypeError, AttributeError):

@@ -15,10 +15,10 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.solaris.run import Done, run
 
-MOST_AT_ONCE = 3
-MOST_WAITING = 32
-_LARGEST = 15 << 20
-_CHILD = (
+MAX_RUNNING = 3
+MAX_PENDING = 32
+_MAX_OUTPUT_BYTES = 15 << 20
+_CHILD_COMMAND = (
     sys.executable,
     "-I",
     os.path.join(os.path.dirname(version.__file__), "launch.py"),
@@ -27,10 +27,10 @@ _CHILD = (
 )
 
 
-class Children:
+class ChildRunner:
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
-        self._slots = asyncio.Semaphore(MOST_AT_ONCE)
+        self._slots = asyncio.Semaphore(MAX_RUNNING)
         self._calls = 0
 
     async def call(self, function: str, limit_s: float = 25.0, **arguments: Any) -> dict[str, Any]:
@@ -38,19 +38,21 @@ class Children:
 
         Raises SundogError, which includes the errors that the function itself raises.
         """
-        if self._calls >= MOST_WAITING:
-            raise SundogError(f"the coordinator is already handling {MOST_WAITING} such requests", "try again")
+        if self._calls >= MAX_PENDING:
+            raise SundogError(f"the coordinator is already handling {MAX_PENDING} such requests", "try again")
         self._calls += 1
         try:
             async with self._slots:
                 process: Done = await in_thread(
-                    self._loop, partial(run, [*_CHILD, function], timeout_s=limit_s, input=json.dumps(arguments))
+                    self._loop,
+                    partial(run, [*_CHILD_COMMAND, function], timeout_s=limit_s, input=json.dumps(arguments)),
                 )
         finally:
             self._calls -= 1
-        if process.timed_out or len(process.out) > _LARGEST:
+        if process.timed_out or len(process.out) > _MAX_OUTPUT_BYTES:
             raise SundogError(
-                f"the result takes more than {limit_s:g} s or is larger than {_LARGEST >> 20} MiB", "request less data"
+                f"the result takes more than {limit_s:g} s or is larger than {_MAX_OUTPUT_BYTES >> 20} MiB",
+                "request less data",
             )
         try:
             result: dict[str, Any] = json.loads(process.out)

@@ -13,7 +13,7 @@ from sundog.errors import NotPermitted
 UNKNOWN = "unknown"
 
 
-async def matrix(daemon: Coordinator) -> LinkMatrix:
+async def build_link_matrix(daemon: Coordinator) -> LinkMatrix:
     """Return the state of each link in each direction between every pair of nodes, and how long it has been silent.
 
     The leader learns this from the heartbeats of all nodes. Without a leader, this node knows only its own side, and
@@ -30,21 +30,23 @@ async def matrix(daemon: Coordinator) -> LinkMatrix:
     for node in daemon.cluster.nodes:
         for peer in daemon.cluster.nodes:
             if node != peer:
-                shared = (*paths.links_between(daemon.cluster, node, peer), *pulses.links(daemon.cluster))
-                rows += [_row(daemon, reported, node, peer, link) for link in shared]
+                shared = (*paths.links_between(daemon.cluster, node, peer), *pulses.disk_links(daemon.cluster))
+                rows += [_build_row(daemon, reported, node, peer, link) for link in shared]
     return {"leader": leader, "node": daemon.name, "links": rows}
 
 
-def _row(daemon: Coordinator, reported: dict[str, dict[str, float]], node: str, peer: str, link: str) -> LinkDirection:
+def _build_row(
+    daemon: Coordinator, reported: dict[str, dict[str, float]], node: str, peer: str, link: str
+) -> LinkDirection:
     silent = daemon.node.links.silent_links(daemon.loop.time()) if node == daemon.name else reported.get(node, {})
     for_s = silent.get(f"{peer}/{link}")
     if node == daemon.name:
-        state = _seen_here(daemon, peer, link)
+        state = _local_link_state(daemon, peer, link)
     elif node not in reported:
         state = UNKNOWN
     elif peer not in reported and peer != daemon.name:
         state = links.DOWN
-    elif for_s is None and link.startswith(pulses.DISK) and peer not in daemon.members():
+    elif for_s is None and link.startswith(pulses.DISK_PREFIX) and peer not in daemon.members():
         state = UNKNOWN  # a node without a lease writes no disk heartbeat
     else:
         state = links.UP if for_s is None else links.LOST
@@ -59,10 +61,10 @@ def _row(daemon: Coordinator, reported: dict[str, dict[str, float]], node: str, 
     }
 
 
-def _seen_here(daemon: Coordinator, peer: str, link: str) -> str:
+def _local_link_state(daemon: Coordinator, peer: str, link: str) -> str:
     """Return the state of a link from `peer` to this node, as this node sees it."""
     states = daemon.node.link_states(daemon.loop.time(), peer)
     state: Optional[str] = states.get(link)
-    if link.startswith(pulses.DISK) and state in (None, links.DOWN) and links.UP in states.values():
+    if link.startswith(pulses.DISK_PREFIX) and state in (None, links.DOWN) and links.UP in states.values():
         return UNKNOWN  # the peer is heard on another link, and a disk heartbeat is not due, or only just
     return state or links.UNHEARD

@@ -4,10 +4,10 @@ import time
 from typing import Mapping
 
 from sundog.control.replies.groups import GroupProgress
-from sundog.daemon.groups.execute import Execution
+from sundog.daemon.groups.execute import GroupExecutor
 from sundog.daemon.groups.track import ACTIVATING, DEACTIVATING, RESTARTING, RETURNING
 
-_WORDS: Mapping[str, str] = {
+_PHASE_LABELS: Mapping[str, str] = {
     ACTIVATING: "starting",
     DEACTIVATING: "stopping",
     RESTARTING: "restarting",
@@ -15,15 +15,15 @@ _WORDS: Mapping[str, str] = {
 }
 
 
-def under_way(execution: Execution, group: str) -> GroupProgress:
+def describe_progress(execution: GroupExecutor, group: str) -> GroupProgress:
     """Return the group's current operation and what it waits for, or {} if none is in progress on this node."""
     track = execution.tracks.get(group)
-    if track is None or track.phase not in _WORDS:
+    if track is None or track.phase not in _PHASE_LABELS:
         return {}
-    waits = [track.waits_for()]
+    waits = [track.describe_progress()]
     for name, processes in execution.lingering(group).items():
         killed_at = track.killed_at(name)
         if killed_at is not None:
             clock = time.localtime(time.time() + killed_at - execution.loop.time())
             waits.append(f"{processes} of {name} still running, to be killed at {time.strftime('%H:%M:%S', clock)}")
-    return {"doing": _WORDS[track.phase], "waits_for": "; ".join(filter(None, waits))}
+    return {"doing": _PHASE_LABELS[track.phase], "waits_for": "; ".join(filter(None, waits))}

@@ -17,77 +17,79 @@ from sundog.core.member.membership import NEVER
 from sundog.core.node import Node
 
 #: The prefix of a partition's name in the list of links.
-DISK = "disk:"
+DISK_PREFIX = "disk:"
 
-_LOOKS = 4  # per `timing.timeout`
-Way = tuple[str, str]  # peer, link
-Tell = Callable[[str, str, str, str, str], None]  # code, severity, text, group, node
+_CHECKS_PER_TIMEOUT = 4  # per `timing.timeout`
+PeerLink = tuple[str, str]  # peer, link
+Log = Callable[[str, str, str, str, str], None]  # code, severity, text, group, node
 
 
-def links(cluster: Cluster) -> tuple[str, ...]:
+def disk_links(cluster: Cluster) -> tuple[str, ...]:
     """Return the link names of the configuration's heartbeat partitions."""
-    return tuple(DISK + name for name in paths.disk_heartbeat_names(cluster))
+    return tuple(DISK_PREFIX + name for name in paths.disk_heartbeat_names(cluster))
 
 
-class Pulses:
+class DiskHeartbeatWatch:
     """Reads from `node` when each disk heartbeat was last seen, and sets `links.unseen`, which the node's heartbeats
     report.
     """
 
-    def __init__(self, node: Node, log: Tell) -> None:
+    def __init__(self, node: Node, log: Log) -> None:
         self.node = node
-        self.tell = log
-        self._look_at = NEVER
+        self.log = log
+        self._next_check_at = NEVER
         self._due_since: dict[str, float] = {}  # peer -> since when a disk heartbeat has been due without a break
         self._reads_since: dict[str, float] = {}  # link -> since when this node has read it without a break
-        self._lost: set[Way] = set()  # logged as lost
+        self._lost: set[PeerLink] = set()  # logged as lost
 
-    def look(self, now: float, cluster: Cluster) -> None:
+    def check_heartbeats(self, now: float, cluster: Cluster) -> None:
         """Log the changes since the last check. Check at most four times per `timing.timeout`."""
-        if now < self._look_at:
+        if now < self._next_check_at:
             return
-        self._look_at = now + cluster.timing.timeout_s / _LOOKS
-        disks = links(cluster)
+        self._next_check_at = now + cluster.timing.timeout_s / _CHECKS_PER_TIMEOUT
+        disks = disk_links(cluster)
         heard = (
             {peer: self.node.last_heard_by_link(peer) for peer in cluster.nodes if peer != self.node.name}
             if disks
             else {}
         )
-        due = [peer for peer, at in heard.items() if self._due(now, peer, at)]
-        reads = [link for link in disks if self._reads(now, link, cluster.timing.timeout_s)]
+        due = [peer for peer, at in heard.items() if self._is_heartbeat_due(now, peer, at)]
+        reads = [link for link in disks if self._can_read(now, link, cluster.timing.timeout_s)]
         self._due_since = {peer: self._due_since.get(peer, now) for peer in due}
         self._reads_since = {link: self._reads_since.get(link, now) for link in reads}
         patience_s = self.node.links.patience_s + cluster.timing.timeout_s
-        unseen: dict[Way, float] = {}
+        unseen: dict[PeerLink, float] = {}
         for peer_link in ((peer, link) for peer in heard for link in disks):
             at = heard[peer_link[0]].get(peer_link[1], NEVER)
             if at > now - patience_s:
-                self._seen(peer_link)
+                self._report_restored(peer_link)
             elif peer_link in self._lost or now - self._due_since.get(peer_link[0], now) > patience_s:
                 unseen[peer_link] = at
-                self._missed(now, peer_link, at, patience_s)
+                self._report_lost(now, peer_link, at, patience_s)
         self._lost &= unseen.keys()
         self.node.links.lost_disk_heartbeats = unseen
 
-    def _due(self, now: float, peer: str, heard: Mapping[str, float]) -> bool:
+    def _is_heartbeat_due(self, now: float, peer: str, heard: Mapping[str, float]) -> bool:
         """Return whether the peer has a lease, as far as this node knows, and is heard on a link other than a disk."""
         member = self.node.ledger.members.get(peer)
         return (
             self.node.leader is not None
             and member is not None
             and member.joined
-            and any(at > now - self.node.links.patience_s for link, at in heard.items() if not link.startswith(DISK))
+            and any(
+                at > now - self.node.links.patience_s for link, at in heard.items() if not link.startswith(DISK_PREFIX)
+            )
         )
 
-    def _reads(self, now: float, link: str, within_s: float) -> bool:
-        disk = self.node.voting.disks.by_name.get(link[len(DISK) :])
+    def _can_read(self, now: float, link: str, within_s: float) -> bool:
+        disk = self.node.voting.disks.by_name.get(link[len(DISK_PREFIX) :])
         at: Optional[float] = None if disk is None else disk.read_at
         return at is not None and at > now - within_s
 
-    def _seen(self, peer_link: Way) -> None:
+    def _report_restored(self, peer_link: PeerLink) -> None:
         if peer_link in self._lost:
             self._lost.remove(peer_link)
-            self.tell(
+            self.log(
                 "LINK-BACK",
                 "notice",
                 f"{self.node.name} sees the disk heartbeat of {peer_link[0]} on link {peer_link[1]} again",
@@ -95,14 +97,14 @@ class Pulses:
                 peer_link[0],
             )
 
-    def _missed(self, now: float, peer_link: Way, at: float, patience_s: float) -> None:
+    def _report_lost(self, now: float, peer_link: PeerLink, at: float, patience_s: float) -> None:
         peer, link = peer_link
         since = max(self._due_since.get(peer, now), self._reads_since.get(link, now))
         if peer_link in self._lost or now - since <= patience_s:
             return
         self._lost.add(peer_link)
         silent = f"for {now - at:.1f} s" if at > NEVER else "since this daemon started"
-        self.tell(
+        self.log(
             "LINK-LOST",
             "warning",
             f"{self.node.name} has not seen the disk heartbeat of {peer} on link {link} {silent}, but hears it on "

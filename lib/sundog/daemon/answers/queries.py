@@ -4,18 +4,18 @@ import asyncio
 from typing import Any, Awaitable, Callable, Mapping, Sequence
 
 from sundog.config.model import Monitor
-from sundog.daemon.answers.child import Children
-from sundog.daemon.monitors.verdicts import spec
+from sundog.daemon.answers.child import ChildRunner
+from sundog.daemon.monitors.verdicts import monitor_spec
 from sundog.errors import SundogError
 from sundog.json_types import Plain
 
 #: The time that a child process gets in addition to the monitor's timeout.
-SPARE_S = 30.0
+EXTRA_TIME_S = 30.0
 
 AskAll = Callable[..., Awaitable[Mapping[str, Plain]]]
 
 
-class Queries:
+class MonitorQueries:
     """Runs monitor queries in child processes.
 
     `ask_all` is the method of sundog.peers. `is_verified` returns whether a monitor of a group has had a good result.
@@ -34,20 +34,20 @@ class Queries:
         self._ask_all = ask_all
         # Each kind of query has its own queue, so that readers of stored results cannot delay a comparison that decides
         # a failover.
-        self._children: dict[str, Children] = {}
+        self._runners: dict[str, ChildRunner] = {}
 
     async def run(self, kind: str, within_s: float = 0.0, **arguments: Any) -> Plain:
         """Call the function of monitord/query.py that `kind` names. Raises SundogError."""
-        runner = self._children.setdefault(kind, Children(self._loop))
-        return await runner.call(f"sundog.monitord.query:{kind}", within_s + SPARE_S, **arguments)
+        runner = self._runners.setdefault(kind, ChildRunner(self._loop))
+        return await runner.call(f"sundog.monitord.query:{kind}", within_s + EXTRA_TIME_S, **arguments)
 
     async def test(self, monitor: Monitor, verified: bool = False) -> Plain:
-        return await self.run("tried", monitor.watch.within_s, spec=spec(monitor), verified=verified)
+        return await self.run("tried", monitor.watch.within_s, spec=monitor_spec(monitor), verified=verified)
 
-    async def try_on(self, group: str, monitor: Monitor, nodes: Sequence[str]) -> Mapping[str, Plain]:
+    async def test_on_nodes(self, group: str, monitor: Monitor, nodes: Sequence[str]) -> Mapping[str, Plain]:
         """Test a monitor on this node alone, or on standbys. Return the result of each node that gave one.
 
-        This method implements `Try` of daemon/monitors/compare.py.
+        This method implements `MonitorTester` of daemon/monitors/compare.py.
         """
         if self._node in nodes:
             try:
@@ -55,5 +55,5 @@ class Queries:
             except SundogError:
                 return {}
         request = {"op": "monitor-test", "group": group, "monitor": monitor.name, "standby": True}
-        replies = await self._ask_all(request, nodes=nodes, within_s=monitor.watch.within_s + SPARE_S)
+        replies = await self._ask_all(request, nodes=nodes, within_s=monitor.watch.within_s + EXTRA_TIME_S)
         return {node: reply for node, reply in replies.items() if reply.get("ok")}

@@ -12,10 +12,10 @@ from sundog.core.vote import voters
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
-_OLDER = "cannot vote: its stored data is older than the data that it acknowledged"
+_OUTDATED_STORE = "cannot vote: its stored data is older than the data that it acknowledged"
 
 
-async def quorum(daemon: Coordinator) -> QuorumStatus:
+async def build_quorum_status(daemon: Coordinator) -> QuorumStatus:
     """Return the voters in this node's ledger, with the leader's view of their responses. Ages are in seconds.
 
     Without a leader the responses are unknown, and `answered_s` is null for every voter.
@@ -33,7 +33,7 @@ async def quorum(daemon: Coordinator) -> QuorumStatus:
         except NotPermitted:
             leader = None
     else:
-        waits = missed(daemon)
+        waits = explain_no_leader(daemon)
     names = sorted({*ledger.voters, *ledger.next_voters, *voters.configured_names(daemon.cluster)})
     voter_sets = [voter_set for voter_set in (ledger.voters, ledger.next_voters) if voter_set]
     return {
@@ -44,8 +44,8 @@ async def quorum(daemon: Coordinator) -> QuorumStatus:
         "majority": [voters.majority(voter_set) for voter_set in voter_sets],
         "changing": bool(ledger.next_voters),
         "waits": waits,
-        "holders": {name: _holder(daemon, name, heard.get(name), leader) for name in names},
-        "forced": _forced(ledger),
+        "holders": {name: _voter_status(daemon, name, heard.get(name), leader) for name in names},
+        "forced": _forced_quorum_status(ledger),
         "this_node": {
             "life": node.voting.store_id,
             "votes": node.voting.roll.has_vote,
@@ -54,7 +54,7 @@ async def quorum(daemon: Coordinator) -> QuorumStatus:
     }
 
 
-def _forced(ledger: Ledger) -> Optional[ForcedQuorumStatus]:
+def _forced_quorum_status(ledger: Ledger) -> Optional[ForcedQuorumStatus]:
     """Return the last forced quorum, with the lost nodes that have not joined since."""
     forced = ledger.forced
     if forced is None:
@@ -67,17 +67,17 @@ def _forced(ledger: Ledger) -> Optional[ForcedQuorumStatus]:
     }
 
 
-def missed(daemon: Coordinator) -> str:
+def explain_no_leader(daemon: Coordinator) -> str:
     """Explain what a cluster without a leader is waiting for. Return "" if it waits for no host.
 
     A new cluster waits for all voters, because a missing voter might be the one that remembers an earlier cluster.
     """
     if daemon.node.leader is not None:
         return ""
-    if daemon.settlement.outside:
-        return daemon.settlement.outside
+    if daemon.rollout.exclusion_reason:
+        return daemon.rollout.exclusion_reason
     if daemon.node.ledger.version:
-        return _outvoted(daemon)
+        return _explain_missing_votes(daemon)
     answered = {daemon.name, voters.ARBITER, *daemon.node.voting.store_ids.by_voter}
     silent = [name for name in voters.configured_names(daemon.cluster) if name not in answered]
     reason = "a new cluster starts when all voters have responded"
@@ -89,7 +89,7 @@ def missed(daemon: Coordinator) -> str:
     )
 
 
-def _outvoted(daemon: Coordinator) -> str:
+def _explain_missing_votes(daemon: Coordinator) -> str:
     votes = daemon.node.ledger.voters
     since = daemon.loop.time() - daemon.cluster.timing.timeout_s
     silent = [
@@ -107,7 +107,9 @@ def _outvoted(daemon: Coordinator) -> str:
     )
 
 
-def _holder(daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]) -> VoterStatus:
+def _voter_status(
+    daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]
+) -> VoterStatus:
     ledger = daemon.node.ledger
     ledger_store_id = ledger.next_voters.get(name, ledger.voters.get(name, ""))
     seen_store_id = daemon.node.voting.store_ids.by_voter.get(name, "")
@@ -117,9 +119,9 @@ def _holder(daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], 
         seen_store_id = daemon.node.voting.store_id
     elif leader not in (None, daemon.name) and seen_store_id not in (ledger_store_id, ledger.distrusted.get(name)):
         seen_store_id = ""  # a follower remembers the store IDs from its last election, which may be outdated
-    is_responding, state = _state(daemon, name, ledger_store_id, seen_store_id, heard, leader, ledger)
+    is_responding, state = _voter_state(daemon, name, ledger_store_id, seen_store_id, heard, leader, ledger)
     return {
-        "kind": _kind(daemon, name),
+        "kind": _voter_kind(daemon, name),
         "life": ledger_store_id,
         "seen_life": seen_store_id,
         "votes": name in ledger.voters,
@@ -130,7 +132,7 @@ def _holder(daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], 
     }
 
 
-def _kind(daemon: Coordinator, name: str) -> str:
+def _voter_kind(daemon: Coordinator, name: str) -> str:
     """Return node, ping, disk, witness or zookeeper, or unknown if no configuration on this node has named
     the voter.
     """
@@ -138,13 +140,13 @@ def _kind(daemon: Coordinator, name: str) -> str:
         return "ping"
     if name in daemon.cluster.nodes:
         return "node"
-    device = daemon.disks.racks.known.get(name)
+    device = daemon.quorum_devices.registry.devices.get(name)
     return "unknown" if device is None else device.kind
 
 
-def _remedy(daemon: Coordinator, name: str) -> str:
+def _outdated_store_remedy(daemon: Coordinator, name: str) -> str:
     """Return the steps that give a new store ID to a voter whose stored data is outdated."""
-    device = daemon.disks.racks.known.get(name)
+    device = daemon.quorum_devices.registry.devices.get(name)
     cluster = daemon.cluster.name
     if isinstance(device, DiskHolder):
         return f"sundog quorum init-disk {device.on(daemon.name)} --force sundog"
@@ -161,11 +163,11 @@ def _remedy(daemon: Coordinator, name: str) -> str:
     )
 
 
-def _arbiter(daemon: Coordinator) -> tuple[bool, str]:
+def _tie_breaker_state(daemon: Coordinator) -> tuple[bool, str]:
     """Return whether the tie-breaker can vote on this node, and its state. Each node casts that vote for itself."""
     # A console of an earlier version takes a state that begins with "stands by:" or "votes" as a working vote.
     if not daemon.pinger.state().get("reached"):
-        return False, f"too few ping targets respond on this node: {daemon.pinger.line()}"
+        return False, f"too few ping targets respond on this node: {daemon.pinger.describe_targets()}"
     other = daemon.node.voting.arbiter.other
     if not daemon.node.voting.alone.has_current_timeout:
         return False, (
@@ -173,10 +175,10 @@ def _arbiter(daemon: Coordinator) -> tuple[bool, str]:
         )
     if daemon.node.voting.arbiter.absent:
         return True, f"votes in place of {other}"
-    return True, f"stands by: {daemon.pinger.line()}"
+    return True, f"stands by: {daemon.pinger.describe_targets()}"
 
 
-def _state(
+def _voter_state(
     daemon: Coordinator,
     name: str,
     ledger_store_id: str,
@@ -195,11 +197,11 @@ def _state(
         or name == daemon.name
         and daemon.node.voting.roll.distrust
     ):
-        return False, f"{_OLDER}; {_remedy(daemon, name)}"
+        return False, f"{_OUTDATED_STORE}; {_outdated_store_remedy(daemon, name)}"
     if seen_store_id and ledger_store_id and seen_store_id != ledger_store_id:
         return False, f"has a new store ID ({seen_store_id}), and cannot vote until the other voters have readmitted it"
     if name == voters.ARBITER:
-        return _arbiter(daemon)
+        return _tie_breaker_state(daemon)
     if name not in ledger.voters and name not in ledger.next_voters:
         return False, "is to be added"
     if leader is None:

@@ -10,44 +10,44 @@ from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.link.tcp.sealed import Ciphered
 
-MOST_AT_ONCE = 32
-_TRANSFER_S = 30.0
+MAX_CONCURRENT = 32
+_TRANSFER_TIMEOUT_S = 30.0
 
 
-class Relay:
+class PeerRelay:
     """Serves requests from other nodes. `path` is the control socket."""
 
     def __init__(self, path: str) -> None:
         self._path = path
-        self._busy = 0
+        self._active_requests = 0
 
     async def serve(self, connection: Ciphered) -> None:
         """Serve one request of a node that has proved that it has the cluster key."""
-        self._busy += 1
+        self._active_requests += 1
         try:
             with contextlib.suppress(*peers.CONNECTION_ERRORS):  # The requesting node reports a broken connection.
                 await peers.write(connection, {"ok": True})
-                request = await asyncio.wait_for(peers.read(connection), _TRANSFER_S)
-                refusal = self._objection(request)
+                request = await asyncio.wait_for(peers.read(connection), _TRANSFER_TIMEOUT_S)
+                refusal = self._refusal_reason(request)
                 reply = (
                     SundogError(refusal).answer()
                     if refusal
-                    else await asyncio.wait_for(self._ask(request), peers.MAX_TIMEOUT_S)
+                    else await asyncio.wait_for(self._forward(request), peers.MAX_TIMEOUT_S)
                 )
-                await asyncio.wait_for(peers.write(connection, reply), _TRANSFER_S)
+                await asyncio.wait_for(peers.write(connection, reply), _TRANSFER_TIMEOUT_S)
         finally:
-            self._busy -= 1
+            self._active_requests -= 1
 
-    def _objection(self, request: Answer) -> str:
-        if self._busy > MOST_AT_ONCE:
-            return f"the node is already handling {MOST_AT_ONCE} requests from other nodes"
+    def _refusal_reason(self, request: Answer) -> str:
+        if self._active_requests > MAX_CONCURRENT:
+            return f"the node is already handling {MAX_CONCURRENT} requests from other nodes"
         name = str(request.get("op"))
         operation = OPERATIONS.get(name)
         if operation is not None and (operation.who in (METHOD, MONITOR) or operation.follows or name == "log"):
             return f"op {name!r} is only for local clients"
         return ""
 
-    async def _ask(self, request: Answer) -> Answer:
+    async def _forward(self, request: Answer) -> Answer:
         reader, writer = await asyncio.open_unix_connection(self._path, limit=peers.MAX_BYTES)
         try:
             writer.write(json.dumps(request).encode() + b"\n")

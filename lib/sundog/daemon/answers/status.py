@@ -24,8 +24,8 @@ from sundog.core.ledger.requests import QueryPlacement
 from sundog.core.ledger.whys import render_unhealthy
 from sundog.core.vote import voters
 from sundog.daemon.answers import pulses, upkeep
-from sundog.daemon.answers.progress import under_way
-from sundog.daemon.answers.quorum import missed
+from sundog.daemon.answers.progress import describe_progress
+from sundog.daemon.answers.quorum import explain_no_leader
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted, SundogError
 from sundog.health import groups
@@ -39,13 +39,15 @@ class UnknownGroup(SundogError):
     code = "unknown-group"
 
 
-def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callable[[Group], list[str]]) -> ClusterState:
+def build_status(
+    daemon: Coordinator, assessment: Assessment, untrusted_probes: Callable[[Group], list[str]]
+) -> ClusterState:
     """Return the state of the whole cluster as this node knows it. Durations are in seconds."""
     node = daemon.node
     now = daemon.loop.time()
     ledger = node.ledger
     lease_until = node.lease_until
-    load = LoadIndex(daemon.settlement.cluster).update(ledger.groups)
+    load = LoadIndex(daemon.rollout.cluster).update(ledger.groups)
     serving = groups.serving(assessment.evidence, assessment.problems)
     return {
         "cluster": daemon.cluster.name,
@@ -53,33 +55,33 @@ def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callab
         "leader": node.leader,
         "version": ledger.version,
         "config_version": ledger.config_version,
-        "waits": missed(daemon),
-        "maintenance": upkeep.suspensions(ledger) + upkeep.stretches(ledger),
-        "timeouts": upkeep.timeouts(ledger, daemon.cluster.timing),
+        "waits": explain_no_leader(daemon),
+        "maintenance": upkeep.maintenance_rows(ledger) + upkeep.multiplier_rows(ledger),
+        "timeouts": upkeep.active_timeouts(ledger, daemon.cluster.timing),
         "lease_s": None
         if lease_until is None or lease_until <= now or daemon.cluster.single
         else round(lease_until - now, 3),
         "nodes": {
-            name: {**_node(daemon, name, now), **upkeep.of_node(ledger, name, daemon.name)}
+            name: {**_node_status(daemon, name, now), **upkeep.node_software(ledger, name, daemon.name)}
             for name in daemon.cluster.nodes
         },
         "groups": {
-            name: _group(daemon, group, load, assessment.evidence, untrusted_probes(group), serving[name])
-            for name, group in daemon.settlement.cluster.groups.items()
+            name: _group_status(daemon, group, load, assessment.evidence, untrusted_probes(group), serving[name])
+            for name, group in daemon.rollout.cluster.groups.items()
         },
         "arbiter": daemon.pinger.state()
         if voters.ARBITER in {*ledger.voters, *voters.configured_names(daemon.cluster)}
         else {},
         "host": {
-            **daemon.health.said(),
-            "identity": daemon.identity or "well",
-            "coordinator": daemon.pending or "well",
-            "failfast": dict(daemon.orders.state),
+            **daemon.host_health.status(),
+            "identity": daemon.identity_problem or "well",
+            "coordinator": daemon.shutdown_wait_reason or "well",
+            "failfast": dict(daemon.failfast_settings.state),
         },
         "mode": "single" if daemon.cluster.single else "cluster",
-        "monitors": daemon.watched.of_host(),
+        "monitors": daemon.health_tracker.host_rows(),
         "layout_failures": cast(list[LayoutFailure], daemon.layouts.failures()),
-        "fence": daemon.fencer.told(),
+        "fence": daemon.fencer.device_states(),
         "counters": {
             "frames": daemon.lan.received,
             "sent": daemon.lan.sent,
@@ -90,21 +92,21 @@ def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callab
     }
 
 
-def _node(daemon: Coordinator, name: str, now: float) -> NodeLiveness:
+def _node_status(daemon: Coordinator, name: str, now: float) -> NodeLiveness:
     timeout_s = daemon.cluster.timing.timeout_s
     member = daemon.node.ledger.members.get(name)
     boot, hostid = (member.boot_id, member.hostid) if member is not None else ("", "")
     if name == daemon.name:
         return {
-            "state": "out" if daemon.settlement.outside else "up",
+            "state": "out" if daemon.rollout.exclusion_reason else "up",
             "boot_id": daemon.boot.boot_id,
             "hostid": daemon.boot.hostid,
             "links": {},
-            "since_s": daemon.presence.since_s(name, True, now),
+            "since_s": daemon.node_timestamps.since_s(name, True, now),
         }
     heard_at = max(daemon.node.last_heard_by_link(name).values(), default=float("-inf"))
     # The other nodes do not talk to a host that was removed from the cluster.
-    is_member = member is not None and not daemon.settlement.outside
+    is_member = member is not None and not daemon.rollout.exclusion_reason
     if now - heard_at <= timeout_s:
         state = "up"
     elif is_member:
@@ -121,18 +123,18 @@ def _node(daemon: Coordinator, name: str, now: float) -> NodeLiveness:
     links = {
         link: link_state
         for link, link_state in daemon.node.link_states(now, name).items()
-        if not link.startswith(pulses.DISK) or link.removeprefix(pulses.DISK) in daemon.cluster.holders
+        if not link.startswith(pulses.DISK_PREFIX) or link.removeprefix(pulses.DISK_PREFIX) in daemon.cluster.holders
     }
     return {
         "state": state,
         "boot_id": boot,
         "hostid": hostid,
         "links": links,
-        "since_s": daemon.presence.since_s(name, state == "up", now),
+        "since_s": daemon.node_timestamps.since_s(name, state == "up", now),
     }
 
 
-def _group(
+def _group_status(
     daemon: Coordinator,
     group: Group,
     load: LoadIndex,
@@ -153,33 +155,38 @@ def _group(
         "epoch": entry.epoch,
         "wanted": entry.wanted,
         "why": entry.reason,
-        **daemon.since.told(daemon.loop.time(), name),
-        **under_way(daemon.execution, name),
+        **daemon.group_timestamps.status_fields(daemon.loop.time(), name),
+        **describe_progress(daemon.execution, name),
         **_stale_pools(entry),
-        "cause": _cause(entry.cause),
+        "cause": _cause_as_json(entry.cause),
         **extras,
         "ill": render_unhealthy(entry),
         "waits_for_groups": list(entry.waits_for),
         "misplaced": violated_constraint(group, load),
         "strays": _strays(entry),
-        "watch": daemon.watched.told(group),
-        "monitors": daemon.watched.answers(group),
+        "watch": daemon.health_tracker.resource_rows(group),
+        "monitors": daemon.health_tracker.monitor_rows(group),
         "failures": [
-            {"node": failure.node, "count": failure.count, "reason": failure.reason, "cause": _cause(failure.finding)}
+            {
+                "node": failure.node,
+                "count": failure.count,
+                "reason": failure.reason,
+                "cause": _cause_as_json(failure.finding),
+            }
             for failure in entry.failures
         ],
         "untrusted_probes": untrusted_probes,
-        "resources": _resources(daemon, group, entry, evidence),
+        "resources": _resource_states(daemon, group, entry, evidence),
         "serving": serving,
     }
 
 
-def _cause(cause: Cause) -> StateCause:
+def _cause_as_json(cause: Cause) -> StateCause:
     """Convert a cause to its reply type, which the core cannot import."""
     return cast(StateCause, cause.as_json())
 
 
-def _resources(daemon: Coordinator, group: Group, entry: GroupEntry, evidence: Evidence) -> dict[str, str]:
+def _resource_states(daemon: Coordinator, group: Group, entry: GroupEntry, evidence: Evidence) -> dict[str, str]:
     """Return the state of each resource of the group.
 
     For a group on another node, the ledger implies the states, and the owner reports the exceptions.
@@ -205,7 +212,7 @@ def _stale_pools(entry: GroupEntry) -> GroupStalePools:
     pools: list[StalePool] = [
         {
             "pool": identity_key.removeprefix("pool "),
-            "since": utc(record.stale_since),
+            "since": format_utc(record.stale_since),
             "since_s": max(int(time.time()) - record.stale_since, 0),
             "loss_accepted": bool(record.accepted),
         }
@@ -215,16 +222,16 @@ def _stale_pools(entry: GroupEntry) -> GroupStalePools:
     return {"stale_pools": pools} if pools else {}
 
 
-def utc(seconds: int) -> str:
+def format_utc(seconds: int) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
 
 
-async def explain(daemon: Coordinator, group: str) -> GroupExplanation:
+async def explain_group(daemon: Coordinator, group: str) -> GroupExplanation:
     """Explain the placement of a group for each node, as the leader sees it. Raises UnknownGroup.
 
     Only the leader knows which nodes are alive and ready. Without a leader, this node's copy of the ledger is used.
     """
-    if group not in daemon.settlement.cluster.groups:
+    if group not in daemon.rollout.cluster.groups:
         raise UnknownGroup(f"there is no group {group}", "see 'sundog group list'")
     seen_by = daemon.node.leader
     verdicts = daemon.node.explain(daemon.loop.time(), group).verdicts
@@ -241,10 +248,10 @@ async def explain(daemon: Coordinator, group: str) -> GroupExplanation:
         "state": entry.state,
         "why": entry.reason,
         "seen_by": seen_by,
-        "cause": _cause(entry.cause),
-        **daemon.since.told(daemon.loop.time(), group),
-        **under_way(daemon.execution, group),
-        "waits": missed(daemon),
+        "cause": _cause_as_json(entry.cause),
+        **daemon.group_timestamps.status_fields(daemon.loop.time(), group),
+        **describe_progress(daemon.execution, group),
+        "waits": explain_no_leader(daemon),
         "waits_for_groups": list(entry.waits_for),
         "strays": _strays(entry),
         **_stale_pools(entry),

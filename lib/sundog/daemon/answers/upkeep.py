@@ -10,11 +10,11 @@ from sundog.core.ledger.timeouts import describe_subject
 from sundog.version import VERSION
 
 
-def timeouts(ledger: Ledger, timing: Timing) -> ActiveTimeouts:
+def active_timeouts(ledger: Ledger, timing: Timing) -> ActiveTimeouts:
     return {"timeout_s": timing.timeout_s, "lease_s": ledger.lease_s(timing), "wait_s": ledger.wait_s(timing)}
 
 
-def suspensions(ledger: Ledger) -> list[MaintenanceEntry]:
+def maintenance_rows(ledger: Ledger) -> list[MaintenanceEntry]:
     """Return the suspensions and drains, as rows of `maintenance`."""
     return [
         {
@@ -31,7 +31,7 @@ def suspensions(ledger: Ledger) -> list[MaintenanceEntry]:
     ]
 
 
-def stretches(ledger: Ledger) -> list[MaintenanceEntry]:
+def multiplier_rows(ledger: Ledger) -> list[MaintenanceEntry]:
     """Return the timeout multipliers, as rows of `maintenance`."""
     return [
         {
@@ -50,7 +50,7 @@ def stretches(ledger: Ledger) -> list[MaintenanceEntry]:
     ]
 
 
-def of_node(ledger: Ledger, name: str, local_node: str) -> NodeSoftware:
+def node_software(ledger: Ledger, name: str, local_node: str) -> NodeSoftware:
     """Return a node's version, and whether it is detached.
 
     `run` changes with every start of the node's coordinator that the leader has heard of.

@@ -10,14 +10,14 @@ from sundog.config import time_limits
 from sundog.daemon.changes.impact import owner
 from sundog.daemon.loop import Daemon
 
-WITHIN_S = 300.0
-_LOOK_S = 0.5
+START_TIMEOUT_S = 300.0
+_POLL_S = 0.5
 #: Each poll costs every owner a TLS handshake and a full status, while it is busy with the starts.
-_MORE_FOR_A_GROUP_S = 0.02
-_SLOWEST_S = 3.0
+_POLL_PER_GROUP_S = 0.02
+_MAX_POLL_S = 3.0
 
 
-async def unstarted(
+async def wait_for_resources(
     daemon: Daemon, added: Mapping[str, list[str]], failures: Mapping[str, set[tuple[str, int]]]
 ) -> dict[str, str]:
     """Wait for the resources in `added`. Return, by group, why one of them has not started.
@@ -25,12 +25,12 @@ async def unstarted(
     A group that is stopped in the meantime is left out. `failures` has each group's failures from before the change. A
     new failure counts as a failed start, because recovery may move the group before its owner is polled.
     """
-    timeout_s = WITHIN_S + time_limits.ordered_restart_s(daemon.settlement.cluster, added)
+    timeout_s = START_TIMEOUT_S + time_limits.ordered_restart_s(daemon.rollout.cluster, added)
     failed = {}
     waiting = dict(added)
     until = daemon.loop.time() + timeout_s
     while waiting and daemon.loop.time() < until:
-        await asyncio.sleep(min(_LOOK_S + _MORE_FOR_A_GROUP_S * len(waiting), _SLOWEST_S))
+        await asyncio.sleep(min(_POLL_S + _POLL_PER_GROUP_S * len(waiting), _MAX_POLL_S))
         owners = {name: owner(daemon.node.ledger, name) or "" for name in waiting}
         replies = await daemon.peers.ask_all({"op": "status"}, sorted({*owners.values()} - {"", daemon.name}))
         for name, node in owners.items():

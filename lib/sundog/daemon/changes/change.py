@@ -8,11 +8,11 @@ from typing import Collection, Mapping, Optional
 
 from sundog.core.lead import probation, requests
 from sundog.daemon.changes import impact, preview, versions
-from sundog.daemon.changes.additions import unstarted
+from sundog.daemon.changes.additions import wait_for_resources
 from sundog.daemon.changes.plan import ChangePlan, submit
-from sundog.daemon.changes.restart import Restart
+from sundog.daemon.changes.restart import GroupRestart
 from sundog.daemon.changes.verification import Verification
-from sundog.daemon.changes.versions import Origin
+from sundog.daemon.changes.versions import ChangeOrigin
 from sundog.daemon.loop import Daemon
 from sundog.daemon.settings import layouts
 from sundog.daemon.tasks import in_thread
@@ -21,22 +21,27 @@ from sundog.json_types import Answer
 
 _POLL_S = 0.05
 #: The leader needs a heartbeat or two to learn that an owner has released a resource.
-_RELEASED_WITHIN = 3  # multiples of timing.timeout
+_RELEASE_TIMEOUTS = 3  # multiples of timing.timeout
 
 
-class Change:
+class ConfigChange:
     """Carries out a plan, which must be up to date. Raises SundogError if the plan is refused.
 
-    `stop` allows groups and resources to stop for the change. `in_steps` is `Removal.in_steps`. `undone` is the change
-    that this one rolls back.
+    `stop` allows groups and resources to stop for the change. `in_steps` is `NodeRemoval.in_steps`. `undone` is the
+    change that this one rolls back.
     """
 
     def __init__(
-        self, daemon: Daemon, plan: ChangePlan, stop: bool, in_steps: bool = False, undone: "Optional[Change]" = None
+        self,
+        daemon: Daemon,
+        plan: ChangePlan,
+        stop: bool,
+        in_steps: bool = False,
+        undone: "Optional[ConfigChange]" = None,
     ) -> None:
         self.daemon = daemon
         self.plan = plan
-        self._stop = stop
+        self._may_stop = stop
         ledger = plan.ledger
         self.verification: Verification = Verification(daemon, undone.verification.ignored if undone else {})
         if plan.conflict is not None:
@@ -47,9 +52,9 @@ class Change:
             raise ConfigProblem(refusal.text, refusal.remedy)
         # With a leader of an earlier version, nodes first give up their groups through an intermediate configuration
         # that stops nothing else.
-        self._leaves = in_steps and bool(plan.busy_nodes())
+        self._is_removal_step = in_steps and bool(plan.busy_nodes())
         groups_to_restart: list[str] = []
-        if stop and not self._leaves:
+        if stop and not self._is_removal_step:
             if plan.refusal is not None:
                 raise plan.refusal
             groups_to_restart += plan.groups_to_stop
@@ -58,7 +63,9 @@ class Change:
             for name in sorted(plan.own_groups.difference(groups_to_restart))
             if name in plan.old.groups and (ledger.groups[name].restarter or not impact.owner(ledger, name))
         ]
-        self.restart: Restart = Restart(daemon, groups_to_restart, plan.old, undone.restart.homes if undone else {})
+        self.restart: GroupRestart = GroupRestart(
+            daemon, groups_to_restart, plan.old, undone.restart.original_nodes if undone else {}
+        )
         #: By group, why the change must be rolled back: its verification has failed, or its owner cannot complete the
         #: change.
         self.unhealthy: dict[str, str] = {}
@@ -69,7 +76,7 @@ class Change:
         """
         old = self.plan.old
         new = self.plan.new
-        impacts = [] if self._leaves else await in_thread(self.daemon.loop, partial(self.plan.impacts, {}))
+        impacts = [] if self._is_removal_step else await in_thread(self.daemon.loop, partial(self.plan.impacts, {}))
         affected = [
             effect.group
             for effect in impacts
@@ -77,12 +84,12 @@ class Change:
             and effect.to
             and (
                 effect.action != impact.KEEP
-                or impact.is_watched_differently(old.groups[effect.group], new.groups[effect.group])
+                or impact.has_monitoring_changed(old.groups[effect.group], new.groups[effect.group])
             )
         ]
-        self.verification = await Verification.of_healthy(self.daemon, old, new, affected)
+        self.verification = await Verification.for_healthy_groups(self.daemon, old, new, affected)
 
-    async def put_in_force(self, origin: Origin) -> Answer:
+    async def commit(self, origin: ChangeOrigin) -> Answer:
         """Stop the affected groups and submit the configuration. Raises SundogError if nothing was applied.
 
         Call `finish` afterwards, unless the reply has `leaving`.
@@ -91,11 +98,14 @@ class Change:
         restart = self.restart
         previous_digest = self.daemon.node.ledger.config_digest
         try:
-            await self._must_be_unused()
+            await self._check_no_blockers()
             await self.verification.begin(self.plan.base or 0)
             await restart.stop()
             reply = await submit(
-                daemon.settlement, self.plan, in_steps=self._leaves, stops_later=self._stop and self._leaves
+                daemon.rollout,
+                self.plan,
+                in_steps=self._is_removal_step,
+                stops_later=self._may_stop and self._is_removal_step,
             )
         except SundogError as error:
             await self.verification.end()
@@ -105,7 +115,7 @@ class Change:
             )
             raise
         if self.plan.new.digest != previous_digest and not reply.get("leaving"):
-            await versions.record(daemon, reply["version"], self.plan.new.digest, str(self.plan.diff), origin)
+            await versions.record_version(daemon, reply["version"], self.plan.new.digest, str(self.plan.diff), origin)
         return reply
 
     async def finish(self, version: int) -> Answer:
@@ -114,32 +124,32 @@ class Change:
         If `unhealthy` is set afterwards, the caller rolls the change back (undo.py).
         """
         restart = self.restart
-        self.unhealthy = await self._not_taken(version, self.plan.resources_to_stop)
+        self.unhealthy = await self._wait_for_owners(version, self.plan.resources_to_stop)
         if self.unhealthy:
             return {"failed": self.unhealthy, "layout_failures": []}
-        await self._released()
+        await self._wait_for_release()
         # A group that kept running may already have failed under the new configuration. That failure must not be
         # cleared.
         cleared = [name for name in self.plan.resources_to_stop if self._failures[name]]
         replaced = [name for name in self.plan.diff.changed if name not in self.plan.live_groups or name in cleared]
-        await restart.applied(version, {*replaced, *self.plan.own_groups.intersection(restart.homes)})
+        await restart.prepare_start(version, {*replaced, *self.plan.own_groups.intersection(restart.original_nodes)})
         for name in cleared:
             self._failures[name] &= probation.failure_keys(self.daemon.node.ledger.groups[name])
-        return await self._started(version)
+        return await self._start_and_verify(version)
 
-    async def give_up(self) -> None:
+    async def abandon(self) -> None:
         """Hand the unhealthy groups over to normal recovery. Call this if no rollback follows."""
         await self.verification.end()
         entries = self.daemon.node.ledger.groups
-        others = [name for name in self.restart.homes if entries[name].restarter not in ("", self.daemon.name)]
-        await self.restart.ask_back([*self.plan.diff.removed, *others])
+        others = [name for name in self.restart.original_nodes if entries[name].restarter not in ("", self.daemon.name)]
+        await self.restart.request_starts([*self.plan.diff.removed, *others])
 
-    async def _must_be_unused(self) -> None:
+    async def _check_no_blockers(self) -> None:
         """Raise SundogError if blocking processes use a resource that must stop, as before the stop of a
         whole group.
         """
-        for name, resources in {} if self._leaves else self.plan.resources_to_stop.items():
-            blockers = await preview.obstacles_on(
+        for name, resources in {} if self._is_removal_step else self.plan.resources_to_stop.items():
+            blockers = await preview.blockers_on_node(
                 self.daemon, self.plan.old.groups[name], impact.owner(self.daemon.node.ledger, name), resources
             )
             if blockers:
@@ -148,13 +158,13 @@ class Change:
                     f"end the blocking processes, or first run 'sundog group offline {name} --force'",
                 )
 
-    async def _not_taken(self, version: int, groups: Collection[str]) -> dict[str, str]:
+    async def _wait_for_owners(self, version: int, groups: Collection[str]) -> dict[str, str]:
         """Wait until the owners of these groups have activated the configuration.
 
         Return, by group, why an owner failed to.
         """
         owners = {name: impact.owner(self.daemon.node.ledger, name) or "" for name in groups}
-        failures = await self.daemon.layouts.after_apply(version, set(owners.values())) if owners else []
+        failures = await self.daemon.layouts.wait_for_nodes(version, set(owners.values())) if owners else []
         return {
             name: f"{node}: {failure['cause']}"
             for name, node in owners.items()
@@ -162,44 +172,47 @@ class Change:
             if failure["node"] == node and failure["group"] in (None, name)
         }
 
-    async def _released(self) -> None:
+    async def _wait_for_release(self) -> None:
         """Wait until the ledger no longer reserves the stopped resources, which another group may be about to take."""
         daemon = self.daemon
-        until = daemon.loop.time() + _RELEASED_WITHIN * daemon.cluster.timing.timeout_s
+        until = daemon.loop.time() + _RELEASE_TIMEOUTS * daemon.cluster.timing.timeout_s
         while daemon.loop.time() < until and any(
             daemon.node.ledger.groups[name].exclusive_resources != self.plan.new.groups[name].holds
             for name in self.plan.resources_to_stop
         ):
             await asyncio.sleep(_POLL_S)
 
-    async def _started(self, version: int) -> Answer:
+    async def _start_and_verify(self, version: int) -> Answer:
         daemon = self.daemon
         restart = self.restart
         verification = self.verification
-        verification.note_failures()
-        refused = await restart.ask_back(self.plan.diff.removed)
+        verification.record_existing_failures()
+        refused = await restart.request_starts(self.plan.diff.removed)
         verified = list(verification.ignored)
         self.unhealthy = (
             {name: reason for name, reason in refused.items() if name in verified}
-            or await self._not_taken(version, [name for name in verified if name not in restart.homes])
-            or await verification.outcome(self.plan.new, {*restart.homes, *self.plan.live_groups})
+            or await self._wait_for_owners(version, [name for name in verified if name not in restart.original_nodes])
+            or await verification.wait_for_result(self.plan.new, {*restart.original_nodes, *self.plan.live_groups})
         )
         if self.unhealthy:
             return {"failed": self.unhealthy, "layout_failures": []}
         await verification.end()
         not_back, failures = await asyncio.gather(
-            restart.wait(self.plan.diff.removed, refused), daemon.layouts.after_apply(version)
+            restart.wait_until_online(self.plan.diff.removed, refused), daemon.layouts.wait_for_nodes(version)
         )
         outdated_nodes = {failure["node"] for failure in failures if failure["group"] is None}
         starting = {
             name: names
-            for name, names in self._starts().items()
+            for name, names in self._starting_resources().items()
             if name not in verified and impact.owner(daemon.node.ledger, name) not in outdated_nodes
         }
-        not_started = await unstarted(daemon, starting, self._failures)
-        return {"failed": {**not_back, **not_started, **layouts.by_group(failures)}, "layout_failures": failures}
+        not_started = await wait_for_resources(daemon, starting, self._failures)
+        return {
+            "failed": {**not_back, **not_started, **layouts.messages_by_group(failures)},
+            "layout_failures": failures,
+        }
 
-    def _starts(self) -> Mapping[str, list[str]]:
+    def _starting_resources(self) -> Mapping[str, list[str]]:
         """Return, for each group that stays online, the resources that start."""
         return {
             name: [

@@ -16,8 +16,8 @@ from sundog.core.cause import legacy
 from sundog.core.group.ills import transitive_dependencies
 from sundog.core.lead import whole
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
-from sundog.daemon.changes.impact import altered, owner
-from sundog.daemon.groups.findings import needing
+from sundog.daemon.changes.impact import changed_resources, owner
+from sundog.daemon.groups.findings import with_dependents
 from sundog.daemon.loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
@@ -25,57 +25,60 @@ from sundog.resource import RESOURCES
 from sundog.resource.parts.precheck import Finding, Planned
 
 #: Listing the pools reads every disk of a host.
-WITHIN_S = 60.0
-_TRAVEL_S = 10.0
+CHECK_TIMEOUT_S = 60.0
+_NETWORK_MARGIN_S = 10.0
 #: The kinds of exclusive resources that other resources of the group may depend on implicitly.
-_FOUNDATIONS = ("pool ", "dataset ", "mountpoint ", "vnic ")
+_BASE_RESOURCE_PREFIXES = ("pool ", "dataset ", "mountpoint ", "vnic ")
 
-Verdict = dict[str, Any]
+NodeCheckResult = dict[str, Any]
 
 
-async def on_every_host(daemon: Daemon, new: Cluster) -> dict[str, Verdict]:
+async def check_all_nodes(daemon: Daemon, new: Cluster) -> dict[str, NodeCheckResult]:
     """Check `new` on all its nodes. Return `checked`, `errors` and `warnings` for each node.
 
     A node that is down is not checked. It gets the configuration when it returns.
     """
     request = {"op": "check", "source": new.source, "files": dict(new.files)}
     own, others = await asyncio.gather(
-        on_this_host(daemon, new.source, new.files),
-        daemon.peers.ask_all(request, [node for node in daemon.peers.up() if node in new.nodes], WITHIN_S + _TRAVEL_S),
+        check_local_node(daemon, new.source, new.files),
+        daemon.peers.ask_all(
+            request, [node for node in daemon.peers.up() if node in new.nodes], CHECK_TIMEOUT_S + _NETWORK_MARGIN_S
+        ),
     )
     replies = {**others, daemon.name: {"check": own}}
     results = {
-        node: replies.get(node, {}).get("check") or _unchecked(replies.get(node, {}).get("error", "it is not up"))
+        node: replies.get(node, {}).get("check")
+        or _unchecked_result(replies.get(node, {}).get("error", "it is not up"))
         for node in new.nodes
     }
-    _refuse_homeless(daemon, new, results)
-    remaining = _left(new)
-    for text, group in _left(daemon.settlement.cluster).items():
+    _refuse_unstartable_groups(daemon, new, results)
+    remaining = _leftovers(new)
+    for text, group in _leftovers(daemon.rollout.cluster).items():
         if text not in remaining:
             # Warn once, under the node where the operator has to run the remedy.
             result = results.get(owner(daemon.node.ledger, group) or "") or next(iter(results.values()))
             result["warnings"].append(f"group {group}: {text}")
-    if daemon.name in results and daemon.settlement.cluster.nodes.keys() - new.nodes.keys():
+    if daemon.name in results and daemon.rollout.cluster.nodes.keys() - new.nodes.keys():
         results[daemon.name]["warnings"] += no_redundancy_warnings(new)
     return results
 
 
-async def on_this_host(daemon: Daemon, source: str, files: Mapping[str, str]) -> Verdict:
+async def check_local_node(daemon: Daemon, source: str, files: Mapping[str, str]) -> NodeCheckResult:
     """Check a configuration on this node. The keys of the result are sent to other nodes."""
     try:
-        new = await daemon.settlement.read(source, files)
-        await daemon.settlement.remember()
+        new = await daemon.rollout.parse_config(source, files)
+        await daemon.rollout.save_to_history()
     except SundogError as error:
         return {"checked": True, "errors": [str(error)], "warnings": []}
-    old = daemon.settlement.cluster
+    old = daemon.rollout.cluster
     active = daemon.execution.active()
-    groups = _new_here(old, new, daemon.name)
-    plans = _plans(daemon, new, groups)
+    groups = _groups_new_to_node(old, new, daemon.name)
+    plans = _plan_checks(daemon, new, groups)
     try:
-        preflight_problems = await dry_start(daemon, new, _with_preflight(groups, plans))
-        precheck_findings = await _in_time(daemon, partial(daemon.execution.smf.precheck, plans, new.files))
+        preflight_problems = await dry_start(daemon, new, _filter_for_preflight(groups, plans))
+        precheck_findings = await _run_with_timeout(daemon, partial(daemon.execution.smf.precheck, plans, new.files))
     except SundogError as error:
-        return _unchecked(str(error))
+        return _unchecked_result(str(error))
     findings = [
         *precheck_findings,
         *(Finding(group, text, False) for group, problems in preflight_problems.items() for text in problems),
@@ -89,8 +92,8 @@ async def on_this_host(daemon: Daemon, source: str, files: Mapping[str, str]) ->
     for finding in dict.fromkeys(findings):
         if not finding.is_adoptable and not is_error[f"group {finding.group}: {finding.text}"]:
             missing.setdefault(finding.group, []).append(finding.text)
-    alert_warnings = await in_thread(daemon.loop, partial(_alerts_lack, new))
-    fatal = await in_thread(daemon.loop, partial(_boot_refusals, old, new))
+    alert_warnings = await in_thread(daemon.loop, partial(_alert_warnings, new))
+    fatal = await in_thread(daemon.loop, partial(_coordinator_start_errors, old, new))
     return {
         "checked": True,
         "errors": [text for text in reversed(is_error) if is_error[text]] + fatal,
@@ -106,32 +109,34 @@ async def dry_start(daemon: Daemon, cluster: Cluster, groups: list[Group]) -> di
     """Return, by group, the problems that would keep it from starting on this node. Raises SundogError."""
     identities = {group.name: daemon.node.resource_identities(group.name) for group in groups}
     return dict(
-        await _in_time(daemon, partial(daemon.execution.smf.dry_start, cluster, daemon.name, groups, identities))
+        await _run_with_timeout(
+            daemon, partial(daemon.execution.smf.dry_start, cluster, daemon.name, groups, identities)
+        )
     )
 
 
-async def _in_time(daemon: Daemon, check: Callable[[], Any]) -> Any:
+async def _run_with_timeout(daemon: Daemon, check: Callable[[], Any]) -> Any:
     try:
-        return await asyncio.wait_for(in_thread(daemon.loop, check), WITHIN_S)
+        return await asyncio.wait_for(in_thread(daemon.loop, check), CHECK_TIMEOUT_S)
     except asyncio.TimeoutError:
         raise SundogError(
-            f"the checks on {daemon.name} did not finish within {WITHIN_S:g} s",
+            f"the checks on {daemon.name} did not finish within {CHECK_TIMEOUT_S:g} s",
             "check whether 'zpool import' hangs there",
         ) from None
 
 
-def refusal(results: Mapping[str, Verdict]) -> str:
+def format_errors(results: Mapping[str, NodeCheckResult]) -> str:
     """Join the errors of all nodes into one message, which is empty if there are none."""
     return "; ".join(f"{node}: {text}" for node, result in results.items() for text in result["errors"])
 
 
-def _new_here(old: Cluster, new: Cluster, node: str) -> list[Group]:
+def _groups_new_to_node(old: Cluster, new: Cluster, node: str) -> list[Group]:
     """Return the node's groups, reduced to the resources and monitors that are new to the node."""
     groups = []
     for group in (group for group in new.groups.values() if node in group.nodes):
         before = old.groups.get(group.name)
         if before is not None and node in before.nodes:
-            names = altered(old, new, group)
+            names = changed_resources(old, new, group)
             group = replace(
                 group,
                 resources=tuple(item for item in group.resources if item.name in names),
@@ -141,9 +146,9 @@ def _new_here(old: Cluster, new: Cluster, node: str) -> list[Group]:
     return groups
 
 
-def _plans(daemon: Daemon, new: Cluster, groups: list[Group]) -> list[Planned]:
+def _plan_checks(daemon: Daemon, new: Cluster, groups: list[Group]) -> list[Planned]:
     """Decide which checks can run on this node for each resource of `groups`."""
-    old = daemon.settlement.cluster
+    old = daemon.rollout.cluster
     active = daemon.execution.active()
     # A preflight would mistake a running resource for a leftover, and would read the old version of a changed file.
     running = {held for name in active for held in old.groups[name].holds}
@@ -170,26 +175,28 @@ def _plans(daemon: Daemon, new: Cluster, groups: list[Group]) -> list[Planned]:
                     group,
                     resource,
                     has_preflight,
-                    _is_supported(group, resource, online),
+                    _has_prerequisites_online(group, resource, online),
                     claimed.isdisjoint(resource.holds),
                 )
             )
     return plans
 
 
-def _is_supported(group: Group, resource: Resource, online: set[str]) -> bool:
+def _has_prerequisites_online(group: Group, resource: Resource, online: set[str]) -> bool:
     """Return whether the resource's dependencies are online here, including storage and datalinks that it may use
     implicitly.
     """
-    implicit = {other.name for other in group.resources if any(held.startswith(_FOUNDATIONS) for held in other.holds)}
-    dependents = needing(group, resource.name)
+    implicit = {
+        other.name for other in group.resources if any(held.startswith(_BASE_RESOURCE_PREFIXES) for held in other.holds)
+    }
+    dependents = with_dependents(group, resource.name)
     return (
         bool(online or group.rules.is_independent)
         and (transitive_dependencies(group, resource) | implicit) - dependents <= online
     )
 
 
-def _with_preflight(groups: list[Group], plans: list[Planned]) -> list[Group]:
+def _filter_for_preflight(groups: list[Group], plans: list[Planned]) -> list[Group]:
     skipped = {(item.group.name, item.resource.name) for item in plans if not item.has_preflight}
     reduced = [
         replace(group, resources=tuple(item for item in group.resources if (group.name, item.name) not in skipped))
@@ -198,12 +205,12 @@ def _with_preflight(groups: list[Group], plans: list[Planned]) -> list[Group]:
     return [group for group in reduced if group.resources or group.monitors]
 
 
-def _refuse_homeless(daemon: Daemon, new: Cluster, results: Mapping[str, Verdict]) -> None:
+def _refuse_unstartable_groups(daemon: Daemon, new: Cluster, results: Mapping[str, NodeCheckResult]) -> None:
     """Add an error for each group that is meant to start, but could start on none of its nodes."""
     ledger = daemon.node.ledger
     for name, group in new.groups.items():
         entry = ledger.groups.get(name, NEW_ENTRY)
-        wanted = entry.wanted if name in daemon.settlement.cluster.groups else whole.default_wanted_state(ledger)
+        wanted = entry.wanted if name in daemon.rollout.cluster.groups else whole.default_wanted_state(ledger)
         if (
             wanted == ONLINE
             and entry.state == OFFLINE
@@ -217,7 +224,7 @@ def _refuse_homeless(daemon: Daemon, new: Cluster, results: Mapping[str, Verdict
             first["errors"].append(f"group {name} could start on none of its nodes: {'; '.join(missing)}")
 
 
-def _boot_refusals(old: Cluster, new: Cluster) -> list[str]:
+def _coordinator_start_errors(old: Cluster, new: Cluster) -> list[str]:
     """Return the missing prerequisites of new quorum devices, without which this coordinator would not restart."""
     try:
         for name, device in new.holders.items():
@@ -230,7 +237,7 @@ def _boot_refusals(old: Cluster, new: Cluster) -> list[str]:
     return []
 
 
-def _left(cluster: Cluster) -> dict[str, str]:
+def _leftovers(cluster: Cluster) -> dict[str, str]:
     """Return a description of what each resource would leave behind if it were removed, mapped to its group."""
     types = RESOURCES.names()  # a type whose file is gone must not block the change that removes it
     return {
@@ -241,7 +248,7 @@ def _left(cluster: Cluster) -> dict[str, str]:
     }
 
 
-def _alerts_lack(new: Cluster) -> list[str]:
+def _alert_warnings(new: Cluster) -> list[str]:
     """Return the missing prerequisites of the alerts.
 
     They are only warnings, because no group needs an alert to run.
@@ -253,5 +260,5 @@ def _alerts_lack(new: Cluster) -> list[str]:
     ]
 
 
-def _unchecked(reason: str) -> Verdict:
+def _unchecked_result(reason: str) -> NodeCheckResult:
     return {"checked": False, "errors": [], "warnings": [f"not checked: {reason}"]}

@@ -11,15 +11,15 @@ from sundog.daemon.monitors.verdicts import OFF, WAITING
 
 #: The time that a server may take to come up, unless its resource allows more. Also the longest wait for a check's
 #: first run.
-COMES_UP_S = 60.0
+STARTUP_GRACE_S = 60.0
 #: A new monitor fails when it has used up its tries, or has had no good result for this long.
-_NEW_MONITOR_S = 20.0
+_NEW_MONITOR_GRACE_S = 20.0
 
 #: A group's entry in the status of its owner.
-Seen = Mapping[str, Any]
+OwnerStatus = Mapping[str, Any]
 
 
-class Health(NamedTuple):
+class GroupHealth(NamedTuple):
     """`failure` says why the group is unhealthy, and `pending` what is still awaited.
 
     If both are empty, it is healthy.
@@ -29,22 +29,24 @@ class Health(NamedTuple):
     pending: str = ""
 
 
-def is_healthy(status: Seen) -> bool:
+def is_healthy(status: OwnerStatus) -> bool:
     """Return whether all resources are online and no check has failed. This is the test before a change."""
     return all(state == ONLINE for state in status.get("resources", {}).values()) and all(
-        row["state"] != BAD for _, row in _checks(status)
+        row["state"] != BAD for _, row in _effective_checks(status)
     )
 
 
-def inconclusive(status: Seen) -> set[str]:
+def unknown_checks(status: OwnerStatus) -> set[str]:
     """Return the checks whose result is unknown.
 
     If it was unknown before a change, it says nothing about the change.
     """
-    return {name for name, row in _checks(status) if row["state"] == UNKNOWN}
+    return {name for name, row in _effective_checks(status) if row["state"] == UNKNOWN}
 
 
-def judge(group: Group, status: Seen, online_s: float, has_started: bool, ignored: set[str]) -> Health:
+def evaluate_group(
+    group: Group, status: OwnerStatus, online_s: float, has_started: bool, ignored: set[str]
+) -> GroupHealth:
     """Evaluate a group after a change.
 
     `online_s` is the time since all its resources came online. `has_started` is true if some of them started for this
@@ -53,42 +55,42 @@ def judge(group: Group, status: Seen, online_s: float, has_started: bool, ignore
     states = status.get("resources", {})
     broken = [name for name, state in states.items() if state == MAINTENANCE]
     if broken:
-        return Health(failure=f"{', '.join(broken)} does not start")
+        return GroupHealth(failure=f"{', '.join(broken)} does not start")
     results = [
-        _judge_check(group, name, row, online_s, has_started)
-        for name, row in _checks(status)
+        _evaluate_check(group, name, row, online_s, has_started)
+        for name, row in _effective_checks(status)
         if row["state"] == BAD or row["state"] not in (GOOD, OFF) and name not in ignored
     ]
     pending: list[str] = [f"{name} is {state}" for name, state in states.items() if state != ONLINE]
     pending += [result.pending for result in results if result.pending]
-    return Health("; ".join(result.failure for result in results if result.failure), ", ".join(pending))
+    return GroupHealth("; ".join(result.failure for result in results if result.failure), ", ".join(pending))
 
 
-def _checks(status: Seen) -> Iterator[tuple[str, Seen]]:
+def _effective_checks(status: OwnerStatus) -> Iterator[tuple[str, OwnerStatus]]:
     """Yield the name and status row of each health check, and of each monitor that can trigger recovery."""
     yield from status.get("watch", {}).items()
     yield from ((name, row) for name, row in status.get("monitors", {}).items() if row.get("acts", True))
 
 
-def _judge_check(group: Group, name: str, row: Seen, online_s: float, has_started: bool) -> Health:
+def _evaluate_check(group: Group, name: str, row: OwnerStatus, online_s: float, has_started: bool) -> GroupHealth:
     monitor = next((item for item in group.monitors if item.name == name), None)
     resource = next((item for item in group.resources if item.name == (monitor.resource if monitor else name)), None)
     if resource is None:
-        return Health()  # the check belongs to a later configuration
+        return GroupHealth()  # the check belongs to a later configuration
     check = f"monitor {name}" if monitor else f"the health check of {name}"
-    failed = Health(failure=f"{check} fails: {row['said'] or 'it has no result'}")
+    failed = GroupHealth(failure=f"{check} fails: {row['said'] or 'it has no result'}")
     if row["state"] == BAD:
         return failed
     if row["state"] == WAITING:
         # A waiting check has a text only if sundog-monitord is not running. Neither that nor a check with a long
         # interval may delay the command.
-        is_rare = (monitor or resource).watch.every_s > COMES_UP_S
-        if row["said"] or is_rare and online_s >= COMES_UP_S:
-            return Health()
+        is_rare = (monitor or resource).watch.every_s > STARTUP_GRACE_S
+        if row["said"] or is_rare and online_s >= STARTUP_GRACE_S:
+            return GroupHealth()
     if monitor is not None and is_unverified(row):
-        tries_s = min((monitor.tries - 1) * monitor.watch.every_s, _NEW_MONITOR_S)
+        tries_s = min((monitor.tries - 1) * monitor.watch.every_s, _NEW_MONITOR_GRACE_S)
         if row["for_s"] >= tries_s and (not has_started or online_s >= monitor.start_wait_s):
             return failed
-    if online_s >= COMES_UP_S + recovery.verification_period_s(group, resource):
+    if online_s >= STARTUP_GRACE_S + recovery.verification_period_s(group, resource):
         return failed
-    return Health(pending=f"{check} has no good result yet")
+    return GroupHealth(pending=f"{check} has no good result yet")

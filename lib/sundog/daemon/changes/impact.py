@@ -17,7 +17,7 @@ STOP, RESTART, MOVE, EXTEND, START, KEEP = ACTIONS = "stop", "restart", "move", 
 INTERRUPTING = (STOP, RESTART, MOVE)
 
 
-class Impact(NamedTuple):
+class ImpactForecast(NamedTuple):
     """The effect of a change on one group. The field names are JSON keys.
 
     `node` is where the group runs now, and `to` where it runs afterwards. `seconds` is an estimate from the cluster
@@ -42,12 +42,12 @@ def owner(ledger: Ledger, group: str) -> Optional[str]:
     return None if entry.state == OFFLINE else entry.owner
 
 
-def must_stop(change: ConfigDiff, ledger: Ledger, extended: Collection[str]) -> list[str]:
+def groups_to_stop(change: ConfigDiff, ledger: Ledger, extended: Collection[str]) -> list[str]:
     """Return the groups that must be offline for the change, and are not."""
     return [name for name in change.removed + change.changed if name not in extended and owner(ledger, name)]
 
 
-def dependents(cluster: Cluster, ledger: Ledger, groups: Collection[str]) -> list[str]:
+def running_dependents(cluster: Cluster, ledger: Ledger, groups: Collection[str]) -> list[str]:
     """Return the running groups that must stop with `groups`, because they are ordered `after` one of them."""
     closure = set(groups)
     while True:
@@ -57,17 +57,17 @@ def dependents(cluster: Cluster, ledger: Ledger, groups: Collection[str]) -> lis
         closure |= more
 
 
-def impacts(
+def forecast_impacts(
     old: Cluster,
     new: Cluster,
     change: ConfigDiff,
     ledger: Ledger,
     extended: Collection[str],
     times: Mapping[str, Times],
-) -> list[Impact]:
+) -> list[ImpactForecast]:
     """Return the impact on each affected group, the most disruptive first."""
-    stopped = must_stop(change, ledger, extended)
-    waiting = dependents(old, ledger, stopped)
+    stopped = groups_to_stop(change, ledger, extended)
+    waiting = running_dependents(old, ledger, stopped)
     displaced = [
         name
         for name, group in new.groups.items()
@@ -85,28 +85,32 @@ def impacts(
         for name in change.changed
         if name in entries and name not in extended
     )
-    unchanged, _ = run_forecast(old, _nodes(old, ledger), ledger)
+    unchanged, _ = run_forecast(old, _node_states(old, ledger), ledger)
     later, stop_reasons, placement_reasons = run_forecast_with_stops(
-        new, _nodes(new, ledger), replace(ledger, groups={**entries, **freed})
+        new, _node_states(new, ledger), replace(ledger, groups={**entries, **freed})
     )
 
-    def impact(name: str) -> Impact:
+    def impact(name: str) -> ImpactForecast:
         node = owner(ledger, name)
         to = owner(later, name)
         durations = times.get(name, Times())
         if name in change.removed:
-            return Impact(name, STOP if node else KEEP, node, None, "it is removed", durations.stop_s if node else None)
+            return ImpactForecast(
+                name, STOP if node else KEEP, node, None, "it is removed", durations.stop_s if node else None
+            )
         if name in change.added:
-            return Impact(name, START if to else KEEP, None, to, "it is new" + ("" if to else ", and stays offline"))
-        reason = "; ".join(_differences(old, new, old.groups[name], new.groups[name]))
+            return ImpactForecast(
+                name, START if to else KEEP, None, to, "it is new" + ("" if to else ", and stays offline")
+            )
+        reason = "; ".join(_describe_differences(old, new, old.groups[name], new.groups[name]))
         if name in displaced:
-            return Impact(
+            return ImpactForecast(
                 name, MOVE if to else STOP, node, to, f"{node} is no longer among its nodes", durations.away_s
             )
         if name in stopped or name in waiting:
             reason = reason if name in stopped else "it runs after a group that stops"
             if to == node:
-                return Impact(
+                return ImpactForecast(
                     name,
                     RESTART,
                     node,
@@ -116,9 +120,11 @@ def impacts(
                     *(tuple(item.name for item in cluster.groups[name].resources) for cluster in (old, new)),
                 )
             reason += f"; it cannot start on {node} again" if to else f"; {later.groups[name].reason}"
-            return Impact(name, MOVE if to else STOP, node, to, reason, durations.away_s if to else durations.stop_s)
+            return ImpactForecast(
+                name, MOVE if to else STOP, node, to, reason, durations.away_s if to else durations.stop_s
+            )
         if entries.get(name, NEW_ENTRY).state == ONLINE and to != node == owner(unchanged, name):
-            return Impact(
+            return ImpactForecast(
                 name,
                 MOVE if to else STOP,
                 node,
@@ -127,23 +133,23 @@ def impacts(
                 durations.away_s if to else durations.stop_s,
             )
         if to and not node and (reason or not owner(unchanged, name)):
-            return Impact(name, START, None, to, reason or f"{to} can run it now", durations.start_s)
+            return ImpactForecast(name, START, None, to, reason or f"{to} can run it now", durations.start_s)
         if name in extended and name in change.partial:
             return _partial_restart(old, new, name, node, reason)
-        return Impact(name, EXTEND if name in extended else KEEP, node, node, reason)
+        return ImpactForecast(name, EXTEND if name in extended else KEEP, node, node, reason)
 
     results = (item for item in map(impact, {**old.groups, **new.groups}) if item.why)
     return sorted(results, key=lambda item: ACTIONS.index(item.action))
 
 
-def _partial_restart(old: Cluster, new: Cluster, name: str, node: Optional[str], reason: str) -> Impact:
+def _partial_restart(old: Cluster, new: Cluster, name: str, node: Optional[str], reason: str) -> ImpactForecast:
     stops = tuple(resources_to_stop(old, new, name))
     keeps = tuple(resource.name for resource in old.groups[name].resources if resource.name not in stops)
     starts = tuple(resource.name for resource in new.groups[name].resources if resource.name not in keeps)
-    return Impact(name, RESTART, node, node, reason, None, stops, starts, keeps)
+    return ImpactForecast(name, RESTART, node, node, reason, None, stops, starts, keeps)
 
 
-def _nodes(cluster: Cluster, ledger: Ledger) -> NodeConditions:
+def _node_states(cluster: Cluster, ledger: Ledger) -> NodeConditions:
     down = {
         name: "it is not in the cluster now"
         for name in cluster.nodes
@@ -155,7 +161,7 @@ def _nodes(cluster: Cluster, ledger: Ledger) -> NodeConditions:
     )
 
 
-def altered(old: Cluster, new: Cluster, group: Group) -> list[str]:
+def changed_resources(old: Cluster, new: Cluster, group: Group) -> list[str]:
     """Return the resources of a group in `new` that are added, have other parameters, or name a file that
     has changed.
     """
@@ -168,21 +174,23 @@ def altered(old: Cluster, new: Cluster, group: Group) -> list[str]:
     ]
 
 
-def _differences(old: Cluster, new: Cluster, before: Group, after: Group) -> Iterator[str]:
+def _describe_differences(old: Cluster, new: Cluster, before: Group, after: Group) -> Iterator[str]:
     old_resources, new_resources = (
         {resource.name: resource for resource in group.resources} for group in (before, after)
     )
-    yield from (f"{name} {'changes' if name in old_resources else 'is added'}" for name in altered(old, new, after))
+    yield from (
+        f"{name} {'changes' if name in old_resources else 'is added'}" for name in changed_resources(old, new, after)
+    )
     yield from (f"{name} is removed" for name in old_resources if name not in new_resources)
     # `before` and `depth` are derived from the ordering of other groups, so they are not a change of this one.
     rules = replace(before.rules, before=after.rules.before, depth=after.rules.depth)
     if (before.nodes, before.failback, rules) != (after.nodes, after.failback, after.rules):
         yield "its placement changes"
-    if is_watched_differently(before, after):
+    if has_monitoring_changed(before, after):
         yield "its monitoring or recovery changes"
 
 
-def is_watched_differently(before: Group, after: Group) -> bool:
+def has_monitoring_changed(before: Group, after: Group) -> bool:
     """Return whether the group's monitors, health checks or recovery scripts differ."""
     settings = {resource.name: (resource.watch, resource.steps) for resource in after.resources}
     return before.monitors != after.monitors or any(
@@ -192,7 +200,7 @@ def is_watched_differently(before: Group, after: Group) -> bool:
     )
 
 
-def lines(old: Cluster, new: Cluster) -> list[str]:
+def unified_diff_lines(old: Cluster, new: Cluster) -> list[str]:
     """Return the unified diff of cluster.yaml and of the files that it names."""
     before, after = ({"cluster.yaml": config.source, **config.files} for config in (old, new))
     return [

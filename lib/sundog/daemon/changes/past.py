@@ -7,16 +7,16 @@ from typing import Iterable
 from sundog.config.edit import nodes_removed_by_step
 from sundog.daemon.changes import versions
 from sundog.daemon.loop import Daemon
-from sundog.daemon.settings.history import KEPT, Record
+from sundog.daemon.settings.history import MAX_VERSIONS, VersionRecord
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.experience import Times
 
 
-async def times(daemon: Daemon, groups: Iterable[str]) -> dict[str, Times]:
+async def group_durations(daemon: Daemon, groups: Iterable[str]) -> dict[str, Times]:
     """Return how long each group took to stop and start, according to the cluster history."""
     try:
-        durations = await daemon.children.call(
+        durations = await daemon.child_runner.call(
             "sundog.incident.experience:of_folder", groups=list(groups), folder=os.path.dirname(daemon.journal.path)
         )
     except SundogError:  # an unreadable cluster history must not prevent a change
@@ -24,12 +24,12 @@ async def times(daemon: Daemon, groups: Iterable[str]) -> dict[str, Times]:
     return {name: Times(*durations.get(name, ())) for name in groups}
 
 
-async def configuration(daemon: Daemon, version: int, here: bool = False) -> Record:
+async def get_configuration(daemon: Daemon, version: int, here: bool = False) -> VersionRecord:
     """Return `version`, `source` and `files` of a configuration. Raises SundogError.
 
     Version 0 means the active configuration. If `here` is true, no other node is asked.
     """
-    settlement = daemon.settlement
+    settlement = daemon.rollout
     newest = daemon.node.ledger.config_version
     version = version or newest
     if version == settlement.version or not daemon.node.ledger.config_digest:
@@ -42,7 +42,7 @@ async def configuration(daemon: Daemon, version: int, here: bool = False) -> Rec
             record = next((answer for answer in answers.values() if answer.get("ok")), None)
     if record is None:
         raise SundogError(
-            f"no node has configuration {version}; {newest} is active, and the last {KEPT} are kept",
+            f"no node has configuration {version}; {newest} is active, and the last {MAX_VERSIONS} are kept",
             "sundog rollback --list",
         )
     return {key: record[key] for key in ("version", "source", "files")}
@@ -51,12 +51,12 @@ async def configuration(daemon: Daemon, version: int, here: bool = False) -> Rec
 async def rollback_target(daemon: Daemon, version: int, base: int) -> int:
     """Return `version`, or for 0 the version before `base`, but never an intermediate step. Raises SundogError."""
     target = version or base - 1
-    if not version and await _has_failed(daemon, target):
+    if not version and await _was_rolled_back(daemon, target):
         raise SundogError(
             f"the previous configuration, {target}, has failed and was rolled back already",
             "'sundog rollback --list' shows the versions; name the one that you want",
         )
-    removed = await _removed_after(daemon, target) if 1 < target < base else []
+    removed = await _nodes_removed_after(daemon, target) if 1 < target < base else []
     if removed and version:
         raise SundogError(
             f"configuration {version} is only a step of the removal of {', '.join(removed)}",
@@ -65,21 +65,21 @@ async def rollback_target(daemon: Daemon, version: int, base: int) -> int:
     return target - 1 if removed else target
 
 
-async def _has_failed(daemon: Daemon, version: int) -> bool:
-    summaries = await versions.listing(daemon, daemon.node.ledger.config_version, here=False)
+async def _was_rolled_back(daemon: Daemon, version: int) -> bool:
+    summaries = await versions.list_versions(daemon, daemon.node.ledger.config_version, here=False)
     return any(summary["undoes"] == version for summary in summaries)
 
 
-async def _removed_after(daemon: Daemon, version: int) -> list[str]:
+async def _nodes_removed_after(daemon: Daemon, version: int) -> list[str]:
     """Return the nodes being removed if `version` is the intermediate step of a removal, and otherwise [].
 
     Earlier versions of Sundog remove a node with two configurations.
     """
     try:
-        step = (await configuration(daemon, version))["source"]
+        step = (await get_configuration(daemon, version))["source"]
         if "votes: 0" not in step:
             return []
-        before, after = [(await configuration(daemon, other))["source"] for other in (version - 1, version + 1)]
+        before, after = [(await get_configuration(daemon, other))["source"] for other in (version - 1, version + 1)]
     except SundogError:  # one of the versions is no longer stored
         return []
     return list(await in_thread(daemon.loop, partial(nodes_removed_by_step, before, step, after)))

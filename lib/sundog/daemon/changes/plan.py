@@ -2,7 +2,7 @@
 
 `diff`, `apply`, `rollback` and the automatic rollback all start with `make_plan` and hand the result on.
 
-The difference depends only on the two configurations, so a coordinator computes it once (Settlement.difference). The
+The difference depends only on the two configurations, so a coordinator computes it once (ConfigRollout.difference). The
 rest of a plan also depends on the state of the cluster, which can change across any await: while nodes are emptied or
 groups stop, for example. After such a wait, `ChangePlan.updated` evaluates that part again if the state has changed.
 
@@ -20,8 +20,8 @@ from sundog.core.ledger import upkeep
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.place import restarts
 from sundog.daemon.changes import impact
-from sundog.daemon.changes.removal import must_be_fenced
-from sundog.daemon.settings.settle import Settlement
+from sundog.daemon.changes.removal import check_fenced
+from sundog.daemon.settings.settle import ConfigRollout
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident.experience import Times
 
@@ -64,7 +64,7 @@ class ChangePlan:
         """The reason why the change would be refused even if groups may stop for it."""
         return self.conflict or self.invalid or self.blocked
 
-    def updated(self, settlement: Settlement) -> "ChangePlan":
+    def updated(self, settlement: ConfigRollout) -> "ChangePlan":
         """Return the plan for the present state of the cluster: this one, unless that state has changed."""
         if (
             settlement.ledger() is self.ledger
@@ -74,9 +74,9 @@ class ChangePlan:
             return self
         return _evaluate(settlement, self.old, self.new, self.base, self.diff, self.own_groups)
 
-    def impacts(self, times: Mapping[str, Times]) -> list[impact.Impact]:
+    def impacts(self, times: Mapping[str, Times]) -> list[impact.ImpactForecast]:
         """Forecast the effect on each group. This is slow in a large cluster, so call it in a thread."""
-        return impact.impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times)
+        return impact.forecast_impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times)
 
     def busy_nodes(self) -> dict[str, str]:
         """Return the nodes to be removed that still have a group or a vote, each with the reason."""
@@ -85,14 +85,14 @@ class ChangePlan:
 
 
 def make_plan(
-    settlement: Settlement, old: Cluster, new: Cluster, base: Optional[int], own_groups: Collection[str] = ()
+    settlement: ConfigRollout, old: Cluster, new: Cluster, base: Optional[int], own_groups: Collection[str] = ()
 ) -> ChangePlan:
     """Plan a change. Refusals are recorded in the plan and not raised, so that a preview can show them."""
     return _evaluate(settlement, old, new, base, settlement.difference(old, new), frozenset(own_groups))
 
 
 async def submit(
-    settlement: Settlement, plan: ChangePlan, in_steps: bool = False, stops_later: bool = False
+    settlement: ConfigRollout, plan: ChangePlan, in_steps: bool = False, stops_later: bool = False
 ) -> dict[str, Any]:
     """Ask the leader to activate the new configuration. Raises SundogError.
 
@@ -105,7 +105,7 @@ async def submit(
     plan = plan.updated(settlement)
     if plan.invalid is not None:
         raise plan.invalid
-    refused = requests.refuse_if_active(impact.must_stop(plan.diff, plan.ledger, plan.live_groups), plan.ledger)
+    refused = requests.refuse_if_active(impact.groups_to_stop(plan.diff, plan.ledger, plan.live_groups), plan.ledger)
     if refused is not None and not stops_later:
         raise ConfigProblem(refused.text, refused.remedy)
     leaving = plan.busy_nodes()
@@ -115,7 +115,7 @@ async def submit(
 
 
 def _evaluate(
-    settlement: Settlement,
+    settlement: ConfigRollout,
     old: Cluster,
     new: Cluster,
     base: Optional[int],
@@ -123,9 +123,9 @@ def _evaluate(
     own_groups: frozenset[str],
 ) -> ChangePlan:
     ledger = settlement.ledger()
-    live_groups = settlement.extensible(diff, new)
-    groups = impact.must_stop(diff, ledger, live_groups)
-    groups += impact.dependents(old, ledger, groups)
+    live_groups = settlement.live_groups(diff, new)
+    groups = impact.groups_to_stop(diff, ledger, live_groups)
+    groups += impact.running_dependents(old, ledger, groups)
     resources = {name: resources_to_stop(old, new, name) for name in diff.partial if name in live_groups}
     return ChangePlan(
         old=old,
@@ -145,14 +145,14 @@ def _evaluate(
     )
 
 
-def _link_states(settlement: Settlement, old: Cluster, diff: ConfigDiff) -> LinkStatesByNode:
+def _link_states(settlement: ConfigRollout, old: Cluster, diff: ConfigDiff) -> LinkStatesByNode:
     """Copy the states of the links, if the change depends on them. They are not in the ledger."""
     if not diff.heartbeat_sections:
         return {}
     return {node: dict(settlement.link_states(node)) for node in old.nodes if node not in diff.going}
 
 
-def _find_conflict(settlement: Settlement, ledger: Ledger, own_groups: Collection[str]) -> Optional[SundogError]:
+def _find_conflict(settlement: ConfigRollout, ledger: Ledger, own_groups: Collection[str]) -> Optional[SundogError]:
     """Return an error if another change has stopped a group.
 
     A change that overtook another would be verified against groups that are down only because of that other change.
@@ -167,10 +167,10 @@ def _find_conflict(settlement: Settlement, ledger: Ledger, own_groups: Collectio
     return None
 
 
-def _validate(settlement: Settlement, new: Cluster, base: Optional[int], diff: ConfigDiff) -> Optional[SundogError]:
+def _validate(settlement: ConfigRollout, new: Cluster, base: Optional[int], diff: ConfigDiff) -> Optional[SundogError]:
     try:
-        settlement.must_be_based_on(base, new)
-        settlement.must_be_possible(diff, new)
+        settlement.check_base_version(base, new)
+        settlement.validate_change(diff, new)
     except SundogError as error:
         return error
     return None
@@ -180,7 +180,7 @@ def _find_blocker(
     ledger: Ledger, diff: ConfigDiff, groups: Sequence[str], resources: Mapping[str, Sequence[str]]
 ) -> Optional[SundogError]:
     try:
-        must_be_fenced(diff.going, ledger)
+        check_fenced(diff.going, ledger)
     except SundogError as error:
         return error
     for name in (*groups, *resources):

@@ -18,22 +18,22 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 
 READY = "ready"
-UNFIT = "unfit"
+NOT_READY = "unfit"
 ACTIVE = "active"
 UNKNOWN = "unknown"
 NIGHTLY_HOUR = 3
-_LOOK_S = 30.0
+_POLL_S = 30.0
 
-Row = dict[str, Any]
+ResultRow = dict[str, Any]
 
 
-def row(group: str, node: str, state: str, problems: Sequence[str] = ()) -> Row:
+def make_row(group: str, node: str, state: str, problems: Sequence[str] = ()) -> ResultRow:
     return {"group": group, "node": node, "state": state, "problems": list(problems)}
 
 
-async def on_this_host(daemon: Daemon, names: Sequence[str]) -> list[Row]:
+async def run_local_preflight(daemon: Daemon, names: Sequence[str]) -> list[ResultRow]:
     """Return one result for each of the named groups that may run on this node."""
-    cluster = daemon.settlement.cluster
+    cluster = daemon.rollout.cluster
     active = set(daemon.execution.active())
     local_groups = [group for group in cluster.groups.values() if group.name in names and daemon.name in group.nodes]
     standby_groups = [group for group in local_groups if group.name not in active]
@@ -44,35 +44,35 @@ async def on_this_host(daemon: Daemon, names: Sequence[str]) -> list[Row]:
             daemon.fencer.test(),
         )
     except SundogError as error:
-        return [row(group.name, daemon.name, UNKNOWN, [str(error)]) for group in local_groups]
+        return [make_row(group.name, daemon.name, UNKNOWN, [str(error)]) for group in local_groups]
     active.update(daemon.execution.active())  # a group that began to start in the meantime looked like a leftover
     node_problems = [
-        daemon.health.unfit,
-        daemon.identity,
-        "" if daemon.settlement.version is not None else "this node does not have the active configuration",
+        daemon.host_health.unready_reason,
+        daemon.identity_problem,
+        "" if daemon.rollout.version is not None else "this node does not have the active configuration",
     ]
 
-    def result_for(group: Group) -> Row:
+    def result_for(group: Group) -> ResultRow:
         if group.name in active:
-            return row(group.name, daemon.name, ACTIVE)
+            return make_row(group.name, daemon.name, ACTIVE)
         problems = [
             *filter(None, node_problems),
-            *_unfenced(owner(daemon.node.ledger, group.name) or "", fences),
-            *_instances(group, states, daemon.settlement.refused),
+            *_fence_problems(owner(daemon.node.ledger, group.name) or "", fences),
+            *_instance_problems(group, states, daemon.rollout.layout_errors),
             *start_problems.get(group.name, ()),
             *daemon.strays.register.problems(group.name),
         ]
-        return row(group.name, daemon.name, UNFIT if problems else READY, problems)
+        return make_row(group.name, daemon.name, NOT_READY if problems else READY, problems)
 
     return [result_for(group) for group in local_groups]
 
 
-def _unfenced(node: str, fences: Mapping[str, list[Row]]) -> list[str]:
+def _fence_problems(node: str, fences: Mapping[str, list[ResultRow]]) -> list[str]:
     errors = [level["error"] for level in fences.get(node, ()) if level["state"] != "operator"]
     return [f"no fence device of {node} is reachable from this node: {errors[0]}"] if errors and all(errors) else []
 
 
-def _instances(group: Group, states: States, refused: Mapping[str, str]) -> list[str]:
+def _instance_problems(group: Group, states: States, refused: Mapping[str, str]) -> list[str]:
     if group.name in refused:
         return [f"its SMF instances cannot be set up: {refused[group.name]}"]
     fmris = [*(resource.instance(group.name) for resource in group.resources), group.instance]
@@ -85,28 +85,28 @@ def _instances(group: Group, states: States, refused: Mapping[str, str]) -> list
     ]
 
 
-def night_of(now: float, minutes: int) -> int:
+def night_number(now: float, minutes: int) -> int:
     """Return a number that grows by one each night, `minutes` after NIGHTLY_HOUR in local time."""
     return (datetime.fromtimestamp(now) - timedelta(hours=NIGHTLY_HOUR, minutes=minutes)).toordinal()
 
 
-async def nightly(daemon: Daemon) -> None:
+async def run_nightly(daemon: Daemon) -> None:
     """Run the preflight every night. The nodes start a minute apart, because a fence device has few sessions."""
     position = list(daemon.cluster.nodes).index(daemon.name)
-    last = night_of(time.time(), position)
+    last = night_number(time.time(), position)
     while True:
-        await asyncio.sleep(_LOOK_S)
+        await asyncio.sleep(_POLL_S)
         before = last
-        last = night_of(time.time(), position)
+        last = night_number(time.time(), position)
         if last > before:
-            record(daemon, await on_this_host(daemon, list(daemon.settlement.cluster.groups)))
+            log_results(daemon, await run_local_preflight(daemon, list(daemon.rollout.cluster.groups)))
 
 
-def record(daemon: Daemon, rows: Sequence[Row]) -> None:
+def log_results(daemon: Daemon, rows: Sequence[ResultRow]) -> None:
     """Log each group's problems, and a summary, to the journal."""
     for result in rows:
         if result["problems"]:
-            daemon.tell(
+            daemon.log(
                 "PREFLIGHT-FAILED",
                 "warning",
                 f"group {result['group']} could not fail over to {daemon.name}: " + "; ".join(result["problems"]),
@@ -115,4 +115,4 @@ def record(daemon: Daemon, rows: Sequence[Row]) -> None:
     ready = sum(result["state"] == READY for result in rows)
     standing_by = sum(result["state"] != ACTIVE for result in rows)
     if standing_by:
-        daemon.tell("PREFLIGHT-DONE", "notice", f"{daemon.name} is ready for {ready} of {standing_by} groups")
+        daemon.log("PREFLIGHT-DONE", "notice", f"{daemon.name} is ready for {ready} of {standing_by} groups")

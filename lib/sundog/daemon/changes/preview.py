@@ -18,21 +18,21 @@ from sundog.core.place.forecast import run_forecast
 from sundog.core.place.stops import propagate_stops
 from sundog.daemon.changes import past
 from sundog.daemon.changes.impact import owner
-from sundog.daemon.groups.attend import ANSWER_WITHIN_S, Attendant
+from sundog.daemon.groups.attend import CHECK_TIMEOUT_S, StopChecker
 from sundog.daemon.loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.experience import Times
 
-Preview = dict[str, Any]
+PreviewFields = dict[str, Any]
 #: Each search for blocking processes starts processes on the group's node.
-_AT_ONCE = 4
+_MAX_CONCURRENT = 4
 
 
-async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Preview:
+async def preview_request(daemon: Daemon, group: Group, request: str, node: str) -> PreviewFields:
     """Preview a request by running the leader's rules on this node's ledger, with the leader's view of the nodes."""
     verdicts = {item["node"]: item["verdict"] for item in (await daemon.explain(group.name))["candidates"]}
-    cluster = daemon.settlement.cluster
+    cluster = daemon.rollout.cluster
     ledger = daemon.node.ledger
     if cluster.groups.get(group.name) is not group:
         raise SundogError("the configuration has just changed", "try again")
@@ -44,7 +44,7 @@ async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Prev
     )
     outcome = requests.handle_group_request(_group_request(request, group.name, node), ledger, group, nodes)
     requested = propagate_stops(cluster.groups, ledger, outcome.ledger)
-    async with daemon.forecasting:
+    async with daemon.forecast_lock:
         before, after = await in_thread(
             daemon.loop, lambda: [run_forecast(cluster, nodes, item)[0] for item in (ledger, requested)]
         )
@@ -54,14 +54,14 @@ async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Prev
         refusal = after.groups[group.name].reason
     others = [name for name in cluster.groups if name != group.name and owner(before, name) != owner(after, name)]
     stopping = [group.name, *others] if target != source else others
-    times = await past.times(daemon, [group.name, *others])
-    blockers = await _users(daemon, cluster, ledger, stopping)
+    times = await past.group_durations(daemon, [group.name, *others])
+    blockers = await _blockers_by_group(daemon, cluster, ledger, stopping)
     return {
-        **_way(group, source, target, times[group.name], blockers),
+        **_describe_move(group, source, target, times[group.name], blockers),
         "request": request,
         "refusal": refusal,
         "others": [
-            _way(cluster.groups[name], owner(ledger, name), owner(after, name), times[name], blockers)
+            _describe_move(cluster.groups[name], owner(ledger, name), owner(after, name), times[name], blockers)
             for name in others
         ],
     }
@@ -74,23 +74,25 @@ def _group_request(name: str, group: str, node: str) -> GroupRequest:
     return OnlineGroup(group, node) if name == "online" else MoveGroup(group, node)
 
 
-async def of_drain(daemon: Daemon, node: str, nodes: NodeConditions) -> list[Preview]:
+async def preview_drain(daemon: Daemon, node: str, nodes: NodeConditions) -> list[PreviewFields]:
     """Preview a drain. Return the node's groups in the order in which they would leave, then those that would stay."""
-    cluster = daemon.settlement.cluster
+    cluster = daemon.rollout.cluster
     ledger = daemon.node.ledger
     if node not in cluster.nodes:
         raise SundogError(f"there is no node {node}", "sundog node list")
-    async with daemon.forecasting:
-        targets, stays = await in_thread(daemon.loop, lambda: drained(cluster, nodes, ledger, node))
-    times = await past.times(daemon, targets)
-    blockers = await _users(daemon, cluster, ledger, targets)
-    return [_way(cluster.groups[name], node, target, times[name], blockers) for name, target in targets.items()] + [
-        {**_way(cluster.groups[name], node, node, Times(), blockers), "refusal": reason}
+    async with daemon.forecast_lock:
+        targets, stays = await in_thread(daemon.loop, lambda: simulate_drain(cluster, nodes, ledger, node))
+    times = await past.group_durations(daemon, targets)
+    blockers = await _blockers_by_group(daemon, cluster, ledger, targets)
+    return [
+        _describe_move(cluster.groups[name], node, target, times[name], blockers) for name, target in targets.items()
+    ] + [
+        {**_describe_move(cluster.groups[name], node, node, Times(), blockers), "refusal": reason}
         for name, reason in stays.items()
     ]
 
 
-def drained(
+def simulate_drain(
     cluster: Cluster, nodes: NodeConditions, ledger: Ledger, node: str
 ) -> tuple[dict[str, Optional[str]], dict[str, str]]:
     """Return the target of each group that leaves the node, and the reason why each other group stays. Pure."""
@@ -114,9 +116,9 @@ def drained(
     }
 
 
-def _way(
+def _describe_move(
     group: Group, source: Optional[str], target: Optional[str], times: Times, blockers: dict[str, list[str]]
-) -> Preview:
+) -> PreviewFields:
     stops = source not in (None, target)
     starts = target not in (None, source)
     order = list(TopologicalSorter({resource.name: resource.needs for resource in group.resources}).static_order())
@@ -136,33 +138,35 @@ def _way(
     }
 
 
-async def _users(daemon: Daemon, cluster: Cluster, ledger: Ledger, names: Collection[str]) -> dict[str, list[str]]:
-    semaphore = asyncio.Semaphore(_AT_ONCE)
+async def _blockers_by_group(
+    daemon: Daemon, cluster: Cluster, ledger: Ledger, names: Collection[str]
+) -> dict[str, list[str]]:
+    semaphore = asyncio.Semaphore(_MAX_CONCURRENT)
 
     async def blockers_of(name: str) -> list[str]:
         async with semaphore:
-            return await obstacles_on(daemon, cluster.groups[name], owner(ledger, name))
+            return await blockers_on_node(daemon, cluster.groups[name], owner(ledger, name))
 
     return dict(zip(names, await asyncio.gather(*map(blockers_of, names))))
 
 
-async def obstacles(daemon: Daemon, group: Group, only: Sequence[str] = ()) -> list[str]:
+async def local_blockers(daemon: Daemon, group: Group, only: Sequence[str] = ()) -> list[str]:
     """Return the processes that would block the stop of the group on this node, or of `only` these resources."""
     if group.name not in daemon.execution.active():
         return []
     if only:
         group = replace(group, resources=tuple(resource for resource in group.resources if resource.name in only))
-    result = await Attendant(daemon.loop, daemon.execution.smf).before(group)
+    result = await StopChecker(daemon.loop, daemon.execution.smf).check_before_stop(group)
     return [*filter(None, [result.lost]), *result.holders]
 
 
-async def obstacles_on(daemon: Daemon, group: Group, node: Optional[str], only: Sequence[str] = ()) -> list[str]:
+async def blockers_on_node(daemon: Daemon, group: Group, node: Optional[str], only: Sequence[str] = ()) -> list[str]:
     """Return the blocking processes of the group on `node`. An unreachable node counts as a blocker."""
     if node is None or node == daemon.name:
-        return await obstacles(daemon, group, only)
+        return await local_blockers(daemon, group, only)
     try:
         answer = await daemon.peers.ask(
-            node, {"op": "obstacles", "group": group.name, "resources": list(only)}, 2 * ANSWER_WITHIN_S
+            node, {"op": "obstacles", "group": group.name, "resources": list(only)}, 2 * CHECK_TIMEOUT_S
         )
     except SundogError as error:
         return [f"{node} could not be checked for blocking processes: {error.what}"]

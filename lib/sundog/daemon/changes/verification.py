@@ -20,28 +20,28 @@ from sundog.daemon.changes import health
 from sundog.daemon.loop import Daemon
 from sundog.errors import NotPermitted
 
-WITHIN_S = 900.0
+VERIFY_TIMEOUT_S = 900.0
 #: A started group must stay healthy this long, because a server that rejects its new arguments exits shortly after its
 #: start.
 STEADY_S = 3.0
 _POLL_S = 0.05
 #: Each poll costs every owner a TLS handshake and a full status.
-_ASK_S = 0.5
-_MORE_FOR_A_GROUP_S = 0.02
-_SLOWEST_S = 3.0
+_OWNER_POLL_S = 0.5
+_POLL_PER_GROUP_S = 0.02
+_MAX_POLL_S = 3.0
 #: A problem in the ledger must last this many times `timing.timeout`, because it may stem from the previous
 #: configuration.
-_LASTS = 3
+_CONFIRM_TIMEOUTS = 3
 
 
 @dataclass
-class Progress:
+class VerificationProgress:
     """The state of one group's verification. Times are from the event loop's clock."""
 
     ignored: set[str]  # checks whose result was unknown before the change
     failures: set[tuple[str, int]] = field(default_factory=set)  # failures from before the group's start
     pending: str = "it has not started"
-    troubled_at: Optional[float] = None  # since when the group is unhealthy, or no node can run it
+    problem_since: Optional[float] = None  # since when the group is unhealthy, or no node can run it
     online_at: Optional[float] = None
     healthy_at: Optional[float] = None
 
@@ -51,11 +51,13 @@ class Verification:
         """`ignored` maps each group to verify to the checks that do not count."""
         self._daemon = daemon
         self.ignored = ignored
-        self._progress = {name: Progress(checks) for name, checks in ignored.items()}
+        self._progress = {name: VerificationProgress(checks) for name, checks in ignored.items()}
         self._mark = ""
 
     @classmethod
-    async def of_healthy(cls, daemon: Daemon, old: Cluster, new: Cluster, groups: Iterable[str]) -> "Verification":
+    async def for_healthy_groups(
+        cls, daemon: Daemon, old: Cluster, new: Cluster, groups: Iterable[str]
+    ) -> "Verification":
         """Create a verification for those of `groups` that are healthy now."""
         ledger = daemon.node.ledger
         online = [
@@ -65,7 +67,7 @@ class Verification:
             and not ledger.groups[name].is_unhealthy
             and find_suspension(ledger.maintenance, name) is None
         ]
-        statuses = await _seen_by_owners(daemon, online)
+        statuses = await _fetch_owner_statuses(daemon, online)
         edited = {
             name: {monitor.name for monitor in new.groups[name].monitors if monitor not in old.groups[name].monitors}
             for name in online
@@ -73,7 +75,7 @@ class Verification:
         return cls(
             daemon,
             {
-                name: health.inconclusive(statuses.get(name, {})) - edited[name]
+                name: health.unknown_checks(statuses.get(name, {})) - edited[name]
                 for name in online
                 if health.is_healthy(statuses.get(name, {}))
             },
@@ -96,34 +98,35 @@ class Verification:
             await self._daemon.request(EndProbation(tuple(self.ignored), self._mark))
             self._mark = ""
         except NotPermitted:
-            self._daemon.begin(self._end_later())
+            self._daemon.start_task(self._end_later())
 
     async def _end_later(self) -> None:
-        await asyncio.sleep(_SLOWEST_S)
+        await asyncio.sleep(_MAX_POLL_S)
         await self.end()
 
-    def note_failures(self) -> None:
+    def record_existing_failures(self) -> None:
         """Remember the current failures, so that they are not blamed on the coming start."""
         for name, progress in self._progress.items():
             progress.failures = probation.failure_keys(self._entry(name))
 
-    async def outcome(self, new: Cluster, started: Collection[str]) -> dict[str, str]:
+    async def wait_for_result(self, new: Cluster, started: Collection[str]) -> dict[str, str]:
         """Wait until all groups are healthy, and return {}. As soon as one fails, return the reasons by group.
 
         `started` names the groups in which resources start for the change.
         """
         loop = self._daemon.loop
-        timeout_s = WITHIN_S + time_limits.ordered_restart_s(new, self._progress)
+        timeout_s = VERIFY_TIMEOUT_S + time_limits.ordered_restart_s(new, self._progress)
         until = loop.time() + timeout_s
         poll_at = loop.time()
         while self._progress and loop.time() < until:
-            failed = {name: self._by_ledger(name) for name in list(self._progress)}
+            failed = {name: self._check_ledger(name) for name in list(self._progress)}
             if not any(failed.values()) and loop.time() >= poll_at:
-                statuses = await _seen_by_owners(self._daemon, self._progress)
+                statuses = await _fetch_owner_statuses(self._daemon, self._progress)
                 failed = {
-                    name: self._by_owner(new.groups[name], item, name in started) for name, item in statuses.items()
+                    name: self._check_owner_status(new.groups[name], item, name in started)
+                    for name, item in statuses.items()
                 }
-                poll_at = loop.time() + min(_ASK_S + _MORE_FOR_A_GROUP_S * len(self._progress), _SLOWEST_S)
+                poll_at = loop.time() + min(_OWNER_POLL_S + _POLL_PER_GROUP_S * len(self._progress), _MAX_POLL_S)
             if any(failed.values()):
                 return {name: reason for name, reason in failed.items() if reason}
             await asyncio.sleep(_POLL_S)
@@ -132,7 +135,7 @@ class Verification:
     def _entry(self, name: str) -> GroupEntry:
         return self._daemon.node.ledger.groups.get(name, NEW_ENTRY)
 
-    def _by_ledger(self, name: str) -> str:
+    def _check_ledger(self, name: str) -> str:
         """Return why the group has failed according to the ledger, or ""."""
         entry = self._entry(name)
         progress = self._progress[name]
@@ -151,11 +154,11 @@ class Verification:
             return entry.reason
         has_no_node = entry.state == OFFLINE and entry.cause.code in codes.UNPLACED
         problem = entry.reason if has_no_node else whys.render_unhealthy(entry)
-        progress.troubled_at = (progress.troubled_at or now) if problem else None
-        confirm_s = _LASTS * self._daemon.cluster.timing.timeout_s
-        return problem if now >= (progress.troubled_at or now) + confirm_s else ""
+        progress.problem_since = (progress.problem_since or now) if problem else None
+        confirm_s = _CONFIRM_TIMEOUTS * self._daemon.cluster.timing.timeout_s
+        return problem if now >= (progress.problem_since or now) + confirm_s else ""
 
-    def _by_owner(self, group: Group, status: health.Seen, has_started: bool) -> str:
+    def _check_owner_status(self, group: Group, status: health.OwnerStatus, has_started: bool) -> str:
         """Return why the group has failed according to its owner, or "". Stop tracking a group that has passed."""
         entry = self._entry(group.name)
         progress = self._progress[group.name]
@@ -164,7 +167,7 @@ class Verification:
             return ""
         if progress.online_at is None and all(state == ONLINE for state in status.get("resources", {}).values()):
             progress.online_at = now
-        result = health.judge(group, status, now - (progress.online_at or now), has_started, progress.ignored)
+        result = health.evaluate_group(group, status, now - (progress.online_at or now), has_started, progress.ignored)
         if result.failure:
             # Only the owner's error names the cause of a failed start.
             return f"on {entry.owner}, {status.get('start_error') or result.failure}"
@@ -178,7 +181,7 @@ class Verification:
         return ""
 
 
-async def _seen_by_owners(daemon: Daemon, groups: Iterable[str]) -> dict[str, health.Seen]:
+async def _fetch_owner_statuses(daemon: Daemon, groups: Iterable[str]) -> dict[str, health.OwnerStatus]:
     """Return the owner's status of each online group whose owner replies.
 
     It is empty if the owner's version is too old.

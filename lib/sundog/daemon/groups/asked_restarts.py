@@ -7,15 +7,15 @@ import asyncio
 from typing import Callable
 
 from sundog.core.ledger import effects, events
-from sundog.daemon.groups.execute import Execution
+from sundog.daemon.groups.execute import GroupExecutor
 
 
-class AskedRestarts:
+class RequestedRestarts:
     """The requested restarts in progress. `submit` passes an event to the core."""
 
-    def __init__(self, execution: Execution, submit: Callable[[events.Event], None]) -> None:
+    def __init__(self, execution: GroupExecutor, submit: Callable[[events.Event], None]) -> None:
         self._execution = execution
-        self._happen = submit
+        self._submit = submit
         # by group: the resource, and the future for its error
         self._running: "dict[str, tuple[str, asyncio.Future[str]]]" = {}
 
@@ -29,7 +29,7 @@ class AskedRestarts:
     def is_restarting(self, group: str) -> bool:
         return group in self._running
 
-    def follow(self, event: events.Event) -> None:
+    def handle_event(self, event: events.Event) -> None:
         """Complete the restart that this event ends, if any. Called after each step of the core."""
         if not isinstance(event, (events.Restarted, events.Deactivated)) or event.group not in self._running:
             return
@@ -43,5 +43,5 @@ class AskedRestarts:
             track = self._execution.tracks.get(event.group)
             if not event.ok and not (track is not None and track.is_being_added(resource)):
                 # The core knows nothing of this restart, and has to recover the group.
-                self._happen(events.GroupFailed(event.group, resource, ended.result()))
+                self._submit(events.GroupFailed(event.group, resource, ended.result()))
         del self._running[event.group]

@@ -11,13 +11,13 @@ from sundog.config.model import Group
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 
-ANSWER_WITHIN_S = 5.0
+CHECK_TIMEOUT_S = 5.0
 #: A stop that finishes within this time is not checked.
-FIRST_S = 1.0
-EACH_S = 3.0
+FIRST_CHECK_DELAY_S = 1.0
+CHECK_INTERVAL_S = 3.0
 
 
-class Questions:
+class StopQueries:
     """The host queries that the stop checks need. Each call blocks, possibly for long, and may raise SundogError."""
 
     def holders(self, group: Group, name: str) -> list[str]:
@@ -33,60 +33,60 @@ class Questions:
         return {}
 
 
-class Obstacles(NamedTuple):
+class StopObstacles(NamedTuple):
     """The result of the checks before a stop: why the group cannot stop at all, and its blocking processes."""
 
     lost: str
     holders: list[str]
 
 
-class Attendant:
-    """Runs the stop checks. `lingering` holds, by group, the last result of `Questions.lingering` for the stop in
+class StopChecker:
+    """Runs the stop checks. `lingering` holds, by group, the last result of `StopQueries.lingering` for the stop in
     progress.
     """
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, queries: Questions) -> None:
+    def __init__(self, loop: asyncio.AbstractEventLoop, queries: StopQueries) -> None:
         self.loop = loop
-        self.questions = queries
+        self.queries = queries
         self.lingering: dict[str, dict[str, str]] = {}
 
-    async def before(self, group: Group) -> Obstacles:
+    async def check_before_stop(self, group: Group) -> StopObstacles:
         """Return the obstacles to a stop.
 
         A check that times out blocks nothing: the stop itself will reveal any problem.
         """
-        lost = self._ask(partial(self.questions.lost, group))
-        checks = [self._ask(partial(self.questions.holders, group, one.name)) for one in group.resources]
-        await asyncio.wait([lost, *checks], timeout=ANSWER_WITHIN_S)
-        processes = [process for one in checks for process in _answer(one, [])]
-        return Obstacles(_answer(lost, ""), list(dict.fromkeys(processes)))
+        lost = self._begin_check(partial(self.queries.lost, group))
+        checks = [self._begin_check(partial(self.queries.holders, group, one.name)) for one in group.resources]
+        await asyncio.wait([lost, *checks], timeout=CHECK_TIMEOUT_S)
+        processes = [process for one in checks for process in _result_or_default(one, [])]
+        return StopObstacles(_result_or_default(lost, ""), list(dict.fromkeys(processes)))
 
-    async def meanwhile(
+    async def watch_stop(
         self, group: Group, is_stopping: Callable[[], bool], on_hopeless: Callable[[str], None]
     ) -> None:
         """Check a stop periodically until it is over. If it cannot finish, call `on_hopeless` with the reason."""
-        await asyncio.sleep(FIRST_S)
+        await asyncio.sleep(FIRST_CHECK_DELAY_S)
         try:
             while is_stopping():
                 checks = [
-                    self._ask(partial(self.questions.lost, group)),
-                    self._ask(partial(self.questions.lingering, group)),
+                    self._begin_check(partial(self.queries.lost, group)),
+                    self._begin_check(partial(self.queries.lingering, group)),
                 ]
                 while is_stopping() and not all(one.done() for one in checks):
-                    await asyncio.wait(checks, timeout=EACH_S)
-                self.lingering[group.name] = _answer(checks[1], {})
-                lost = _answer(checks[0], "")
+                    await asyncio.wait(checks, timeout=CHECK_INTERVAL_S)
+                self.lingering[group.name] = _result_or_default(checks[1], {})
+                lost = _result_or_default(checks[0], "")
                 if lost and is_stopping():
                     on_hopeless(lost)
-                await asyncio.sleep(EACH_S)
+                await asyncio.sleep(CHECK_INTERVAL_S)
         finally:
             self.lingering.pop(group.name, None)
 
-    def _ask(self, check: Callable[[], Any]) -> "asyncio.Future[Any]":
+    def _begin_check(self, check: Callable[[], Any]) -> "asyncio.Future[Any]":
         return in_thread(self.loop, check)
 
 
-def _answer(check: "asyncio.Future[Any]", default: Any) -> Any:
+def _result_or_default(check: "asyncio.Future[Any]", default: Any) -> Any:
     """Return the result of a check, or `default` if the check has not finished or has raised SundogError."""
     if not check.done():
         check.cancel()

@@ -4,11 +4,11 @@ from typing import Any, Callable
 
 from sundog import fmris
 
-_BEGIN = ("GROUP-STARTING", "GROUP-STOPPING")
-_END = ("GROUP-ONLINE", "GROUP-STOPPED")
+_BEGIN_CODES = ("GROUP-STARTING", "GROUP-STOPPING")
+_END_CODES = ("GROUP-ONLINE", "GROUP-STOPPED")
 
 
-class Durations:
+class MethodDurations:
     """The start and end times of the methods of each group.
 
     A start begins when its permit is granted. A stop needs no permit, so it is timed from the end of the previous
@@ -21,10 +21,10 @@ class Durations:
         self._last: dict[str, float] = {}
         self._ended: dict[str, dict[str, tuple[float, float]]] = {}
 
-    def begins(self, group: str, resource: str) -> None:
+    def record_begin(self, group: str, resource: str) -> None:
         self._begun[group, resource] = self._clock()
 
-    def ends(self, group: str, fmri: str) -> None:
+    def record_end(self, group: str, fmri: str) -> None:
         """Record that a method has finished."""
         kind, _, name = fmris.split_fmri(fmri)
         if name and group in self._ended:
@@ -32,16 +32,16 @@ class Durations:
             self._ended[group][f"{kind} {name}"] = self._begun.pop((group, name), self._last[group]), now
             self._last[group] = now
 
-    def beside(self, code: str, group: str) -> dict[str, Any]:
+    def extra_fields(self, code: str, group: str) -> dict[str, Any]:
         """Return the extra fields for a journal entry with this code.
 
         `steps` maps a resource, such as "zpool data", to the seconds since its method began and since it ended.
         """
         now = self._clock()
-        if code in _BEGIN:
+        if code in _BEGIN_CODES:
             self._ended[group] = {}
             self._last[group] = now
-        ended = self._ended.pop(group, {}) if code in _END else {}
+        ended = self._ended.pop(group, {}) if code in _END_CODES else {}
         return (
             {"steps": {name: [round(now - begin, 3), round(now - end, 3)] for name, (begin, end) in ended.items()}}
             if ended

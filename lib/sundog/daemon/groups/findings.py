@@ -15,11 +15,11 @@ MAINTENANCE = "maintenance"
 
 
 @dataclass(frozen=True)
-class Seen:
+class InstanceStatus:
     """The state of one instance, as svcs(1) shows it."""
 
     state: str
-    moving: bool  # a method is running: svcs appends `*` to the state
+    in_transition: bool  # a method is running: svcs appends `*` to the state
 
     @property
     def is_enabled(self) -> bool:
@@ -27,7 +27,7 @@ class Seen:
         return self.state != DISABLED and self.state not in UNFINISHED
 
 
-States = Mapping[str, Seen]
+States = Mapping[str, InstanceStatus]
 
 
 @dataclass(frozen=True)
@@ -47,24 +47,26 @@ class Enable:
 
 
 @dataclass(frozen=True)
-class Sweep:
+class DirectStop:
     """Stop these resources directly, because SMF runs no stop method for an instance whose start failed."""
 
     group: str
     epoch: int
     resources: tuple[str, ...]
-    unheard: tuple[str, ...] = ()  # the commands among them with no known start; their stop may find nothing to stop
+    never_started: tuple[
+        str, ...
+    ] = ()  # the commands among them with no known start; their stop may find nothing to stop
     stranded: tuple[str, ...] = ()  # the commands whose start failed; their files may be on a pool that is now exported
 
 
 @dataclass(frozen=True)
-class Added:
+class ResourceAdded:
     """A resource that was added to the running group has started, or has failed with `error`."""
 
     resource: str
     error: str = ""
 
-    def line(self, group: str) -> tuple[str, str, str]:
+    def journal_entry(self, group: str) -> tuple[str, str, str]:
         """Return the code, severity and text for the journal."""
         if self.error:
             return "RESOURCE-NOT-ADDED", "error", f"group {group} runs without its new resource {self.error}"
@@ -72,19 +74,19 @@ class Added:
 
 
 @dataclass(frozen=True)
-class Resumed:
+class ResourcesResumed:
     """The resources that were stopped for a configuration change are running again, unless there is an `error`."""
 
     error: str = ""
 
-    def line(self, group: str) -> tuple[str, str, str]:
+    def journal_entry(self, group: str) -> tuple[str, str, str]:
         """Return the code, severity and text for the journal."""
         if self.error:
             return "RESOURCE-NOT-CHANGED", "error", f"a change of group {group} has failed: {self.error}"
         return "RESOURCE-CHANGED", "notice", f"all resources of group {group} run after a change"
 
 
-Finding = Union[Event, Disable, Enable, Sweep, Added, Resumed]
+GroupAction = Union[Event, Disable, Enable, DirectStop, ResourceAdded, ResourcesResumed]
 
 
 def stop_order(group: Group) -> list[str]:
@@ -94,7 +96,7 @@ def stop_order(group: Group) -> list[str]:
     return list(TopologicalSorter({one.name: one.needs for one in group.resources}).static_order())[::-1]
 
 
-def needing(group: Group, name: str) -> set[str]:
+def with_dependents(group: Group, name: str) -> set[str]:
     """Return the names of a resource and all its direct and indirect dependents."""
     names = {name}
     while True:

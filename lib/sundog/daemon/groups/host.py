@@ -15,8 +15,8 @@ from sundog.config.fields import Cidr, PoolName
 from sundog.config.model import Cluster, Group, Resource
 from sundog.config.sections import scsi
 from sundog.daemon.groups import obstacles
-from sundog.daemon.groups.execute import Smf
-from sundog.daemon.groups.findings import Seen
+from sundog.daemon.groups.execute import ServiceManager
+from sundog.daemon.groups.findings import InstanceStatus
 from sundog.errors import SundogError
 from sundog.kinds import Activity, defect
 from sundog.resource.parts import activity, layout
@@ -29,13 +29,15 @@ from sundog.solaris.storage import zfs, zpool
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 MONITOR = "svc:/system/sundog/monitor:default"
-_ENDED_WITHIN_S = 0.2
-_GO_ON_AFTER_S = 1.0  # delay before stopped processes are continued, so that they can exit; most processes exit at once
-_SHARED_S = 1.0
-_ASKED_AT_ONCE = 16
+_CANCEL_TIMEOUT_S = 0.2
+_CONTINUE_DELAY_S = (
+    1.0  # delay before stopped processes are continued, so that they can exit; most processes exit at once
+)
+_COMMAND_CACHE_S = 1.0
+_MAX_PARALLEL_CHECKS = 16
 
 
-class Surroundings(Smf):
+class HostOperations(ServiceManager):
     """The interface through which the coordinator uses its host. Each call blocks and may raise SundogError."""
 
     def pool_commands(self) -> Optional[Run]:
@@ -45,7 +47,7 @@ class Surroundings(Smf):
     def hostid(self) -> str:
         raise NotImplementedError
 
-    def file_system(self, path: str) -> str:
+    def file_system_id(self, path: str) -> str:
         """Return a value that distinguishes the file system of `path` from its clones, or "" if none is known."""
         return ""
 
@@ -68,7 +70,7 @@ class Surroundings(Smf):
         """Stop a resource without SMF, to clean up after a failed start."""
         raise NotImplementedError
 
-    def unfit(
+    def find_unready_groups(
         self, cluster: Cluster, node: str, active: tuple[str, ...], known: Mapping[str, Mapping[str, str]] = {}
     ) -> dict[str, str]:
         """Return the groups that this node could not run now, with the reasons. Groups that are active here are
@@ -78,11 +80,11 @@ class Surroundings(Smf):
         """
         raise NotImplementedError
 
-    def cut_off(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
+    def find_groups_without_network(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
         """Like `unfit`, but check only the network. This is fast, whereas `unfit` may read every disk of the host."""
         return {}
 
-    def failing(
+    def find_failing_groups(
         self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
     ) -> set[str]:
         """Return the groups in which one of the given resources fails its preflight or is on a datalink
@@ -103,45 +105,45 @@ class Surroundings(Smf):
     def enable_monitor(self) -> None:
         """Enable the monitor service, unless that was done before: an operator may have disabled it since."""
 
-    def look_no_more(self) -> None:
+    def cancel_checks(self) -> None:
         """Cancel the commands that `unfit` runs in another thread, because their results are no longer needed."""
         raise NotImplementedError
 
 
-class ThisHost(Surroundings):
+class LocalHostOperations(HostOperations):
     """The operations on the real host."""
 
     def __init__(self) -> None:
-        self.host, self._looks = Host(), Host(self._look)
-        self._looking = threading.Lock()
-        self._over = threading.Event()
+        self.host, self._check_host = Host(), Host(self._run_cancellable)
+        self._check_lock = threading.Lock()
+        self._cancelled = threading.Event()
         self._layout = layout.Layout()
-        self._explaining = threading.Lock()
-        self._ending: set[str] = set()  # instances that SMF was told to kill, and has not started since
+        self._explain_lock = threading.Lock()
+        self._being_killed: set[str] = set()  # instances that SMF was told to kill, and has not started since
         self._shared = self.host
         self._shared_until = float("-inf")
 
     def pool_commands(self) -> Optional[Run]:
-        return self._look
+        return self._run_cancellable
 
     def hostid(self) -> str:
         return self.host.hostid()
 
-    def file_system(self, path: str) -> str:
+    def file_system_id(self, path: str) -> str:
         try:
             return zfs.created(self.host.run, path)
         except SundogError:
             return ""
 
-    def states(self) -> Mapping[str, Seen]:
+    def states(self) -> Mapping[str, InstanceStatus]:
         # svc.startd has not loaded an unfinished instance, so none of its processes run.
         return {
-            fmri: Seen(smf.DISABLED if seen.state in smf.UNFINISHED else seen.state, seen.moving)
+            fmri: InstanceStatus(smf.DISABLED if seen.state in smf.UNFINISHED else seen.state, seen.moving)
             for fmri, seen in smf.states(self.host.run, *layout.OURS).items()
         }
 
     def explanation(self, fmris: list[str]) -> str:
-        with self._explaining:  # any reader may request this, and must not be able to fill the host with processes
+        with self._explain_lock:  # any reader may request this, and must not be able to fill the host with processes
             return smf.explanation(self.host.run, fmris)
 
     def restarter(self, fmris: Sequence[str]) -> Mapping[str, smf.Restarter]:
@@ -151,32 +153,32 @@ class ThisHost(Surroundings):
         smf.act(self.host.run, "refresh", [], [fmri])
 
     def enable(self, fmris: tuple[str, ...]) -> None:
-        self._ending.difference_update(fmris)
+        self._being_killed.difference_update(fmris)
         smf.enable(self.host.run, fmris)
 
     def disable(self, fmris: tuple[str, ...], lasting: bool) -> None:
         smf.disable(self.host.run, fmris, lasting=lasting)
-        killed = [fmri for fmri in fmris if _is_killed(fmri)]
+        killed = [fmri for fmri in fmris if _is_killed_by_smf(fmri)]
         if killed:
-            self._ending.update(killed)
-            later = threading.Timer(_GO_ON_AFTER_S, self._go_on, (killed,))
+            self._being_killed.update(killed)
+            later = threading.Timer(_CONTINUE_DELAY_S, self._continue_processes, (killed,))
             later.daemon = True
             with contextlib.suppress(RuntimeError):  # no memory for a thread
                 later.start()
 
-    def _go_on(self, killed: Sequence[str]) -> None:
-        still = self._ending.intersection(killed)
+    def _continue_processes(self, killed: Sequence[str]) -> None:
+        still = self._being_killed.intersection(killed)
         if still:
             with contextlib.suppress(SundogError):
-                go_on(self._sharing().run, still)
+                go_on(self._caching_host().run, still)
 
-    def _sharing(self) -> Host:
+    def _caching_host(self) -> Host:
         """Return a host that caches command output, so that groups which stop together share one ctstat of all
         contracts.
         """
         if time.monotonic() >= self._shared_until:
             self._shared = Host(once(self.host.run))
-            self._shared_until = time.monotonic() + _SHARED_S
+            self._shared_until = time.monotonic() + _COMMAND_CACHE_S
         return self._shared
 
     def apply(self, cluster: Cluster) -> None:
@@ -185,7 +187,7 @@ class ThisHost(Surroundings):
     def layout_fingerprint(self, cluster: Cluster) -> str:
         return layout.fingerprint(cluster)
 
-    def coordinator_disabled(self) -> bool:
+    def is_coordinator_disabled(self) -> bool:
         return not smf.enabled(self.host.run, COORDINATOR) or smf.milestone(self.host.run) != "all"
 
     def stretch(self, cluster: Cluster, factors: Mapping[str, float]) -> None:
@@ -202,14 +204,14 @@ class ThisHost(Surroundings):
             return ()
         host = Host(once(self.host.run, lambda: False))
         # Check in parallel: a check that hangs takes its whole timeout, and the coordinator waits for all of them.
-        with ThreadPoolExecutor(min(len(candidates), _ASKED_AT_ONCE)) as executor:
-            results = executor.map(partial(_came_up, host), [one for _, one in candidates])
+        with ThreadPoolExecutor(min(len(candidates), _MAX_PARALLEL_CHECKS)) as executor:
+            results = executor.map(partial(_was_started_at_boot, host), [one for _, one in candidates])
             return tuple(dict.fromkeys(name for (name, _), is_active in zip(candidates, results) if is_active))
 
     def stop_directly(self, group: Group, name: str) -> None:
         target = next(one for one in group.resources if one.name == name)
         try:
-            _stop(self.host, target, target.instance(group.name))
+            _stop_resource(self.host, target, target.instance(group.name))
         except OSError as error:
             raise SundogError(
                 f"{name} cannot be stopped: {error.strerror}",
@@ -221,38 +223,41 @@ class ThisHost(Surroundings):
             raise defect(target.type, error) from error
 
     def holders(self, group: Group, name: str) -> list[str]:
-        return obstacles.holders(self.host, group, name)
+        return obstacles.find_blocking_processes(self.host, group, name)
 
     def lost(self, group: Group) -> str:
-        return obstacles.lost(self.host, group)
+        return obstacles.find_unstoppable(self.host, group)
 
     def lingering(self, group: Group) -> dict[str, str]:
-        return obstacles.lingering(self._sharing(), group)
+        return obstacles.find_lingering_processes(self._caching_host(), group)
 
-    def unfit(
+    def find_unready_groups(
         self, cluster: Cluster, node: str, active: tuple[str, ...], known: Mapping[str, Mapping[str, str]] = {}
     ) -> dict[str, str]:
         waiting = [group for group in cluster.groups.values() if node in group.nodes and group.name not in active]
-        with self._looking:
-            tidy(self._looks, waiting)
-        problems_by_group = self._problems(cluster, node, waiting, known)
+        with self._check_lock:
+            tidy(self._check_host, waiting)
+        problems_by_group = self._find_problems(cluster, node, waiting, known)
         return {name: "; ".join(problems) for name, problems in problems_by_group.items() if problems}
 
     def dry_start(
         self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
     ) -> dict[str, list[str]]:
-        problems = self._problems(cluster, node, groups, known) if groups else {}
-        return {group.name: list(dict.fromkeys([*problems[group.name], *_lacks(cluster, group)])) for group in groups}
+        problems = self._find_problems(cluster, node, groups, known) if groups else {}
+        return {
+            group.name: list(dict.fromkeys([*problems[group.name], *_missing_prerequisites(cluster, group)]))
+            for group in groups
+        }
 
     def precheck(self, plans: Sequence[Planned], files: Mapping[str, str]) -> list[Finding]:
-        return findings(Host(once(self._looks.run, self._over.is_set)), plans, files)
+        return findings(Host(once(self._check_host.run, self._cancelled.is_set)), plans, files)
 
-    def _problems(
+    def _find_problems(
         self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
     ) -> dict[str, list[str]]:
-        host = Host(once(self._looks.run, self._over.is_set))
-        with self._looking:
-            unguarded = _unguarded(host, cluster, node, groups)
+        host = Host(once(self._check_host.run, self._cancelled.is_set))
+        with self._check_lock:
+            unguarded = _find_unfenced_disks(host, cluster, node, groups)
             return {
                 group.name: [
                     f"{name}: {text}"
@@ -261,8 +266,8 @@ class ThisHost(Surroundings):
                 for group in groups
             }
 
-    def cut_off(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
-        host = Host(once(self._looks.run, self._over.is_set))
+    def find_groups_without_network(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
+        host = Host(once(self._check_host.run, self._cancelled.is_set))
         reasons: dict[str, str] = {}
         for group in cluster.groups.values():
             addresses = tuple(
@@ -277,11 +282,11 @@ class ThisHost(Surroundings):
                     reasons[group.name] = f"{name}: {text}"
         return reasons
 
-    def failing(
+    def find_failing_groups(
         self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
     ) -> set[str]:
-        host = Host(once(self._looks.run, self._over.is_set))
-        with self._looking:
+        host = Host(once(self._check_host.run, self._cancelled.is_set))
+        with self._check_lock:
             return {
                 name
                 for name, resources in asked.items()
@@ -290,26 +295,26 @@ class ThisHost(Surroundings):
             }
 
     def check_activity(self, questions: Sequence[activity.Question]) -> dict[int, Optional[Activity]]:
-        return activity.check_resources(Host(once(self._looks.run, self._over.is_set)), questions)
+        return activity.check_resources(Host(once(self._check_host.run, self._cancelled.is_set)), questions)
 
     def run_probe(self, one: Resource) -> Optional[bool]:
-        return activity.run_probe(self._looks.run, one)
+        return activity.run_probe(self._check_host.run, one)
 
     def enable_monitor(self) -> None:
         smf.enable_once(self.host.run, MONITOR)
 
-    def look_no_more(self) -> None:
-        self._over.set()
-        if self._looking.acquire(timeout=_ENDED_WITHIN_S):
-            self._looking.release()
+    def cancel_checks(self) -> None:
+        self._cancelled.set()
+        if self._check_lock.acquire(timeout=_CANCEL_TIMEOUT_S):
+            self._check_lock.release()
 
-    def _look(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
-        if self._over.is_set():
+    def _run_cancellable(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+        if self._cancelled.is_set():
             raise CommandNotRun(f"{argv[0]} was not run: the coordinator is shutting down")
-        return run(argv, timeout_s=timeout_s, input=input, over=self._over.is_set)
+        return run(argv, timeout_s=timeout_s, input=input, over=self._cancelled.is_set)
 
 
-def _lacks(cluster: Cluster, group: Group) -> list[str]:
+def _missing_prerequisites(cluster: Cluster, group: Group) -> list[str]:
     """Return the commands, packages and password files that the group's resources and monitors need but the
     host lacks.
     """
@@ -325,20 +330,20 @@ def _lacks(cluster: Cluster, group: Group) -> list[str]:
         return [f"{error.filename or group.name}: {error.strerror}"]
 
 
-def _is_killed(fmri: str) -> bool:
+def _is_killed_by_smf(fmri: str) -> bool:
     """Return whether SMF itself kills the processes of this instance if it has no stop command."""
     _, ours, instance = fmri.partition("svc:/system/sundog/resource/")
     return bool(ours) and bool(resource.trait(instance.partition(":")[0], "IN_CONTRACT"))
 
 
-def _came_up(host: Host, one: Resource) -> bool:
+def _was_started_at_boot(host: Host, one: Resource) -> bool:
     try:
         return bool(resource.module(one.type).came_up(host, one.params))
     except Exception:  # noqa: BLE001  # a host must keep its vote even if ZFS hangs or a type is defective
         return False
 
 
-def _stop(host: Host, one: Resource, fmri: str) -> None:
+def _stop_resource(host: Host, one: Resource, fmri: str) -> None:
     end = resource.hook(one.type, "end")
     if end is not None:
         end(host, one.params, fmri)
@@ -348,7 +353,9 @@ def _stop(host: Host, one: Resource, fmri: str) -> None:
     resource.module(one.type).stop(host, one.params)
 
 
-def _unguarded(host: Host, cluster: Cluster, node: str, groups: Sequence[Group]) -> dict[str, list[tuple[str, str]]]:
+def _find_unfenced_disks(
+    host: Host, cluster: Cluster, node: str, groups: Sequence[Group]
+) -> dict[str, list[tuple[str, str]]]:
     """Return, by group, the pools and disks that SCSI fencing would not protect from this node.
 
     A successful fence would prove nothing for those disks. All pools are listed in one call, because each listing reads

@@ -4,57 +4,59 @@ from typing import Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.daemon.groups import doing
-from sundog.daemon.groups.findings import DISABLED, MAINTENANCE, OFFLINE, ONLINE, Seen, States
+from sundog.daemon.groups.findings import DISABLED, MAINTENANCE, OFFLINE, ONLINE, InstanceStatus, States
 
 
-class Instances:
+class GroupInstances:
     """The instances of one group. Times are seconds on the clock that `look` is given."""
 
     def __init__(self, group: Group) -> None:
-        self.stretch = 1.0  # the current timeout multiplier
-        self.states: dict[str, Seen] = {}
+        self.timeout_multiplier = 1.0  # the current timeout multiplier
+        self.states: dict[str, InstanceStatus] = {}
         self.enabling: set[str] = set()  # enabled by the coordinator, but svcs does not show that yet
-        self._name(group)
-        self._measure_anew()
+        self._set_group(group)
+        self._reset_timers()
 
-    def _name(self, group: Group) -> None:
+    def _set_group(self, group: Group) -> None:
         self.group = group
         self.names = {resource.instance(group.name): resource.name for resource in group.resources}
         self._fmris = (*self.names, group.instance)
 
-    def _measure_anew(self) -> None:
+    def _reset_timers(self) -> None:
         """Restart the timers of transitions and of inactivity, because a new order was given."""
-        self._stretched = self.stretch  # a method keeps the timeout that it began with
-        self.still_since: Optional[float] = None
-        self._moving_since: dict[str, float] = {}
+        self._effective_multiplier = self.timeout_multiplier  # a method keeps the timeout that it began with
+        self.unchanged_since: Optional[float] = None
+        self._in_transition_since: dict[str, float] = {}
 
-    def _take(self, now: float, states: States) -> None:
-        self.states = self._mine(states)
+    def _update_states(self, now: float, states: States) -> None:
+        self.states = self._own_states(states)
         self.enabling = {fmri for fmri in self.enabling if fmri in self.states and not self.states[fmri].is_enabled}
-        self._stretched = max(self._stretched, self.stretch)
-        self._moving_since = {
-            fmri: self._moving_since.get(fmri, now) for fmri, status in self.states.items() if status.moving
+        self._effective_multiplier = max(self._effective_multiplier, self.timeout_multiplier)
+        self._in_transition_since = {
+            fmri: self._in_transition_since.get(fmri, now)
+            for fmri, status in self.states.items()
+            if status.in_transition
         }
-        if self._moving_since:
-            self.still_since = None
-        elif self.still_since is None:
-            self.still_since = now
+        if self._in_transition_since:
+            self.unchanged_since = None
+        elif self.unchanged_since is None:
+            self.unchanged_since = now
 
-    def _mine(self, states: States) -> dict[str, Seen]:
-        return {fmri: states.get(fmri, Seen(DISABLED, False)) for fmri in self._fmris}
+    def _own_states(self, states: States) -> dict[str, InstanceStatus]:
+        return {fmri: states.get(fmri, InstanceStatus(DISABLED, False)) for fmri in self._fmris}
 
-    def stuck(self, now: float, after_s: float) -> bool:
-        return self.still_since is not None and now - self.still_since >= after_s
+    def is_stuck(self, now: float, after_s: float) -> bool:
+        return self.unchanged_since is not None and now - self.unchanged_since >= after_s
 
     def in_maintenance(self) -> list[str]:
-        return [fmri for fmri, status in self.states.items() if status == Seen(MAINTENANCE, False)]
+        return [fmri for fmri, status in self.states.items() if status == InstanceStatus(MAINTENANCE, False)]
 
-    def reason(self, fmri: str, errors: Mapping[str, str]) -> str:
+    def describe_failure(self, fmri: str, errors: Mapping[str, str]) -> str:
         error = errors.get(fmri)
         name = self.names.get(fmri, "the group instance")
         return f"{name}: {error}" if error else f"{name} is in maintenance (svcs -x {fmri})"
 
-    def others(self, state: str) -> str:
+    def describe_not_in_state(self, state: str) -> str:
         """Describe the instances that are not in `state`."""
         return ", ".join(
             f"{self.names.get(fmri, 'the group')} {status.state}"
@@ -62,13 +64,13 @@ class Instances:
             if status.state != state
         )
 
-    def overdue(self, now: float) -> str:
+    def describe_overdue_stop(self, now: float) -> str:
         """Describe a stop method that has run longer than any normal stop, or return ""."""
         for one in self.group.resources:
             fmri = one.instance(self.group.name)
-            limit_s = doing.stop_within_s(one) * self._stretched
-            if self.states[fmri] == Seen(ONLINE, True) and now - self._moving_since[fmri] >= limit_s:
-                return f"{one.name}: {doing.stopping(one)}, and has not finished after {limit_s:g} s"
+            limit_s = doing.stop_timeout_s(one) * self._effective_multiplier
+            if self.states[fmri] == InstanceStatus(ONLINE, True) and now - self._in_transition_since[fmri] >= limit_s:
+                return f"{one.name}: {doing.describe_stop(one)}, and has not finished after {limit_s:g} s"
         return ""
 
     def killed_at(self, resource: str) -> Optional[float]:
@@ -76,25 +78,25 @@ class Instances:
         stopping.
         """
         one = next(one for one in self.group.resources if one.name == resource)
-        since = self._moving_since.get(one.instance(self.group.name))
-        return None if since is None else since + doing.killed_after_s(one) * self._stretched
+        since = self._in_transition_since.get(one.instance(self.group.name))
+        return None if since is None else since + doing.kill_timeout_s(one) * self._effective_multiplier
 
-    def knows(self, resource: str) -> bool:
+    def has_resource(self, resource: str) -> bool:
         return resource in self.names.values()
 
     def resource_states(self) -> dict[str, str]:
         """Return the state of each resource as svcs prints it, including any `*`."""
         return {
-            name: self.states[fmri].state + ("*" if self.states[fmri].moving else "")
+            name: self.states[fmri].state + ("*" if self.states[fmri].in_transition else "")
             for fmri, name in self.names.items()
             if fmri in self.states
         }
 
-    def waits_for(self) -> str:
+    def describe_progress(self) -> str:
         """Describe the starts and stops that SMF is running for the group, or return ""."""
         resources = {one.instance(self.group.name): one for one in self.group.resources}
         return ", ".join(
-            (doing.starting if status.state == OFFLINE else doing.stopping)(resources[fmri])
+            (doing.describe_start if status.state == OFFLINE else doing.describe_stop)(resources[fmri])
             for fmri, status in self.states.items()
-            if status.moving and fmri in resources
+            if status.in_transition and fmri in resources
         )

@@ -13,18 +13,18 @@ from sundog.solaris.contract import contracts
 from sundog.solaris.host import Host
 from sundog.solaris.storage import users
 
-ANSWER_S = 10.0  # timeout of a pool query: while one pool hangs, all queries wait
-_OURS = "svc:/system/sundog/resource/"
-_MOST = 5  # processes listed by name; the rest are counted
+QUERY_TIMEOUT_S = 10.0  # timeout of a pool query: while one pool hangs, all queries wait
+_RESOURCE_FMRI_PREFIX = "svc:/system/sundog/resource/"
+_MAX_LISTED = 5  # processes listed by name; the rest are counted
 
 
-def holders(host: Host, group: Group, name: str) -> list[str]:
+def find_blocking_processes(host: Host, group: Group, name: str) -> list[str]:
     """Return the processes that would block the stop of a resource, according to its type. Raises SundogError."""
     resource = next(resource for resource in group.resources if resource.name == name)
-    return list(_asked(host, resource, "holders") or ())
+    return list(_call_hook(host, resource, "holders") or ())
 
 
-def _asked(host: Host, resource: Resource, hook_name: str) -> Any:
+def _call_hook(host: Host, resource: Resource, hook_name: str) -> Any:
     """Call a hook of the resource's type, or return None if the type has no such hook.
 
     Raises SundogError, also for a defect in the type, so that the stop can continue.
@@ -43,23 +43,25 @@ def has_link_down(host: Host, resources: Sequence[Resource]) -> bool:
 
     Raises SundogError.
     """
-    return any(_asked(host, resource, "links_down") for resource in resources)
+    return any(_call_hook(host, resource, "links_down") for resource in resources)
 
 
-def lost(host: Host, group: Group) -> str:
+def find_unstoppable(host: Host, group: Group) -> str:
     """Describe a resource that only a host reset can release, such as a lost pool, or return "".
 
     Neither that resource nor its dependents can stop. Raises SundogError.
     """
-    limited_host = Host(lambda argv, *, timeout_s, **more: host.run(argv, timeout_s=min(timeout_s, ANSWER_S), **more))
+    limited_host = Host(
+        lambda argv, *, timeout_s, **more: host.run(argv, timeout_s=min(timeout_s, QUERY_TIMEOUT_S), **more)
+    )
     for resource in group.resources:
-        reason = _asked(limited_host, resource, "lost")
+        reason = _call_hook(limited_host, resource, "lost")
         if reason:
             return f"{resource.name}: {reason}"
     return ""
 
 
-def lingering(host: Host, group: Group) -> dict[str, str]:
+def find_lingering_processes(host: Host, group: Group) -> dict[str, str]:
     """Return, by resource, the processes that still run, excluding the stop methods themselves. Raises SundogError."""
     running = [resource for resource in contracts(host.run) if not resource.zone and resource.method != "stop"]
     pids = {
@@ -73,15 +75,21 @@ def lingering(host: Host, group: Group) -> dict[str, str]:
         return {}
     # Every group runs the same ps command, so that groups which stop together share its output.
     commands = users.names(
-        host.run, [pid for resource in running if resource.fmri.startswith(_OURS) for pid in resource.members[:_MOST]]
+        host.run,
+        [
+            pid
+            for resource in running
+            if resource.fmri.startswith(_RESOURCE_FMRI_PREFIX)
+            for pid in resource.members[:_MAX_LISTED]
+        ],
     )
-    return {name: named(commands, members) for name, members in pids.items() if members}
+    return {name: describe_processes(commands, members) for name, members in pids.items() if members}
 
 
-def named(commands: Mapping[int, str], pids: Sequence[int]) -> str:
+def describe_processes(commands: Mapping[int, str], pids: Sequence[int]) -> str:
     """Return text such as "processes 312 (postgres), 313 (postgres)". A process that ps did not name shows
     only its ID.
     """
-    names = [f"{pid} ({commands[pid]})" if pid in commands else str(pid) for pid in pids[:_MOST]]
-    more = f" and {len(pids) - _MOST} more" if len(pids) > _MOST else ""
+    names = [f"{pid} ({commands[pid]})" if pid in commands else str(pid) for pid in pids[:_MAX_LISTED]]
+    more = f" and {len(pids) - _MAX_LISTED} more" if len(pids) > _MAX_LISTED else ""
     return f"process{'es' if len(pids) > 1 else ''} {', '.join(names)}{more}"

@@ -2,10 +2,10 @@
 
 from typing import Iterable, Mapping
 
-from sundog.daemon.groups.leftovers import LEFT
+from sundog.daemon.groups.leftovers import METHOD_FAILED
 
 
-class Outcomes:
+class MethodOutcomes:
     """The permits, refusals and errors of a group's methods, all by FMRI."""
 
     def __init__(self, fmris: Iterable[str]) -> None:
@@ -16,25 +16,25 @@ class Outcomes:
         self.start_errors: dict[str, str] = {}
         self.stop_errors: dict[str, str] = {}
 
-    def begin(self, left: Mapping[str, str]) -> None:
+    def reset_errors(self, left: Mapping[str, str]) -> None:
         """Forget all errors except `left`, because a new order begins."""
         self.start_errors = dict(left)
         self.stop_errors = {}
 
-    def permit(self, fmri: str) -> None:
+    def record_permit(self, fmri: str) -> None:
         self.permitted.add(fmri)
         self.refusals.pop(fmri, None)
 
-    def started(self, fmri: str, ok: bool, error: str, refused: bool) -> None:
+    def record_start(self, fmri: str, ok: bool, error: str, refused: bool) -> None:
         if refused and fmri not in self.permitted:
             self.refusals[fmri] = error
             self.start_errors.pop(fmri, None)
         elif ok:
             self.start_errors.pop(fmri, None)
-        elif self.start_errors.get(fmri) != LEFT:
+        elif self.start_errors.get(fmri) != METHOD_FAILED:
             self.start_errors[fmri] = error
 
-    def stopped(self, fmri: str, ok: bool, error: str) -> None:
+    def record_stop(self, fmri: str, ok: bool, error: str) -> None:
         if not ok:
             self.stop_errors[fmri] = error
             return
@@ -42,12 +42,12 @@ class Outcomes:
         self.start_errors.pop(fmri, None)
         self.stop_errors.pop(fmri, None)
 
-    def of_starts(self) -> dict[str, str]:
+    def start_failures(self) -> dict[str, str]:
         return {**self.refusals, **self.start_errors}
 
-    def left(self) -> dict[str, str]:
+    def leftovers(self) -> dict[str, str]:
         """Return the instances that may be active although disabled.
 
         Each value is the start method's error, or a reason from daemon/groups/leftovers.py.
         """
-        return {**self.start_errors, **dict.fromkeys(self.stop_errors, LEFT)}
+        return {**self.start_errors, **dict.fromkeys(self.stop_errors, METHOD_FAILED)}

@@ -1,13 +1,13 @@
 """Stops the running resources that a new configuration changes or removes, before this node activates that
 configuration.
 
-The resources are stopped through their old SMF instances. `Execution.reconfigure` starts them through the new ones.
+The resources are stopped through their old SMF instances. `GroupExecutor.reconfigure` starts them through the new ones.
 """
 
 import asyncio
 from typing import Collection, Mapping, Optional, Sequence
 
-from sundog.daemon.groups.execute import Execution
+from sundog.daemon.groups.execute import GroupExecutor
 from sundog.daemon.groups.track import ACTIVE, HELD, IDLE, PAUSED
 from sundog.errors import ConfigProblem
 
@@ -25,8 +25,8 @@ class StopFailed(ConfigProblem):
         self.group = group
 
 
-class Pauses:
-    def __init__(self, execution: Execution) -> None:
+class ResourcePauser:
+    def __init__(self, execution: GroupExecutor) -> None:
         self._execution = execution
         self._failure: Optional[tuple[int, StopFailed]] = None  # with the configuration's version
 
@@ -48,19 +48,19 @@ class Pauses:
     async def _stop(self, group: str, names: Sequence[str]) -> str:
         """Stop these resources of one group. Return the reason if that fails, otherwise ""."""
         track = self._execution.tracks[group]
-        await self._settled(group)
+        await self._wait_until_settled(group)
         while track.phase in (ACTIVE, PAUSED) and not track.has_paused(names):
             self._execution.pause(group, names)
-            await self._settled(group)
+            await self._wait_until_settled(group)
             if track.pause_failure:
                 return track.pause_failure
         return "it has failed on this host" if track.phase == HELD else ""
 
-    async def _settled(self, group: str) -> None:
+    async def _wait_until_settled(self, group: str) -> None:
         while not self._execution.is_settled(group):
             await asyncio.sleep(_POLL_S)
 
-    async def stops_ended(self, groups: Collection[str]) -> None:
+    async def wait_for_stops(self, groups: Collection[str]) -> None:
         """Wait for the paused groups that began a full stop.
 
         They must finish it with the configuration that started them.

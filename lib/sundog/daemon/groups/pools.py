@@ -13,18 +13,18 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.devices import PoolDevices
 from sundog.core.ledger.events import DevicesChecked, Event
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
-from sundog.daemon.groups.execute import Execution
+from sundog.daemon.groups.execute import GroupExecutor
 from sundog.daemon.groups.findings import ONLINE
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.resource.parts.poolsurvey import PoolSurveyor, Survey, survey_pools
 from sundog.solaris.run import Run
 
-CHECK_EACH_S = 1.0
+CHECK_INTERVAL_S = 1.0
 #: A method waits 15 s for its reply.
-RECORDED_WITHIN_S = 10.0
+RECORD_TIMEOUT_S = 10.0
 #: Checks that keep failing for this long cause a warning.
-_BLIND_S = 30.0
+_WARN_AFTER_S = 30.0
 _POLL_S = 0.02
 
 
@@ -35,17 +35,17 @@ class WatchedPool:
         self.group = group
         self.name = name
         self.epoch = entry.epoch
-        self.thing = f"pool {name}"
-        recorded = entry.devices.get(self.thing, PoolDevices(()))
+        self.exclusive_name = f"pool {name}"
+        recorded = entry.devices.get(self.exclusive_name, PoolDevices(()))
         self.surveyor = PoolSurveyor(run, recorded.current)
         self.stale_since = recorded.stale_since
-        self.found: Optional[PoolDevices] = None
+        self.devices: Optional[PoolDevices] = None
         self.stale: tuple[str, ...] = ()
         self.logged_stale: tuple[str, ...] = ()
         self.is_warned = False
 
 
-class PoolWatch:
+class PoolDeviceRecorder:
     """Checks the devices of the imported pools, and submits the results to the core.
 
     `run` is None on a host without ZFS.
@@ -55,7 +55,7 @@ class PoolWatch:
         self,
         loop: asyncio.AbstractEventLoop,
         run: Optional[Run],
-        execution: Execution,
+        execution: GroupExecutor,
         ledger: Callable[[], Ledger],
         submit: Callable[[Event], None],
         log: Callable[..., None],
@@ -64,15 +64,15 @@ class PoolWatch:
         self.run = run
         self._execution = execution
         self._ledger = ledger
-        self._happen = submit
-        self._tell = log
+        self._submit = submit
+        self._log = log
         self._pools: dict[str, WatchedPool] = {}  # by FMRI
-        self._turn = asyncio.Lock()  # an older result must not overtake a newer one
+        self._check_lock = asyncio.Lock()  # an older result must not overtake a newer one
         self._checked_at = loop.time()
 
     async def watch(self) -> None:
         while self.run is not None:
-            await asyncio.sleep(CHECK_EACH_S)
+            await asyncio.sleep(CHECK_INTERVAL_S)
             await self._check()
 
     async def record_now(self, group: str, fmri: str) -> None:
@@ -80,11 +80,11 @@ class PoolWatch:
 
         Nothing that needs the pool runs meanwhile, so no write is acknowledged that the record does not cover.
         """
-        if not self._entry(group).devices or all(one != fmri for one, _, _ in self._imported({fmri})):
+        if not self._entry(group).devices or all(one != fmri for one, _, _ in self._imported_pools({fmri})):
             return
-        deadline = self._loop.time() + RECORDED_WITHIN_S
+        deadline = self._loop.time() + RECORD_TIMEOUT_S
         try:
-            pool = (await asyncio.wait_for(asyncio.shield(self._check({fmri})), RECORDED_WITHIN_S)).get(fmri)
+            pool = (await asyncio.wait_for(asyncio.shield(self._check({fmri})), RECORD_TIMEOUT_S)).get(fmri)
         except asyncio.TimeoutError:
             return
         while pool is not None and self._is_pending(pool) and self._loop.time() < deadline:
@@ -96,12 +96,12 @@ class PoolWatch:
     def _is_pending(self, pool: WatchedPool) -> bool:
         entry = self._entry(pool.group)
         return (
-            pool.found not in (None, entry.devices.get(pool.thing))
+            pool.devices not in (None, entry.devices.get(pool.exclusive_name))
             and entry.epoch == pool.epoch
             and entry.state != OFFLINE
         )
 
-    def _imported(self, forced: Collection[str]) -> Iterator[tuple[str, str, str]]:
+    def _imported_pools(self, forced: Collection[str]) -> Iterator[tuple[str, str, str]]:
         """Yield the FMRI, group and name of each pool that has started.
 
         A pool that its start refuses is not recorded.
@@ -119,7 +119,7 @@ class PoolWatch:
 
     async def _check(self, forced: Collection[str] = ()) -> dict[str, WatchedPool]:
         """Check the pools, and return them by FMRI."""
-        async with self._turn:
+        async with self._check_lock:
             if self.run is not None and self._ledger().format >= formats.THIRD:
                 self._follow_imports(self.run, forced)
                 await self._survey(self.run, [pool.name for fmri, pool in self._pools.items() if fmri in forced])
@@ -131,73 +131,73 @@ class PoolWatch:
         try:
             surveys = await in_thread(self._loop, partial(survey_pools, run, surveyors, forced)) if is_wanted else {}
         except SundogError as error:
-            self._failed(error, forced)
+            self._handle_failed_check(error, forced)
             return
         self._checked_at = self._loop.time()
         for pool in self._pools.values():
             if pool.name in surveys:
-                self._take(pool, surveys[pool.name])
+                self._apply_survey(pool, surveys[pool.name])
             self._report(pool)
 
     def _follow_imports(self, run: Run, forced: Collection[str]) -> None:
         before = self._pools
         self._pools = {}
-        for fmri, group, name in self._imported(forced):
+        for fmri, group, name in self._imported_pools(forced):
             pool = before.get(fmri)
             entry = self._entry(group)
             if pool is None or (pool.name, pool.epoch) != (name, entry.epoch):
                 pool = WatchedPool(group, name, entry, run)
             self._pools[fmri] = pool
 
-    def _failed(self, error: SundogError, forced: Collection[str]) -> None:
-        is_overdue = self._loop.time() >= self._checked_at + _BLIND_S
+    def _handle_failed_check(self, error: SundogError, forced: Collection[str]) -> None:
+        is_overdue = self._loop.time() >= self._checked_at + _WARN_AFTER_S
         for pool in self._pools.values():
             if pool.surveyor.current and (is_overdue or pool.name in forced):
                 self._warn(pool, error.what)
 
-    def _take(self, pool: WatchedPool, survey: Survey) -> None:
+    def _apply_survey(self, pool: WatchedPool, survey: Survey) -> None:
         pool.stale, pool.stale_since = survey.stale, (pool.stale_since or int(time.time())) if survey.stale else 0
         devices = PoolDevices(survey.current, pool.stale_since)
         if not survey.current:
             self._warn(pool, "none of its device labels can be read")
-        elif pool.thing in self._entry(pool.group).devices or mirrors.has_room(self._ledger(), devices):
-            pool.found = devices
+        elif pool.exclusive_name in self._entry(pool.group).devices or mirrors.has_room(self._ledger(), devices):
+            pool.devices = devices
             pool.is_warned = False
-            self._happen(DevicesChecked(pool.group, pool.epoch, pool.thing, devices))
+            self._submit(DevicesChecked(pool.group, pool.epoch, pool.exclusive_name, devices))
         else:
             self._warn(pool, f"the ledger has room for only {mirrors.max_devices(self._ledger())} devices")
 
     def _report(self, pool: WatchedPool) -> None:
         """Resubmit a result until the ledger has it. Only then may the journal report it as recorded."""
-        if pool.found is None:
+        if pool.devices is None:
             return
         if self._is_pending(pool):
-            self._happen(DevicesChecked(pool.group, pool.epoch, pool.thing, pool.found))
+            self._submit(DevicesChecked(pool.group, pool.epoch, pool.exclusive_name, pool.devices))
         elif pool.stale != pool.logged_stale:
             pool.logged_stale = pool.stale
             if pool.stale:
-                self._tell(
+                self._log(
                     "POOL-STALE",
                     "warning",
-                    f"{pool.thing} of group {pool.group} has stale devices: "
+                    f"{pool.exclusive_name} of group {pool.group} has stale devices: "
                     f"{', '.join(pool.stale)}; no node starts the group on them alone",
                     pool.group,
                 )
             else:
-                self._tell(
+                self._log(
                     "POOL-CURRENT",
                     "notice",
-                    f"all devices of {pool.thing} of group {pool.group} are current",
+                    f"all devices of {pool.exclusive_name} of group {pool.group} are current",
                     pool.group,
                 )
 
     def _warn(self, pool: WatchedPool, cause: str) -> None:
         if not pool.is_warned:
             pool.is_warned = True
-            self._tell(
+            self._log(
                 "POOL-UNRECORDED",
                 "warning",
-                f"the current devices of {pool.thing} of group {pool.group} "
+                f"the current devices of {pool.exclusive_name} of group {pool.group} "
                 f"cannot be recorded, so a failover could import a stale one: {cause}",
                 pool.group,
             )

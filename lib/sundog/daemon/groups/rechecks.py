@@ -17,15 +17,15 @@ from sundog.core.ledger.ledger import Failure, Ledger
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 
-EACH_S = 10.0
-_LOOK_S = 0.25
+CHECK_INTERVAL_S = 10.0
+_POLL_S = 0.25
 #: A check that reads all disks may be slow, so the pause after a check is at least this multiple of its duration.
-_REST = 3.0
+_PAUSE_FACTOR = 3.0
 
 Failing = Callable[[Cluster, Mapping[str, Sequence[Resource]], Mapping[str, Mapping[str, str]]], set[str]]
 
 
-class Rechecks:
+class FailureRechecker:
     """Runs the rechecks.
 
     `failing` blocks, and returns the groups whose preflight fails. `passes` is called with the groups that have begun
@@ -49,7 +49,7 @@ class Rechecks:
         self._ledger = ledger
         self._failing = failing
         self._bad_monitors = bad_monitors
-        self._happen = submit
+        self._submit = submit
         self._passes = passes
         self._results: dict[str, Recheck] = {}
         self._next_at = 0.0
@@ -74,8 +74,8 @@ class Rechecks:
                 with contextlib.suppress(SundogError):  # a missing result is not evidence
                     await self._check(due)
                 now = self._loop.time()
-                self._next_at = min(self._next_at, now + max(EACH_S, _REST * (now - began_at)))
-            await asyncio.sleep(_LOOK_S)
+                self._next_at = min(self._next_at, now + max(CHECK_INTERVAL_S, _PAUSE_FACTOR * (now - began_at)))
+            await asyncio.sleep(_POLL_S)
 
     async def _check(self, due: Mapping[str, Failure]) -> None:
         cluster = self._cluster()
@@ -90,5 +90,5 @@ class Rechecks:
         failing = await in_thread(self._loop, partial(self._failing, cluster, resources, identities))
         before = self._results
         self._results = {name: Recheck(due[name].epoch, name not in failing, bad_monitors) for name in resources}
-        self._happen(Rechecked(self._results))
+        self._submit(Rechecked(self._results))
         self._passes({name for name, one in self._results.items() if one.passed and one != before.get(name)})

@@ -6,14 +6,14 @@ Resources are identified by name.
 from typing import AbstractSet, Iterable
 
 from sundog.config.model import Group
-from sundog.daemon.groups.findings import needing
+from sundog.daemon.groups.findings import with_dependents
 
 #: The reasons why a resource is kept stopped, as shown in the journal and the status.
 HAS_STOPPED = "it has stopped"
 RESTARTS_USED_UP = "it has stopped again, and its restarts are used up (recovery.restarts)"
 
 
-class Starts:
+class StartHistory:
     def __init__(self) -> None:
         # according to the ledger, while the group is online on this node
         self.suspended: AbstractSet[str] = frozenset()
@@ -21,19 +21,19 @@ class Starts:
         self._started: set[str] = set()  # started since the coordinator last enabled them
         self._following: set[str] = set()  # SMF restarts these because one of their dependencies restarts
 
-    def ordered(self, names: Iterable[str]) -> None:
+    def record_order(self, names: Iterable[str]) -> None:
         """Record that the coordinator enables these resources, which were disabled."""
         self._started.difference_update(names)
 
-    def begins(self, group: Group, name: str) -> None:
+    def record_begin(self, group: Group, name: str) -> None:
         """Record that a start method has been granted its permit."""
         self.withheld.pop(name, None)
-        self._following = (self._following | needing(group, name)) & self._started - {name}
+        self._following = (self._following | with_dependents(group, name)) & self._started - {name}
 
-    def succeeded(self, names: Iterable[str]) -> None:
+    def record_success(self, names: Iterable[str]) -> None:
         self._started.update(names)
 
-    def is_own_restart(self, name: str) -> bool:
+    def is_smf_restart(self, name: str) -> bool:
         """Return whether a start would be SMF's own restart: not ordered by the coordinator, and not caused by another
         start.
         """

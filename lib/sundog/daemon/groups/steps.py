@@ -15,16 +15,16 @@ from sundog.errors import SundogError
 from sundog.solaris.run import Done, run
 
 ENV = "/usr/bin/env"
-WITHIN_S = 60.0
+SCRIPT_TIMEOUT_S = 60.0
 RESTART = "restart"
 MOVE = "move"
 FINAL = "final"
-_STOPS = {codes.FAILOVER: MOVE, codes.FINAL_STOP: FINAL, codes.FINAL_RESET: FINAL}
+_ACTION_BY_STOP_CAUSE = {codes.FAILOVER: MOVE, codes.FINAL_STOP: FINAL, codes.FINAL_RESET: FINAL}
 
-Tell = Callable[..., None]
+LogFunction = Callable[..., None]
 
 
-class Step(NamedTuple):
+class ScriptCall(NamedTuple):
     """A recovery action, and the script to run before it."""
 
     name: str
@@ -34,31 +34,31 @@ class Step(NamedTuple):
     script: str
 
 
-def restart(group: Group, order: Restart) -> Optional[Step]:
-    return _heard(RESTART, group, order.resource, order.monitor, order.reason)
+def call_for_restart(group: Group, order: Restart) -> Optional[ScriptCall]:
+    return _make_call(RESTART, group, order.resource, order.monitor, order.reason)
 
 
-def stop(group: Group, cause: Cause) -> Optional[Step]:
+def call_for_stop(group: Group, cause: Cause) -> Optional[ScriptCall]:
     """Return the script call for a stop of the group, or None if the stop is not a recovery action or has no script."""
-    if cause.code not in _STOPS:
+    if cause.code not in _ACTION_BY_STOP_CAUSE:
         return None
     reason = render_cause(cause.with_code(codes.RESOURCE_FAILED))
-    return _heard(_STOPS[cause.code], group, cause.resource, cause.monitor, reason)
+    return _make_call(_ACTION_BY_STOP_CAUSE[cause.code], group, cause.resource, cause.monitor, reason)
 
 
-def _heard(name: str, group: Group, resource: str, monitor: str, reason: str) -> Optional[Step]:
+def _make_call(name: str, group: Group, resource: str, monitor: str, reason: str) -> Optional[ScriptCall]:
     script = recovery_settings(group, resource, monitor).script
-    return Step(name, group.name, resource, reason, script) if script else None
+    return ScriptCall(name, group.name, resource, reason, script) if script else None
 
 
-async def before(loop: asyncio.AbstractEventLoop, log: Tell, step: Optional[Step]) -> None:
+async def run_script(loop: asyncio.AbstractEventLoop, log: LogFunction, step: Optional[ScriptCall]) -> None:
     """Run the script until it exits or times out. A failure is logged, and does not affect the recovery action."""
     if step is None:
         return
     variables = {"STEP": step.name, "GROUP": step.group, "RESOURCE": step.resource, "REASON": step.reason}
     argv = [ENV, *(f"SUNDOG_{name}={value}" for name, value in variables.items()), step.script]
     try:
-        failure = _trouble(await in_thread(loop, partial(run, argv, timeout_s=WITHIN_S)))
+        failure = _describe_failure(await in_thread(loop, partial(run, argv, timeout_s=SCRIPT_TIMEOUT_S)))
     except SundogError as error:
         failure = str(error)
     if failure:
@@ -70,8 +70,8 @@ async def before(loop: asyncio.AbstractEventLoop, log: Tell, step: Optional[Step
         )
 
 
-def _trouble(result: Done) -> str:
+def _describe_failure(result: Done) -> str:
     if result.ok:
         return ""
     output = f" (output: {result.last_line})" if result.last_line else ""
-    return f"timed out after {WITHIN_S:g} s{output}" if result.timed_out else f"status {result.rc}{output}"
+    return f"timed out after {SCRIPT_TIMEOUT_S:g} s{output}" if result.timed_out else f"status {result.rc}{output}"

@@ -12,23 +12,23 @@ order. The group's own instance holds no resource, and is part of the first laye
 
 from typing import NamedTuple, Optional, Union
 
-from sundog.daemon.groups.findings import DISABLED, MAINTENANCE, OFFLINE, Disable, Seen, stop_order
-from sundog.daemon.groups.instances import Instances
-from sundog.daemon.groups.leftovers import BEGUN, KILLED, UNHEARD, commands_of
-from sundog.daemon.groups.outcomes import Outcomes
+from sundog.daemon.groups.findings import DISABLED, MAINTENANCE, OFFLINE, Disable, InstanceStatus, stop_order
+from sundog.daemon.groups.instances import GroupInstances
+from sundog.daemon.groups.leftovers import KILLED, NO_KNOWN_START, START_UNREPORTED, contract_resources
+from sundog.daemon.groups.outcomes import MethodOutcomes
 
 #: A group counts as stuck if it is not in its target state and no method has run for this long.
 STUCK_S = 5.0
 #: A stop is ordered again this many times before SMF counts as unable to carry it out.
-MOST_REMINDERS = 12
+MAX_REPEATED_ORDERS = 12
 #: An instance in maintenance whose stop method reported no failure may have entered that state before the disable.
 #: svc.startd gets this long to take it out of maintenance.
 SETTLE_S = 1.0
 #: If svcadm or a stop command cannot be run, it is retried for this long before the stop counts as failed.
-REFUSED_S = 30.0
+RETRY_PERIOD_S = 30.0
 
 
-class Ended(NamedTuple):
+class StopResult(NamedTuple):
     """The result of a stop. `final` means that the group cannot be started here again."""
 
     ok: bool
@@ -42,10 +42,10 @@ class Leftovers(NamedTuple):
     fmris: tuple[str, ...]
 
 
-class Stopping:
+class LayeredStop:
     """The state of one stop order. `scope` lists the instances to stop, including all their dependents."""
 
-    def __init__(self, instances: Instances, outcomes: Outcomes, scope: tuple[str, ...]) -> None:
+    def __init__(self, instances: GroupInstances, outcomes: MethodOutcomes, scope: tuple[str, ...]) -> None:
         self._instances = instances
         self._outcomes = outcomes
         self._scope = scope
@@ -62,34 +62,34 @@ class Stopping:
         self.ordered: set[str] = set()  # passed to svcadm disable
         self._cleared: set[str] = set()  # disabled a second time, to leave an older maintenance state
         self._maintenance_since: Optional[float] = None
-        self._refused_since: Optional[float] = None  # when svcadm first failed
+        self._svcadm_failed_since: Optional[float] = None  # when svcadm first failed
         self._order_again = False
-        self._reminders = 0
+        self._repeated_orders = 0
 
     def first_layer(self) -> tuple[str, ...]:
         """Return the instances without dependents. The polled states are not used, because they may be a second old."""
         return self._order([fmri for fmri in self._scope if not self._dependents[fmri]]).fmris
 
-    def refused(self, now: float) -> bool:
+    def record_svcadm_failure(self, now: float) -> bool:
         """Record a failure of svcadm, and return whether it has failed for too long.
 
         If not, the next poll repeats the order.
         """
         # The failure says nothing about the group: svc.configd may be down, or the process table may be full.
-        self._refused_since = now if self._refused_since is None else self._refused_since
+        self._svcadm_failed_since = now if self._svcadm_failed_since is None else self._svcadm_failed_since
         self._order_again = True
-        return now >= self._refused_since + REFUSED_S
+        return now >= self._svcadm_failed_since + RETRY_PERIOD_S
 
-    def look(self, now: float) -> Union[Ended, Disable, Leftovers, None]:
+    def advance(self, now: float) -> Union[StopResult, Disable, Leftovers, None]:
         """Return the next step or the result of the stop, or None if there is nothing to do but wait."""
         instances = self._instances
         self._note_starts()
         maintenance = [fmri for fmri in instances.in_maintenance() if fmri in self._scope]
         failing = [fmri for fmri in maintenance if fmri in self._outcomes.stop_errors]
         if failing:
-            return Ended(False, instances.reason(failing[0], self._outcomes.stop_errors))
-        left = self._outcomes.left()
-        stoppable = self._exposed(set(left))
+            return StopResult(False, instances.describe_failure(failing[0], self._outcomes.stop_errors))
+        left = self._outcomes.leftovers()
+        stoppable = self._stoppable(set(left))
         due = [fmri for fmri in stoppable if fmri not in self.ordered and not self._is_down(fmri)]
         if due:
             return self._order(due)
@@ -97,29 +97,32 @@ class Stopping:
             return Leftovers(
                 tuple(
                     fmri
-                    for fmri in self._exposed(set())
+                    for fmri in self._stoppable(set())
                     if fmri in left and fmri in instances.names and self._is_down(fmri)
                 )
             )
         if all(map(self._is_down, self._scope)):
-            return Ended(True)
-        return self._judge_maintenance(now, stoppable) or self._remind(now, stoppable)
+            return StopResult(True)
+        return self._handle_maintenance(now, stoppable) or self._repeat_order(now, stoppable)
 
     def _note_starts(self) -> None:
         """Mark the start methods that are running, because SMF may kill them at their timeout before they report."""
         start_errors = self._outcomes.start_errors
         for fmri in self._instances.names:
-            if self._instances.states[fmri] == Seen(OFFLINE, True) and start_errors.get(fmri) == UNHEARD:
-                start_errors[fmri] = BEGUN
+            if (
+                self._instances.states[fmri] == InstanceStatus(OFFLINE, True)
+                and start_errors.get(fmri) == NO_KNOWN_START
+            ):
+                start_errors[fmri] = START_UNREPORTED
 
     def _is_down(self, fmri: str) -> bool:
         """Return whether the instance is down.
 
         An enable that svc.startd has not acted on yet still needs a disable, whatever svcs shows.
         """
-        return self._instances.states[fmri] == Seen(DISABLED, False) and fmri not in self._instances.enabling
+        return self._instances.states[fmri] == InstanceStatus(DISABLED, False) and fmri not in self._instances.enabling
 
-    def _exposed(self, left: set[str]) -> list[str]:
+    def _stoppable(self, left: set[str]) -> list[str]:
         """Return the instances whose dependents are all down and not in `left`."""
         gone: set[str] = set()
         stoppable = []
@@ -133,10 +136,10 @@ class Stopping:
     def _order(self, fmris: list[str]) -> Disable:
         self.ordered.update(fmris)
         self._instances.enabling.difference_update(fmris)
-        self._instances.still_since = self._maintenance_since = None
+        self._instances.unchanged_since = self._maintenance_since = None
         return Disable(tuple(fmris), "")
 
-    def _judge_maintenance(self, now: float, stoppable: list[str]) -> Union[Ended, Disable, None]:
+    def _handle_maintenance(self, now: float, stoppable: list[str]) -> Union[StopResult, Disable, None]:
         """Handle the instances that stay in maintenance after their disable, although no stop method reported a
         failure.
         """
@@ -144,7 +147,7 @@ class Stopping:
         maintenance = [fmri for fmri in instances.in_maintenance() if fmri in stoppable]
         states = [instances.states[fmri] for fmri in stoppable]
         if not maintenance or any(
-            status.moving or status.state not in (DISABLED, OFFLINE, MAINTENANCE) for status in states
+            status.in_transition or status.state not in (DISABLED, OFFLINE, MAINTENANCE) for status in states
         ):
             self._maintenance_since = None
             return None
@@ -156,34 +159,36 @@ class Stopping:
         # arrived.
         older = [fmri for fmri in maintenance if fmri in self._outcomes.start_errors and fmri not in self._cleared]
         self._cleared.update(maintenance)
-        return self._end_killed(maintenance) or (
-            self._order(older) if older else Ended(False, instances.reason(maintenance[0], {}))
+        return self._clean_up_killed(maintenance) or (
+            self._order(older) if older else StopResult(False, instances.describe_failure(maintenance[0], {}))
         )
 
-    def _remind(self, now: float, stoppable: list[str]) -> Union[Ended, Disable, None]:
+    def _repeat_order(self, now: float, stoppable: list[str]) -> Union[StopResult, Disable, None]:
         instances = self._instances
-        if instances.still_since is None:
-            self._reminders = 0
-        if self._reminders >= MOST_REMINDERS:
-            return Ended(False, f"SMF does not stop the group: {instances.others(DISABLED)}", final=True)
-        overdue = instances.overdue(now)
+        if instances.unchanged_since is None:
+            self._repeated_orders = 0
+        if self._repeated_orders >= MAX_REPEATED_ORDERS:
+            return StopResult(
+                False, f"SMF does not stop the group: {instances.describe_not_in_state(DISABLED)}", final=True
+            )
+        overdue = instances.describe_overdue_stop(now)
         if overdue:
-            return Ended(False, overdue, final=True)
-        stuck = instances.stuck(now, STUCK_S)
+            return StopResult(False, overdue, final=True)
+        stuck = instances.is_stuck(now, STUCK_S)
         if not stuck and not self._order_again:
             return None
         self._order_again = False
-        instances.still_since = now
-        self._reminders += stuck
+        instances.unchanged_since = now
+        self._repeated_orders += stuck
         return Disable(
             tuple(fmri for fmri in stoppable if not self._is_down(fmri)), "still enabled while the group is stopping"
         )
 
-    def _end_killed(self, maintenance: list[str]) -> Optional[Disable]:
+    def _clean_up_killed(self, maintenance: list[str]) -> Optional[Disable]:
         """Handle commands that ignored SIGTERM. SMF has killed them, and a direct stop cleans up the rest."""
         group = self._instances.group
         start_errors = self._outcomes.start_errors
-        commands = {resource.instance(group.name) for resource in commands_of(group)}
+        commands = {resource.instance(group.name) for resource in contract_resources(group)}
         if not commands.issuperset(maintenance) or any(start_errors.get(fmri) == KILLED for fmri in maintenance):
             return None
         start_errors.update(dict.fromkeys(maintenance, KILLED))

@@ -18,21 +18,21 @@ from sundog.daemon.groups.findings import (
     MAINTENANCE,
     OFFLINE,
     ONLINE,
-    Added,
+    DirectStop,
     Disable,
     Enable,
-    Finding,
-    Resumed,
-    Seen,
+    GroupAction,
+    InstanceStatus,
+    ResourceAdded,
+    ResourcesResumed,
     States,
-    Sweep,
-    needing,
+    with_dependents,
 )
-from sundog.daemon.groups.instances import Instances
-from sundog.daemon.groups.leftovers import LEFT, commands_of, known_of, sweep
-from sundog.daemon.groups.outcomes import Outcomes
-from sundog.daemon.groups.starts import HAS_STOPPED, Starts
-from sundog.daemon.groups.stopping import STUCK_S, Ended, Leftovers, Stopping
+from sundog.daemon.groups.instances import GroupInstances
+from sundog.daemon.groups.leftovers import METHOD_FAILED, contract_resources, infer_leftover_reason, plan_direct_stop
+from sundog.daemon.groups.outcomes import MethodOutcomes
+from sundog.daemon.groups.starts import HAS_STOPPED, StartHistory
+from sundog.daemon.groups.stopping import STUCK_S, LayeredStop, Leftovers, StopResult
 
 IDLE = "idle"
 HELD = "held"
@@ -49,78 +49,80 @@ PAUSED = "paused"
 _CHANGE = "/"
 
 
-class Track(Instances):
+class GroupStateMachine(GroupInstances):
     """The state of one group on this node."""
 
     def __init__(self, group: Group) -> None:
         super().__init__(group)
         self.phase = IDLE
         self.epoch = 0
-        self._outcomes = Outcomes(self.names)
+        self._outcomes = MethodOutcomes(self.names)
         self._scope = self._fmris  # the instances of the current or last stop
-        self._restarts = ""  # the resource being restarted
-        self._gentle = False  # the stop is aborted if it fails
-        self._given_up = ""  # why the stop before this start was aborted
+        self._restarted_resource = ""  # the resource being restarted
+        self._graceful = False  # the stop is aborted if it fails
+        self._abort_reason = ""  # why the stop before this start was aborted
         self._pausing = False  # the restart in progress ends in PAUSED
         self.pause_failure = ""  # why the last pause was aborted
-        self._looked_at = 0.0
-        self.starts = Starts()
+        self._polled_at = 0.0
+        self.starts = StartHistory()
         self._forget_absent()
-        self._begin()
+        self._begin_order()
 
-    def _begin(self, left: Mapping[str, str] = {}) -> None:
-        self._outcomes.begin(left)
-        self._stopping = Stopping(self, self._outcomes, self._scope)
-        self._told: set[str] = set()
+    def _begin_order(self, left: Mapping[str, str] = {}) -> None:
+        self._outcomes.reset_errors(left)
+        self._stopping = LayeredStop(self, self._outcomes, self._scope)
+        self._reported: set[str] = set()
         self._enabled_seen = False
         self._is_requested = False  # requested with svcadm enable, and not yet passed on to the cluster
-        self._measure_anew()
-        self.sweeping: Optional[Sweep] = None  # the direct stops in progress
-        self._mending: tuple[str, ...] = ()  # being taken out of maintenance, to be started again
+        self._reset_timers()
+        self.direct_stop: Optional[DirectStop] = None  # the direct stops in progress
+        self._clearing: tuple[str, ...] = ()  # being taken out of maintenance, to be started again
 
     def _forget_absent(self) -> None:
         """Forget which resources are left out, so that the next start includes the whole group."""
         self._not_added: set[str] = set()  # added instances whose start has failed
         self.starts.withheld.clear()
-        self._await(())
+        self._set_adding(())
 
     @property
-    def stops(self) -> bool:
+    def is_stopping(self) -> bool:
         """Return whether instances are stopping on the coordinator's order."""
         return self.phase in (DEACTIVATING, RESTARTING)
 
     @property
-    def gentle(self) -> bool:
+    def is_stopping_gracefully(self) -> bool:
         """Return whether a graceful stop, which is aborted if it fails, is in progress."""
-        return self._gentle and self.phase == DEACTIVATING
+        return self._graceful and self.phase == DEACTIVATING
 
     @property
-    def was_gentle(self) -> bool:
-        return self._gentle
+    def was_graceful(self) -> bool:
+        return self._graceful
 
     @property
-    def rises(self) -> bool:
+    def is_starting(self) -> bool:
         return self.phase in (ACTIVATING, RETURNING)
 
-    def follow(self, group: Group) -> list[Finding]:
+    def reconfigure(self, group: Group) -> list[GroupAction]:
         """Switch to a new definition of the group. Added resources are started if the group is online.
 
         Resources may have been removed or changed only if the group is PAUSED.
         """
         before = self.names
-        self._name(group)
+        self._set_group(group)
         if self.phase == PAUSED:
-            self.states = self._mine(self.states)
-            self._await(tuple(fmri for fmri in self._adding if fmri in self.names))
+            self.states = self._own_states(self.states)
+            self._set_adding(tuple(fmri for fmri in self._adding if fmri in self.names))
             return self.resume()
         self._pausing = False
         added = tuple(fmri for fmri in self.names if fmri not in before)
-        self.states.update(dict.fromkeys(added, Seen(DISABLED, False)))
+        self.states.update(dict.fromkeys(added, InstanceStatus(DISABLED, False)))
         is_online = self.phase in (ACTIVE, RESTARTING, RETURNING)
-        self._await((*self._adding, *added) if is_online else self._adding)
-        return [self._enable(added)] if added and (self.phase == ACTIVE or self.rises and not self._mending) else []
+        self._set_adding((*self._adding, *added) if is_online else self._adding)
+        return (
+            [self._enable(added)] if added and (self.phase == ACTIVE or self.is_starting and not self._clearing) else []
+        )
 
-    def _await(self, adding: tuple[str, ...]) -> None:
+    def _set_adding(self, adding: tuple[str, ...]) -> None:
         """Set the resources that are being added.
 
         They get no health checks until they have started, so that a mistake in one cannot restart or fail over the
@@ -128,7 +130,7 @@ class Track(Instances):
         """
         self._adding, group = adding, self.group
         absent = {self.names[fmri] for fmri in adding}
-        self.watched = (
+        self.checked_group = (
             group
             if not absent
             else replace(
@@ -145,7 +147,7 @@ class Track(Instances):
     def is_down_suspended(self, resource: str) -> bool:
         """Return whether the resource is suspended and stopped while its group is online here."""
         is_down = resource in self.starts.withheld or any(
-            self.names.get(fmri) == resource and status.state != ONLINE and not status.moving
+            self.names.get(fmri) == resource and status.state != ONLINE and not status.in_transition
             for fmri, status in self.states.items()
         )
         return self.phase == ACTIVE and resource in self.starts.suspended and is_down
@@ -158,9 +160,13 @@ class Track(Instances):
         """Return the instances that the group does not wait for: those kept stopped or being added, and their
         dependents.
         """
-        absent = {self.names[fmri] for fmri in self._adding if self.names[fmri] != self._restarts}
+        absent = {self.names[fmri] for fmri in self._adding if self.names[fmri] != self._restarted_resource}
         names = set().union(
-            *(needing(self.group, name) for name in absent.union(self.starts.withheld) if self.knows(name))
+            *(
+                with_dependents(self.group, name)
+                for name in absent.union(self.starts.withheld)
+                if self.has_resource(name)
+            )
         )
         return {fmri for fmri in self._fmris if self.names.get(fmri) in names or names and fmri not in self.names}
 
@@ -172,7 +178,7 @@ class Track(Instances):
         self.starts.release(restarted)
         self._not_added = {fmri for fmri in self._not_added if self.names[fmri] not in retried}
 
-    def _broken(self) -> list[str]:
+    def _failed_instances(self) -> list[str]:
         """Return the instances in maintenance that count as a failure of the group."""
         return [fmri for fmri in self.in_maintenance() if fmri not in self._adding and fmri not in self._kept_stopped()]
 
@@ -185,11 +191,13 @@ class Track(Instances):
         `assigned` is the state that the cluster has recorded for the group on this node. It is used if all instances
         are disabled.
         """
-        self.states = self._mine(states)
+        self.states = self._own_states(states)
         resources = [status for fmri, status in self.states.items() if fmri in self.names]
         if assigned == "stop-failed":
-            self._outcomes.start_errors = {fmri: LEFT for fmri in self.names if self.states[fmri].state != ONLINE}
-        self.starts.succeeded(name for fmri, name in self.names.items() if self.states[fmri].state == ONLINE)
+            self._outcomes.start_errors = {
+                fmri: METHOD_FAILED for fmri in self.names if self.states[fmri].state != ONLINE
+            }
+        self.starts.record_success(name for fmri, name in self.names.items() if self.states[fmri].state == ONLINE)
         if (
             all(status.state == ONLINE for status in self.states.values())
             or assigned != "stop-failed"
@@ -197,10 +205,10 @@ class Track(Instances):
         ):
             self.phase = ACTIVE
             return "online"
-        if not any(status.is_enabled or status.moving for status in resources):
+        if not any(status.is_enabled or status.in_transition for status in resources):
             if self.states[self.group.instance].is_enabled:
                 # A persistent enable left by an svcadm enable before the boot is not a current request.
-                self._told.add("operator-enabled")
+                self._reported.add("operator-enabled")
             self.phase = IDLE if assigned is None else HELD
             return assigned
         self.phase = HELD
@@ -216,16 +224,16 @@ class Track(Instances):
         They stay stopped, and the group is online.
         """
         down = {name: self.states[fmri] for fmri, name in self.names.items() if self.states[fmri].state != ONLINE}
-        excused = set().union(*(needing(self.group, name) for name in down if name in self.starts.suspended))
+        excused = set().union(*(with_dependents(self.group, name) for name in down if name in self.starts.suspended))
         if not down or not excused.issuperset(down) or self.states[self.group.instance].state not in (ONLINE, OFFLINE):
             return False
-        self.starts.succeeded(down)
+        self.starts.record_success(down)
         for name, status in down.items():
             if status.state != OFFLINE:
                 self.starts.withhold(name, HAS_STOPPED)
         return True
 
-    def activate(self, epoch: int) -> list[Finding]:
+    def activate(self, epoch: int) -> list[GroupAction]:
         """Start the group. Instances that entered maintenance while the daemon was down start again, with their
         dependents.
         """
@@ -236,7 +244,7 @@ class Track(Instances):
         self.phase = ACTIVATING
         self.epoch = epoch
         self._forget_absent()
-        return self._mend(broken)
+        return self._clear_maintenance(broken)
 
     def deactivate(self, epoch: int, gentle: bool = False) -> tuple[str, ...]:
         """Begin a stop, and return the instances to disable first.
@@ -244,9 +252,9 @@ class Track(Instances):
         If a graceful stop fails, the whole group starts again.
         """
         self.epoch = epoch
-        self._restarts = ""
-        self._gentle = gentle
-        return self._take_down(DEACTIVATING, self._fmris)
+        self._restarted_resource = ""
+        self._graceful = gentle
+        return self._begin_stop(DEACTIVATING, self._fmris)
 
     def restart(self, epoch: int, resource: str) -> tuple[str, ...]:
         """Begin a restart, and return the instances to disable first.
@@ -254,14 +262,14 @@ class Track(Instances):
         The restart includes the resource, all instances in maintenance, and the dependents of both.
         """
         self.epoch = epoch
-        self._restarts = resource
-        self._gentle = False
-        broken = self._broken()
-        names = needing(self.group, resource).union(
-            *(needing(self.group, self.names[fmri]) for fmri in broken if fmri in self.names)
+        self._restarted_resource = resource
+        self._graceful = False
+        broken = self._failed_instances()
+        names = with_dependents(self.group, resource).union(
+            *(with_dependents(self.group, self.names[fmri]) for fmri in broken if fmri in self.names)
         )
         self._release(names, (resource,))
-        return self._take_down(
+        return self._begin_stop(
             RESTARTING, tuple(fmri for fmri in self._fmris if self.names.get(fmri) in names or fmri in broken)
         )
 
@@ -270,49 +278,51 @@ class Track(Instances):
 
         `resources` includes all dependents.
         """
-        self._restarts = _CHANGE
-        self._gentle = False
+        self._restarted_resource = _CHANGE
+        self._graceful = False
         self.pause_failure = ""
         self._release(resources, resources)
-        first = self._take_down(RESTARTING, tuple(fmri for fmri, name in self.names.items() if name in resources))
+        first = self._begin_stop(RESTARTING, tuple(fmri for fmri, name in self.names.items() if name in resources))
         self._pausing = True
         return first
 
     def has_paused(self, resources: Collection[str]) -> bool:
         return self.phase == PAUSED and set(resources) <= {self.names.get(fmri) for fmri in self._scope}
 
-    def resume(self) -> list[Finding]:
+    def resume(self) -> list[GroupAction]:
         """Start the resources that `pause` has stopped."""
-        return self._return("") if self.phase == PAUSED else []
+        return self._start_whole_group("") if self.phase == PAUSED else []
 
-    def _take_down(self, phase: str, scope: tuple[str, ...]) -> tuple[str, ...]:
+    def _begin_stop(self, phase: str, scope: tuple[str, ...]) -> tuple[str, ...]:
         self.phase = phase
         self._scope = scope
         self._pausing = False
-        self._begin(self._outcomes.left())
+        self._begin_order(self._outcomes.leftovers())
         for fmri in self.names:
             # A failed start may be unreported: SMF retries starts, and this daemon may have been restarted since.
-            status = self.states.get(fmri, Seen(DISABLED, False))
+            status = self.states.get(fmri, InstanceStatus(DISABLED, False))
             if fmri in scope and status.state != ONLINE and fmri not in self._outcomes.refusals:
-                self._outcomes.start_errors.setdefault(fmri, known_of(status))
+                self._outcomes.start_errors.setdefault(fmri, infer_leftover_reason(status))
         return self._stopping.first_layer()
 
-    def order_failed(self, now: float, reason: str, enabling: bool) -> list[Finding]:
+    def handle_svcadm_failure(self, now: float, reason: str, enabling: bool) -> list[GroupAction]:
         """Handle a failure of svcadm itself. The failure of a superseded order is ignored."""
-        if enabling != self.rises:
+        if enabling != self.is_starting:
             return []
-        if self.rises:
-            return self._came_up(False, reason)
-        return self._ended(False, reason) if self.stops and self._stopping.refused(now) else []
+        if self.is_starting:
+            return self._finish_start(False, reason)
+        return (
+            self._finish_stop(False, reason) if self.is_stopping and self._stopping.record_svcadm_failure(now) else []
+        )
 
     # ---- reports from SMF and the methods
 
-    def permitted(self, resource: str) -> None:
+    def record_permit(self, resource: str) -> None:
         """Record that a start method has been granted its permit."""
         for fmri, name in self.names.items():
             if name == resource:
-                self._outcomes.permit(fmri)
-                self.starts.begins(self.group, name)
+                self._outcomes.record_permit(fmri)
+                self.starts.record_begin(self.group, name)
 
     def withhold(self, resource: str, reason: str) -> bool:
         """Keep a resource stopped while the group stays online.
@@ -324,205 +334,215 @@ class Track(Instances):
         self.starts.withhold(resource, reason)
         return True
 
-    def outcome(self, fmri: str, method: str, ok: bool, error: str, refused: bool = False) -> list[Finding]:
+    def record_outcome(self, fmri: str, method: str, ok: bool, error: str, refused: bool = False) -> list[GroupAction]:
         """Record the outcome of a method. `refused` means that it had no permit and did nothing."""
         if method == "stop":
-            self._outcomes.stopped(fmri, ok, error)
+            self._outcomes.record_stop(fmri, ok, error)
             return []
-        self._outcomes.started(fmri, ok, error, refused)
+        self._outcomes.record_start(fmri, ok, error, refused)
         if ok and fmri in self.states:
-            self.states[fmri] = Seen(ONLINE, False)
+            self.states[fmri] = InstanceStatus(ONLINE, False)
             self.enabling.discard(fmri)
-            self.starts.succeeded([self.names[fmri]] if fmri in self.names else [])
-        if ok and fmri == self.group.instance and self.rises:
+            self.starts.record_success([self.names[fmri]] if fmri in self.names else [])
+        if ok and fmri == self.group.instance and self.is_starting:
             # SMF starts the group instance last. A poll that was in progress may have left older states.
-            self.states = dict.fromkeys(self.states, Seen(ONLINE, False))
+            self.states = dict.fromkeys(self.states, InstanceStatus(ONLINE, False))
             self.enabling.clear()
-            return self._came_up(True)
+            return self._finish_start(True)
         return []
 
-    def look(self, now: float, states: States) -> list[Finding]:
+    def handle_poll(self, now: float, states: States) -> list[GroupAction]:
         """Take the current states of all instances, and return the resulting actions."""
-        self._take(now, states)
-        self._looked_at = now
-        if self._mending:
-            return self._look_mending(now)
-        if self.rises:
-            return self._look_activating(now)
+        self._update_states(now, states)
+        self._polled_at = now
+        if self._clearing:
+            return self._poll_clearing(now)
+        if self.is_starting:
+            return self._poll_activating(now)
         if self.phase == ACTIVE:
-            return self._look_adding() + self._look_withheld() + self._look_active()
-        if self.stops:
-            return self._look_deactivating(now)
-        return self._look_idle() if self.phase == IDLE else []
+            return self._poll_adding() + self._poll_withheld() + self._poll_active()
+        if self.is_stopping:
+            return self._poll_deactivating(now)
+        return self._poll_idle() if self.phase == IDLE else []
 
-    def not_passed_on(self) -> None:
+    def forget_operator_disable(self) -> None:
         """Forget that the disabled group was reported, because it was not taken as a request.
 
         The next poll reports it again.
         """
-        self._told.discard("operator-disabled")
+        self._reported.discard("operator-disabled")
 
-    def kept(self, epoch: int, reason: str) -> list[Finding]:
+    def abort_stop(self, epoch: int, reason: str) -> list[GroupAction]:
         """Abort a stop before it begins. Events reported in the meantime were ignored, so they are reported again."""
-        self._told.clear()
+        self._reported.clear()
         if self.states[self.group.instance].state == DISABLED:  # the operator requested the stop by disabling it
-            self.epoch, self._restarts, self._scope = epoch, "", self._fmris
-            return self._return(reason)
+            self.epoch, self._restarted_resource, self._scope = epoch, "", self._fmris
+            return self._start_whole_group(reason)
         return [events.Deactivated(self.group.name, epoch, False, reason, aborted=True)]
 
-    def lost(self, epoch: int, reason: str) -> list[Finding]:
+    def fail_stop_early(self, epoch: int, reason: str) -> list[GroupAction]:
         """Fail a stop before it begins, because the group can no longer stop on this host."""
         self.phase = HELD
         return [events.Deactivated(self.group.name, epoch, False, reason)]
 
     def start_error(self) -> str:
         """Return the start method's error of a resource in maintenance, or ""."""
-        errors = self._outcomes.of_starts()
-        broken = [fmri for fmri in self.in_maintenance() if errors.get(fmri, LEFT) != LEFT]
-        return self.reason(broken[0], errors) if broken and self.phase in (ACTIVE, RETURNING) else ""
+        errors = self._outcomes.start_failures()
+        broken = [fmri for fmri in self.in_maintenance() if errors.get(fmri, METHOD_FAILED) != METHOD_FAILED]
+        return self.describe_failure(broken[0], errors) if broken and self.phase in (ACTIVE, RETURNING) else ""
 
     def has_disabled(self, fmri: str) -> bool:
         """Return whether the stop in progress has reached this instance, so that none of its dependents run."""
-        return self.stops and fmri in self._stopping.ordered
+        return self.is_stopping and fmri in self._stopping.ordered
 
-    def interrupted(self, fmri: str) -> list[Finding]:
+    def interrupt_start(self, fmri: str) -> list[GroupAction]:
         """Fail the start of the group, because something other than the coordinator stops this instance."""
-        return self._came_up(False, f"{self.names[fmri]} was stopped while the group was starting")
+        return self._finish_start(False, f"{self.names[fmri]} was stopped while the group was starting")
 
-    def hopeless(self, reason: str) -> list[Finding]:
+    def fail_hopeless_stop(self, reason: str) -> list[GroupAction]:
         """Fail the stop in progress, because it can never finish."""
-        return self._ended(False, reason, final=True) if self.stops else []
+        return self._finish_stop(False, reason, final=True) if self.is_stopping else []
 
-    def still_runs(self, reason: str) -> list[Finding]:
+    def fail_unconfirmed_stop(self, reason: str) -> list[GroupAction]:
         """Fail a stop that SMF has finished, because a resource still runs."""
         self.phase = DEACTIVATING
-        return self._ended(False, reason)
+        return self._finish_stop(False, reason)
 
-    def swept(self, ok: bool, reason: str, final: bool = False, resource: str = "") -> list[Finding]:
-        """Handle the end of a `Sweep`. `final` means that the leftovers prevent any further start here."""
-        if self.stops and ok and self.sweeping is not None:
+    def finish_direct_stop(self, ok: bool, reason: str, final: bool = False, resource: str = "") -> list[GroupAction]:
+        """Handle the end of a `DirectStop`. `final` means that the leftovers prevent any further start here."""
+        if self.is_stopping and ok and self.direct_stop is not None:
             for fmri, name in self.names.items():
-                if name in self.sweeping.resources:
-                    self._outcomes.stopped(fmri, True, "")
-            self.sweeping = None
-            return self._look_deactivating(self._looked_at)
-        if not self.rises:
-            return self._ended(ok, reason, final)
-        self._mending = ()
-        if not final and self.sweeping is not None and self.sweeping.resources == (self._restarts,):
+                if name in self.direct_stop.resources:
+                    self._outcomes.record_stop(fmri, True, "")
+            self.direct_stop = None
+            return self._poll_deactivating(self._polled_at)
+        if not self.is_starting:
+            return self._finish_stop(ok, reason, final)
+        self._clearing = ()
+        if not final and self.direct_stop is not None and self.direct_stop.resources == (self._restarted_resource,):
             # A hung server ignores its stop command. It was killed, and another restart would interrupt its recovery.
-            self._given_up = ""
-        return self._came_up(False, reason, resource) if final else self._start_again()
+            self._abort_reason = ""
+        return self._finish_start(False, reason, resource) if final else self._start_again()
 
     # ---- polls
 
-    def _look_activating(self, now: float) -> list[Finding]:
+    def _poll_activating(self, now: float) -> list[GroupAction]:
         name = self.group.name
         awaited = self.states.keys() - self._not_awaited()
         maintenance = [fmri for fmri in self.in_maintenance() if fmri in awaited]
         if maintenance and self._enabled_seen:
-            reason = self.reason(maintenance[0], self._outcomes.of_starts())
-            return self._came_up(False, reason, self.names.get(maintenance[0], ""))
+            reason = self.describe_failure(maintenance[0], self._outcomes.start_failures())
+            return self._finish_start(False, reason, self.names.get(maintenance[0], ""))
         if all(self.states[fmri].state == ONLINE for fmri in awaited):
-            return self._came_up(True)
+            return self._finish_start(True)
         group_instance = self.states[self.group.instance]
-        if group_instance == Seen(DISABLED, False) and self._enabled_seen:
-            return self._once("operator-disabled", events.OperatorDisabled(name))
+        if group_instance == InstanceStatus(DISABLED, False) and self._enabled_seen:
+            return self._report_once("operator-disabled", events.OperatorDisabled(name))
         self._enabled_seen = self._enabled_seen or group_instance.is_enabled
-        if self.stuck(now, STUCK_S):
-            return self._came_up(False, f"stuck for {STUCK_S:g} s: {self.others(ONLINE)}")
+        if self.is_stuck(now, STUCK_S):
+            return self._finish_start(False, f"stuck for {STUCK_S:g} s: {self.describe_not_in_state(ONLINE)}")
         return []
 
-    def _came_up(self, ok: bool, reason: str = "", resource: str = "") -> list[Finding]:
+    def _finish_start(self, ok: bool, reason: str = "", resource: str = "") -> list[GroupAction]:
         """Finish a start: the first start on this node, or one after a restart or an aborted stop."""
         name = self.group.name
         epoch = self.epoch
-        abort_reason = self._given_up
+        abort_reason = self._abort_reason
         if self.phase == ACTIVATING:
             self.phase = ACTIVE if ok else HELD
             return [events.Activated(name, epoch, ok, reason, resource)]
         self.phase = ACTIVE
-        if self._restarts == _CHANGE:
-            return [Resumed(abort_reason or reason)]  # the next poll reports the resources that have not started
-        if self._restarts:
-            self._told.update(() if ok else ("failed",))
-            return [events.Restarted(name, epoch, self._restarts, ok and not abort_reason, abort_reason or reason)]
+        if self._restarted_resource == _CHANGE:
+            return [
+                ResourcesResumed(abort_reason or reason)
+            ]  # the next poll reports the resources that have not started
+        if self._restarted_resource:
+            self._reported.update(() if ok else ("failed",))
+            return [
+                events.Restarted(name, epoch, self._restarted_resource, ok and not abort_reason, abort_reason or reason)
+            ]
         # The next poll reports any resource that has not started again, as a failure of the active group.
         return [events.Deactivated(name, epoch, False, abort_reason, aborted=True)]
 
-    def _look_adding(self) -> list[Finding]:
-        findings: list[Finding] = []
+    def _poll_adding(self) -> list[GroupAction]:
+        findings: list[GroupAction] = []
         for fmri in self._adding:
-            if self.states[fmri] == Seen(ONLINE, False):
-                self._await(tuple(other for other in self._adding if other != fmri))
+            if self.states[fmri] == InstanceStatus(ONLINE, False):
+                self._set_adding(tuple(other for other in self._adding if other != fmri))
                 self._not_added.discard(fmri)
-                findings.append(Added(self.names[fmri]))
+                findings.append(ResourceAdded(self.names[fmri]))
             elif fmri in self._not_added:
                 continue
-            elif self.states[fmri] == Seen(MAINTENANCE, False):
+            elif self.states[fmri] == InstanceStatus(MAINTENANCE, False):
                 self._not_added.add(fmri)
-                findings.append(Added(self.names[fmri], self.reason(fmri, self._outcomes.of_starts())))
-            elif self.states[fmri] == Seen(DISABLED, False):
+                findings.append(
+                    ResourceAdded(self.names[fmri], self.describe_failure(fmri, self._outcomes.start_failures()))
+                )
+            elif self.states[fmri] == InstanceStatus(DISABLED, False):
                 findings.append(self._enable((fmri,)))  # svcadm has failed
         return findings
 
-    def _look_withheld(self) -> list[Finding]:
+    def _poll_withheld(self) -> list[GroupAction]:
         """Disable withheld instances in maintenance, where an older svc.startd puts them when their restart
         is refused.
         """
         fmris = tuple(fmri for fmri in self.in_maintenance() if self.names.get(fmri) in self.starts.withheld)
         return [Disable(fmris, "")] if fmris else []
 
-    def _look_active(self) -> list[Finding]:
+    def _poll_active(self) -> list[GroupAction]:
         name = self.group.name
-        maintenance = self._broken()
+        maintenance = self._failed_instances()
         if maintenance:
             fmri = maintenance[0]
-            errors = {**self._outcomes.of_starts(), **self._outcomes.stop_errors}
-            reason = errors.get(fmri) or self.reason(fmri, {})
-            return self._once("failed", events.GroupFailed(name, self.names.get(fmri, ""), reason))
-        self._told.discard("failed")
+            errors = {**self._outcomes.start_failures(), **self._outcomes.stop_errors}
+            reason = errors.get(fmri) or self.describe_failure(fmri, {})
+            return self._report_once("failed", events.GroupFailed(name, self.names.get(fmri, ""), reason))
+        self._reported.discard("failed")
         group_instance = self.states[self.group.instance]
-        if group_instance.state == DISABLED and not group_instance.moving:
-            return self._once("operator-disabled", events.OperatorDisabled(name))
+        if group_instance.state == DISABLED and not group_instance.in_transition:
+            return self._report_once("operator-disabled", events.OperatorDisabled(name))
         return []
 
-    def _look_deactivating(self, now: float) -> list[Finding]:
-        if self.sweeping is not None:
+    def _poll_deactivating(self, now: float) -> list[GroupAction]:
+        if self.direct_stop is not None:
             return []
-        step = self._stopping.look(now)
-        if isinstance(step, Ended):
-            return self._ended(*step)
+        step = self._stopping.advance(now)
+        if isinstance(step, StopResult):
+            return self._finish_stop(*step)
         if isinstance(step, Leftovers):
-            left = self._outcomes.left()
-            self.sweeping = sweep(self.group, self.epoch, {self.names[fmri]: left[fmri] for fmri in step.fmris})
-            return [self.sweeping]
+            left = self._outcomes.leftovers()
+            self.direct_stop = plan_direct_stop(
+                self.group, self.epoch, {self.names[fmri]: left[fmri] for fmri in step.fmris}
+            )
+            return [self.direct_stop]
         return [] if step is None else [step]
 
-    def _look_idle(self) -> list[Finding]:
+    def _poll_idle(self) -> list[GroupAction]:
         """Disable any enabled instance of the idle group.
 
         Enabling the group instance is a request to the cluster. Enabling a resource instance bypasses the cluster.
         """
         group_instance = self.states[self.group.instance]
-        bypassing = tuple(fmri for fmri in self.names if self.states[fmri].is_enabled and not self.states[fmri].moving)
-        findings: list[Finding] = []
-        if group_instance.is_enabled and not group_instance.moving:
+        bypassing = tuple(
+            fmri for fmri in self.names if self.states[fmri].is_enabled and not self.states[fmri].in_transition
+        )
+        findings: list[GroupAction] = []
+        if group_instance.is_enabled and not group_instance.in_transition:
             # Disable persistently: the request goes to the cluster now, and must not repeat at the next boot.
             findings.append(Disable((self.group.instance,), "the cluster decides where the group runs", lasting=True))
-            self._is_requested = self._is_requested or "operator-enabled" not in self._told
-            self._told.add("operator-enabled")
+            self._is_requested = self._is_requested or "operator-enabled" not in self._reported
+            self._reported.add("operator-enabled")
         elif group_instance.state == DISABLED:
-            self._told.discard("operator-enabled")
+            self._reported.discard("operator-enabled")
         if bypassing:
             findings.append(Disable(bypassing, "enabled outside the cluster: use sundog group online", lasting=True))
         # `svcadm enable -r` enables the resources too. A start must wait until their refused starts are undone.
-        if self._is_requested and all(self.states[fmri] == Seen(DISABLED, False) for fmri in self.names):
+        if self._is_requested and all(self.states[fmri] == InstanceStatus(DISABLED, False) for fmri in self.names):
             self._is_requested = False
             findings.append(events.OperatorEnabled(self.group.name))
         return findings
 
-    def _ended(self, ok: bool, reason: str, final: bool = False) -> list[Finding]:
+    def _finish_stop(self, ok: bool, reason: str, final: bool = False) -> list[GroupAction]:
         """Finish a stop. `final` means that the group cannot be started here again."""
         if self._pausing:
             self._pausing = False
@@ -530,73 +550,75 @@ class Track(Instances):
             if ok:
                 self.phase = PAUSED
                 return []
-        if self.phase == RESTARTING or self._gentle and not ok:
+        if self.phase == RESTARTING or self._graceful and not ok:
             if not final:
-                return self._return(reason)
+                return self._start_whole_group(reason)
             if self.phase == RESTARTING:
-                self._given_up = reason
-                return self._came_up(False)
+                self._abort_reason = reason
+                return self._finish_start(False)
         epoch = self.epoch
-        left = {} if ok else self._outcomes.left()
+        left = {} if ok else self._outcomes.leftovers()
         self.phase = IDLE if ok else HELD
         self._forget_absent()
-        self._begin(left)  # the stop may be retried
+        self._begin_order(left)  # the stop may be retried
         return [events.Deactivated(self.group.name, epoch, ok, reason)]
 
     # ---- starting again
 
-    def _return(self, abort_reason: str) -> list[Finding]:
+    def _start_whole_group(self, abort_reason: str) -> list[GroupAction]:
         """Start the whole group here again. `abort_reason` says why the preceding stop failed, if it did."""
         self.phase = RETURNING
-        self._given_up = abort_reason
-        return self._mend(self._broken())
+        self._abort_reason = abort_reason
+        return self._clear_maintenance(self._failed_instances())
 
-    def _mend(self, broken: list[str]) -> list[Finding]:
+    def _clear_maintenance(self, broken: list[str]) -> list[GroupAction]:
         """Take these instances out of maintenance, then start all instances."""
-        left = {fmri: LEFT for fmri in broken if fmri in self.names}
-        self._begin(left)
-        self._mending = tuple(broken)
-        return [Disable(self._mending, "")] if broken else self._start_again()
+        left = {fmri: METHOD_FAILED for fmri in broken if fmri in self.names}
+        self._begin_order(left)
+        self._clearing = tuple(broken)
+        return [Disable(self._clearing, "")] if broken else self._start_again()
 
-    def _look_mending(self, now: float) -> list[Finding]:
+    def _poll_clearing(self, now: float) -> list[GroupAction]:
         """Wait for the instances to leave maintenance, then stop their commands directly.
 
         A disable ends the maintenance state, but SMF then forgets the processes that a failed stop has left.
         """
-        if self.sweeping is not None:
+        if self.direct_stop is not None:
             return []
-        if any(self.states[fmri] != Seen(DISABLED, False) for fmri in self._mending):
-            if not self.stuck(now, STUCK_S):
+        if any(self.states[fmri] != InstanceStatus(DISABLED, False) for fmri in self._clearing):
+            if not self.is_stuck(now, STUCK_S):
                 return []
-            self.still_since = now
-            return [Disable(self._mending, "")]
-        commands = tuple(one.name for one in commands_of(self.group) if one.instance(self.group.name) in self._mending)
+            self.unchanged_since = now
+            return [Disable(self._clearing, "")]
+        commands = tuple(
+            one.name for one in contract_resources(self.group) if one.instance(self.group.name) in self._clearing
+        )
         if commands:
-            self.sweeping = Sweep(self.group.name, self.epoch, commands)
-            return [self.sweeping]
-        self._mending = ()
+            self.direct_stop = DirectStop(self.group.name, self.epoch, commands)
+            return [self.direct_stop]
+        self._clearing = ()
         return self._start_again()
 
-    def _start_again(self) -> list[Finding]:
+    def _start_again(self) -> list[GroupAction]:
         group_instance = self.group.instance
         # The group instance is not part of a restart, so it stays disabled if an operator disabled it in the meantime.
-        self.sweeping, self._enabled_seen = None, group_instance not in self._scope
+        self.direct_stop, self._enabled_seen = None, group_instance not in self._scope
         left_out = self._kept_stopped() | ({group_instance} - set(self._scope))
         return [self._enable(tuple(fmri for fmri in self._fmris if fmri not in left_out))]
 
     def _enable(self, fmris: tuple[str, ...]) -> Enable:
         self.enabling.update(fmris)
-        self.starts.ordered(
+        self.starts.record_order(
             [
                 name
                 for fmri, name in self.names.items()
-                if fmri in fmris and not self.states.get(fmri, Seen(DISABLED, False)).is_enabled
+                if fmri in fmris and not self.states.get(fmri, InstanceStatus(DISABLED, False)).is_enabled
             ]
         )
         return Enable(fmris)
 
-    def _once(self, topic: str, finding: Finding) -> list[Finding]:
-        if topic in self._told:
+    def _report_once(self, topic: str, finding: GroupAction) -> list[GroupAction]:
+        if topic in self._reported:
             return []
-        self._told.add(topic)
+        self._reported.add(topic)
         return [finding]

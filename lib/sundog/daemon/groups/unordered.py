@@ -5,21 +5,21 @@ svc.startd runs such a stop method while dependents are online or still starting
 coordinator first, and waits while the coordinator stops the dependents in layers.
 """
 
-from sundog.daemon.groups.findings import DISABLED, MAINTENANCE, OFFLINE, States, needing
-from sundog.daemon.groups.instances import Instances
+from sundog.daemon.groups.findings import DISABLED, MAINTENANCE, OFFLINE, States, with_dependents
+from sundog.daemon.groups.instances import GroupInstances
 from sundog.solaris.smf import UNFINISHED
 
 _NOT_RUNNING = (DISABLED, OFFLINE, MAINTENANCE, *UNFINISHED)
 
 
-def running_above(instances: Instances, fmri: str, states: States) -> tuple[str, ...]:
+def active_dependents(instances: GroupInstances, fmri: str, states: States) -> tuple[str, ...]:
     """Return the dependents of this instance that are running, starting or stopping."""
-    dependents = needing(instances.group, instances.names[fmri])
+    dependents = with_dependents(instances.group, instances.names[fmri])
     return tuple(
         name
         for other, name in instances.names.items()
         if name in dependents
         and other != fmri
         and other in states
-        and (states[other].moving or states[other].state not in _NOT_RUNNING)
+        and (states[other].in_transition or states[other].state not in _NOT_RUNNING)
     )

@@ -5,12 +5,12 @@ import asyncio
 from sundog.failfast.server import now
 
 
-class Loop(asyncio.SelectorEventLoop):
+class DeadlineClockLoop(asyncio.SelectorEventLoop):
     """An event loop whose time keeps running while the host is suspended, if the host has such a clock."""
 
     def time(self) -> float:
         return now()
 
 
-class Policy(asyncio.DefaultEventLoopPolicy):
-    _loop_factory = Loop
+class DeadlineClockPolicy(asyncio.DefaultEventLoopPolicy):
+    _loop_factory = DeadlineClockLoop

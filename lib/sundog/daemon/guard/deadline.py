@@ -6,9 +6,9 @@ from typing import Callable, Optional
 from sundog.failfast import sockets
 from sundog.failfast.ending import reset
 
-_AGAIN_S = 0.25
+_RETRY_S = 0.25
 
-Tell = Callable[[str, str, str], None]  # code, severity, text
+LogFunction = Callable[[str, str, str], None]  # code, severity, text
 
 
 class DeadlineKeeper:
@@ -27,17 +27,17 @@ class DeadlineKeeper:
         own: str,
         peer: str,
         first_id: int,
-        log: Tell,
+        log: LogFunction,
         expire: Callable[[], None] = reset,
     ) -> None:
         self.loop = loop
         self.own = own
         self.peer = peer
-        self.tell = log
+        self.log = log
         self.expire = expire
         self.at: Optional[float] = None
         self.acknowledged = False
-        self.other: Callable[[list[bytes]], None] = lambda words: None
+        self.on_other_reply: Callable[[list[bytes]], None] = lambda words: None
         self._condemned = False
         self._id = first_id
         self._silent = False
@@ -52,7 +52,7 @@ class DeadlineKeeper:
 
         After `condemn` the deadline no longer moves.
         """
-        self._look()
+        self._read_replies()
         if not self._waiting:
             self.loop.remove_reader(self._sock.fileno())
         self.at = self.at if self._condemned else at
@@ -75,7 +75,7 @@ class DeadlineKeeper:
             return False
         return True
 
-    def passed(self, now: float) -> bool:
+    def expire_if_passed(self, now: float) -> bool:
         """Return whether the deadline has passed while this host still runs.
 
         If so, reset the host in failfast's place.
@@ -85,9 +85,9 @@ class DeadlineKeeper:
         self.expire()
         return True
 
-    async def confirmed(self, wait_s: float) -> bool:
+    async def wait_for_acknowledgement(self, wait_s: float) -> bool:
         """Return whether failfast acknowledges the current deadline within `wait_s`."""
-        self._look()
+        self._read_replies()
         if self.acknowledged:
             return True
         self._listen()
@@ -109,24 +109,24 @@ class DeadlineKeeper:
     def _send(self) -> None:
         # The message is repeated if its reply is lost or late, so silence is noticed within two rounds.
         if self._retry is None:
-            self._retry = self.loop.call_later(_AGAIN_S, self._look_again)
+            self._retry = self.loop.call_later(_RETRY_S, self._retry_if_unacknowledged)
         message = f"disarm {self._id}" if self.at in (None, float("inf")) else f"arm {self._id} {self.at:.6f}"
         try:
             self._sock.sendto(message.encode(), self.peer)
         except OSError as error:
-            self._say_silent(error.strerror or "unknown")
+            self._log_silence(error.strerror or "unknown")
 
-    def _look_again(self) -> None:
+    def _retry_if_unacknowledged(self) -> None:
         self._retry = None
-        self._look()
+        self._read_replies()
         if not self.acknowledged:
-            self._say_silent("no answer")
+            self._log_silence("no answer")
             self._send()
 
-    def _say_silent(self, reason: str) -> None:
+    def _log_silence(self, reason: str) -> None:
         if not self._silent:
             self._silent = True
-            self.tell(
+            self.log(
                 "FAILFAST-SILENT",
                 "error",
                 f"failfast does not answer ({reason}): no resource can start on this node until it does; svcs -x "
@@ -134,9 +134,9 @@ class DeadlineKeeper:
             )
 
     def _listen(self) -> None:
-        self.loop.add_reader(self._sock.fileno(), self._look)
+        self.loop.add_reader(self._sock.fileno(), self._read_replies)
 
-    def _look(self) -> None:
+    def _read_replies(self) -> None:
         """Read all replies that have arrived."""
         while True:
             try:
@@ -144,18 +144,18 @@ class DeadlineKeeper:
             except BlockingIOError:
                 return
             if fields == [b"ok", str(self._id).encode()]:
-                self._confirmed()
+                self._handle_acknowledgement()
             else:
-                self.other(fields)
+                self.on_other_reply(fields)
 
-    def _confirmed(self) -> None:
+    def _handle_acknowledgement(self) -> None:
         if self._retry is not None:
             self._retry.cancel()
             self._retry = None
         self.acknowledged = True
         if self._silent:
             self._silent = False
-            self.tell("FAILFAST-BACK", "notice", "failfast answers again")
+            self.log("FAILFAST-BACK", "notice", "failfast answers again")
         for answer in self._waiting:
             if not answer.done():
                 answer.set_result(True)

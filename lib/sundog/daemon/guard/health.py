@@ -8,17 +8,24 @@ import asyncio
 from typing import Callable, Optional
 
 from sundog.config.model import Probe, Protection
-from sundog.daemon.guard.probes import Check, Incurable, Prober, can_have, can_start, can_write
-from sundog.daemon.tasks import Tasks
+from sundog.daemon.guard.probes import (
+    Check,
+    PersistentProblem,
+    ProbeThread,
+    check_disk_write,
+    check_memory,
+    check_process_start,
+)
+from sundog.daemon.tasks import TaskSet
 
 #: The number of times that a probe runs within its `within` period.
-LOOKS = 6
+CHECKS_PER_PERIOD = 6
 ROOT_DISK = "root_disk"
 
-Tell = Callable[[str, str, str], None]  # code, severity, text
+LogFunction = Callable[[str, str, str], None]  # code, severity, text
 
 
-class Trouble:
+class HostProblem:
     """The current result of one probe. Times are seconds on the loop's clock."""
 
     def __init__(self, name: str) -> None:
@@ -26,7 +33,7 @@ class Trouble:
         self.text = ""  # empty while healthy
         self.since = 0.0
 
-    def found(self, began_at: float, error: str) -> bool:
+    def record_result(self, began_at: float, error: str) -> bool:
         """Record the result of a check that began at `began_at`.
 
         Return whether it changed between healthy and unhealthy.
@@ -37,11 +44,11 @@ class Trouble:
         self.text = error
         return changed
 
-    def lasts(self, now: float, within_s: float) -> bool:
+    def has_lasted(self, now: float, within_s: float) -> bool:
         return bool(self.text) and now - self.since >= within_s
 
 
-class Health:
+class HostHealth:
     """Runs the host probes, and acts on their results.
 
     `active` returns whether any group runs here. `condemn` resets the host at once. `changed` is called when the host
@@ -53,30 +60,30 @@ class Health:
         loop: asyncio.AbstractEventLoop,
         protection: Callable[[], Protection],
         directory: str,
-        log: Tell,
+        log: LogFunction,
         active: Callable[[], bool],
         condemn: Callable[[], None],
         changed: Callable[[], None],
     ) -> None:
         self.loop = loop
         self.protection = protection
-        self.tell = log
+        self.log = log
         self.active = active
         self.condemn = condemn
         self.changed = changed
         checks: dict[str, Check] = {
-            "processes": can_start,
-            "memory": lambda: can_have(self.protection().reserve_bytes),
-            ROOT_DISK: lambda: can_write(f"{directory}/probe"),
+            "processes": check_process_start,
+            "memory": lambda: check_memory(self.protection().reserve_bytes),
+            ROOT_DISK: lambda: check_disk_write(f"{directory}/probe"),
         }
-        self.troubles = {name: Trouble(name) for name in checks}
-        self._probers = {name: Prober(loop, name, check) for name, check in checks.items()}
-        self._tasks = Tasks(loop, "a probe of this host")
+        self.problems = {name: HostProblem(name) for name in checks}
+        self._probers = {name: ProbeThread(loop, name, check) for name, check in checks.items()}
+        self._tasks = TaskSet(loop, "a probe of this host")
         self._condemned = False
 
     def start(self) -> None:
         for name in self._probers:
-            self._tasks.begin(self._watch(name))
+            self._tasks.start_task(self._watch(name))
 
     def close(self) -> None:
         self._tasks.cancel()
@@ -84,21 +91,21 @@ class Health:
             prober.close()
 
     @property
-    def unfit(self) -> str:
+    def unready_reason(self) -> str:
         """The reason why no group should be placed here, or ""."""
-        return "; ".join(self.sick())
+        return "; ".join(self.problem_texts())
 
-    def sick(self) -> list[str]:
+    def problem_texts(self) -> list[str]:
         """Return the current problems, except those of probes whose action is `ignore`."""
         return [
             problem.text
-            for name, problem in self.troubles.items()
+            for name, problem in self.problems.items()
             if problem.text and self._spec(name).action != "ignore"
         ]
 
-    def said(self) -> dict[str, str]:
+    def status(self) -> dict[str, str]:
         """Return "well" or the problem for each probe, for the status."""
-        return {name: problem.text or "well" for name, problem in self.troubles.items()}
+        return {name: problem.text or "well" for name, problem in self.problems.items()}
 
     def _spec(self, name: str) -> Probe:
         spec: Probe = getattr(self.protection(), name)
@@ -106,40 +113,40 @@ class Health:
 
     async def _watch(self, name: str) -> None:
         while True:
-            interval_s = self._spec(name).within_s / LOOKS
+            interval_s = self._spec(name).within_s / CHECKS_PER_PERIOD
             began_at = self.loop.time()
             if self._spec(name).action != "ignore":
-                error = await self._probers[name].look(interval_s)
-                self._found(name, began_at, error)
+                error = await self._probers[name].run_check(interval_s)
+                self._handle_result(name, began_at, error)
             await asyncio.sleep(max(0.0, began_at + interval_s - self.loop.time()))
 
-    def _found(self, name: str, began_at: float, error: Optional[str]) -> None:
-        problem = self.troubles[name]
+    def _handle_result(self, name: str, began_at: float, error: Optional[str]) -> None:
+        problem = self.problems[name]
         spec = self._spec(name)
-        changed = problem.found(began_at, f"{name}: the host does not respond" if error is None else error)
+        changed = problem.record_result(began_at, f"{name}: the host does not respond" if error is None else error)
         if (
             spec.action == "reset"
-            and not isinstance(error, Incurable)
-            and problem.lasts(self.loop.time(), spec.within_s)
+            and not isinstance(error, PersistentProblem)
+            and problem.has_lasted(self.loop.time(), spec.within_s)
             and self.active()
         ):
-            self._end(problem)
+            self._reset_host(problem)
         elif changed:
-            self._say(problem)
+            self._log_change(problem)
             self.changed()
 
-    def _say(self, problem: Trouble) -> None:
+    def _log_change(self, problem: HostProblem) -> None:
         if not problem.text:
             lasted_s = self.loop.time() - problem.since
-            self.tell("HOST-WELL", "notice", f"{problem.name}: healthy again after {lasted_s:.0f} s")
-        elif problem.name != ROOT_DISK or isinstance(problem.text, Incurable):
+            self.log("HOST-WELL", "notice", f"{problem.name}: healthy again after {lasted_s:.0f} s")
+        elif problem.name != ROOT_DISK or isinstance(problem.text, PersistentProblem):
             # The journal is on the root disk, so writing to it would hang as well.
-            self.tell("HOST-SICK", "warning", problem.text)
+            self.log("HOST-SICK", "warning", problem.text)
 
-    def _end(self, problem: Trouble) -> None:
+    def _reset_host(self, problem: HostProblem) -> None:
         self.condemn()
         if not self._condemned and problem.name != ROOT_DISK:
-            self.tell(
+            self.log(
                 "HOST-RESET",
                 "error",
                 f"{problem.text}, for {self.loop.time() - problem.since:.0f} s: this host resets itself",

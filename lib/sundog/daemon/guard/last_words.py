@@ -24,10 +24,10 @@ _KEPT_LINES = 300
 _RESETS = ("SELF-FENCING", "HOST-RESET")
 _FIELDS = ("time", "code", "severity", "group", "node", "text")
 #: How long before the deadline its expiry is announced, as a fraction of the cluster's timeout.
-_AHEAD = 0.05
+_ANNOUNCE_FRACTION = 0.05
 
 
-class LastWords:
+class FinalLog:
     """Sends and receives final log lines.
 
     `understood` returns whether all nodes run a version that knows these datagrams.
@@ -37,24 +37,24 @@ class LastWords:
         self._lan = lan
         self._journal = journal
         self._understood = understood
-        self._kept = Journal(
+        self._store = Journal(
             os.path.join(os.path.dirname(journal.path), LAST_WORDS), journal.say, _KEPT_BYTES, _KEPT_LINES
         )
         self._final = False
-        lan.last_words = self._heard
+        lan.last_words = self._receive
         journal.follow(self._follow)
 
-    def kept(self) -> list[Entry]:
-        return [entry for entry in self._kept.last(_KEPT_LINES) if _whole(entry) and "host" in entry]
+    def stored_entries(self) -> list[Entry]:
+        return [entry for entry in self._store.last(_KEPT_LINES) if _is_complete(entry) and "host" in entry]
 
-    def before(self, condemn: Callable[[], None], reason: Callable[[], str]) -> Callable[[], None]:
+    def with_announcement(self, condemn: Callable[[], None], reason: Callable[[], str]) -> Callable[[], None]:
         """Return a function that announces the reset and then calls `condemn`, after which failfast lets no more code
         run.
         """
 
         def announced() -> None:
             try:
-                self._say(f"{self._lan.name} resets itself: {reason()}")
+                self._announce(f"{self._lan.name} resets itself: {reason()}")
             finally:
                 condemn()
 
@@ -67,50 +67,50 @@ class LastWords:
                 at = deadline()
                 timeout_s = self._lan.cluster.timing.timeout_s
                 left_s = timeout_s if at is None else at - self._lan.loop.time()
-                if left_s > _AHEAD * timeout_s:
-                    await asyncio.sleep(min(left_s - _AHEAD * timeout_s, timeout_s / 2))
+                if left_s > _ANNOUNCE_FRACTION * timeout_s:
+                    await asyncio.sleep(min(left_s - _ANNOUNCE_FRACTION * timeout_s, timeout_s / 2))
                     continue
-                self._say(
+                self._announce(
                     f"{self._lan.name} resets itself in {max(left_s, 0):.2f} s unless a leader renews its lease",
                     final=False,
                 )
                 await asyncio.sleep(timeout_s)
         finally:
-            self._kept.close()
+            self._store.close()
 
     def _follow(self, entry: Entry) -> None:
         if entry["code"] in _RESETS:
-            self._say(entry["text"])
+            self._announce(entry["text"])
 
-    def _say(self, why: str, final: bool = True) -> None:
+    def _announce(self, why: str, final: bool = True) -> None:
         if self._final or not self._understood():
             return
         self._final = final
-        own = [entry for entry in self._journal.last(LINES) if "host" not in entry and _whole(entry)]
+        own = [entry for entry in self._journal.last(LINES) if "host" not in entry and _is_complete(entry)]
         announcement = stamped("LAST-WORDS", "error", why, "", self._lan.name)
-        self._lan.send_last_words("reason", _datagram([announcement]))
-        self._lan.send_last_words("lines", _datagram(own))
+        self._lan.send_last_words("reason", _pack_lines([announcement]))
+        self._lan.send_last_words("lines", _pack_lines(own))
 
-    def _heard(self, node: str, packed: bytes) -> None:
+    def _receive(self, node: str, packed: bytes) -> None:
         try:
-            lines = [one for one in json.loads(zlib.decompressobj().decompress(packed, 1 << 17)) if _whole(one)]
+            lines = [one for one in json.loads(zlib.decompressobj().decompress(packed, 1 << 17)) if _is_complete(one)]
         except (zlib.error, ValueError, TypeError):
             self._lan.dropped["garbage"] += 1
             return
         for entry in lines[:LINES]:
-            self._kept.put({**entry, "host": node, "seq": self._journal.next_seq()})
+            self._store.put({**entry, "host": node, "seq": self._journal.next_seq()})
             if entry["code"] == "LAST-WORDS":
                 self._journal.put({**entry, "host": node})
 
 
-def _datagram(lines: list[Entry]) -> bytes:
+def _pack_lines(lines: list[Entry]) -> bytes:
     """Return a datagram with as many of the last lines as fit."""
     short = [
         {**{key: shorten_message(one[key], LONGEST_TEXT) for key in _FIELDS}, "at": one.get("at")} for one in lines
     ]
     packed = zlib.compress(json.dumps(short).encode())
-    return packed if len(packed) < ROOM else _datagram(lines[1:])
+    return packed if len(packed) < ROOM else _pack_lines(lines[1:])
 
 
-def _whole(entry: Any) -> bool:
+def _is_complete(entry: Any) -> bool:
     return isinstance(entry, dict) and all(isinstance(entry.get(key), str) for key in _FIELDS)

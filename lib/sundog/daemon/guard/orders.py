@@ -10,137 +10,139 @@ from typing import Callable, Optional
 from sundog.config.model import Protection, Watchdog
 from sundog.solaris.watchdog import INTERRUPTS, ipmitool
 
-ASK_EACH_S = 2.0
-Tell = Callable[[str, str, str], None]  # code, severity, text
+POLL_INTERVAL_S = 2.0
+LogFunction = Callable[[str, str, str], None]  # code, severity, text
 
 
-def watchdog_order(watchdog: Optional[Watchdog], node: str) -> str:
+def encode_watchdog(watchdog: Optional[Watchdog], node: str) -> str:
     if watchdog is None:
         return "off"
     return "\0".join([f"{watchdog.timeout_s:.1f}", str(INTERRUPTS[watchdog.interrupt]), *ipmitool(watchdog, node)])
 
 
-class Orders:
+class FailfastSettings:
     """`send` sends a datagram to failfast, and `take` must be called with the replies to these messages."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, node: str, send: Callable[[bytes], bool], log: Tell) -> None:
+    def __init__(
+        self, loop: asyncio.AbstractEventLoop, node: str, send: Callable[[bytes], bool], log: LogFunction
+    ) -> None:
         self.loop = loop
         self.node = node
         self._send = send
-        self.tell = log
+        self.log = log
         self.state: dict[str, str] = {}  # the state that failfast last reported
-        self.heard_at: Optional[float] = None  # when failfast last replied
+        self.replied_at: Optional[float] = None  # when failfast last replied
         self._wanted: dict[str, str] = {"expiry": Protection().expiry, "watchdog": "off", "stop": "none"}
-        self._known: dict[str, str] = {}  # the acknowledged settings
-        self._asked: dict[str, tuple[str, str]] = {}  # id -> verb, value
-        self._old = False
+        self._acknowledged: dict[str, str] = {}  # the acknowledged settings
+        self._pending: dict[str, tuple[str, str]] = {}  # id -> verb, value
+        self._is_old_version = False
         self._count = 0
         self._timer: Optional[asyncio.TimerHandle] = None
         self._changed: "list[asyncio.Future[None]]" = []
 
-    def follow(self, protection: Protection) -> None:
+    def configure(self, protection: Protection) -> None:
         """Send the settings from the configuration that have changed."""
-        self._want("expiry", protection.expiry)
-        self._want("watchdog", watchdog_order(protection.watchdog, self.node))
+        self._set("expiry", protection.expiry)
+        self._set("watchdog", encode_watchdog(protection.watchdog, self.node))
 
-    def stop_by(self, at: Optional[float]) -> None:
+    def set_shutdown_deadline(self, at: Optional[float]) -> None:
         """Set the deadline of this node's shutdown. None means that the shutdown has finished."""
-        self._want("stop", "none" if at is None else f"{at:.6f}")
+        self._set("stop", "none" if at is None else f"{at:.6f}")
 
-    async def confirmed(self, wait_s: float) -> bool:
+    async def wait_for_acknowledgement(self, wait_s: float) -> bool:
         """Return whether failfast acknowledges all settings within `wait_s`."""
         until = self.loop.time() + wait_s
-        while self._known != self._wanted and self.loop.time() < until:
+        while self._acknowledged != self._wanted and self.loop.time() < until:
             changed: "asyncio.Future[None]" = self.loop.create_future()
             self._changed.append(changed)
             await asyncio.wait({changed}, timeout=min(0.1, until - self.loop.time()))
             if not changed.done():
-                self._say_again()  # a message may be lost while failfast restarts
-        return self._known == self._wanted
+                self._resend()  # a message may be lost while failfast restarts
+        return self._acknowledged == self._wanted
 
-    def ask(self) -> None:
+    def poll(self) -> None:
         """Query failfast's state, resend the unacknowledged settings, and schedule the next poll."""
         if self._timer is not None:
             self._timer.cancel()
-        self._timer = self.loop.call_later(ASK_EACH_S, self.ask)
-        self._asked.clear()
-        self._say("state", "")
-        self._say_again()
+        self._timer = self.loop.call_later(POLL_INTERVAL_S, self.poll)
+        self._pending.clear()
+        self._send_message("state", "")
+        self._resend()
 
-    def _say_again(self) -> None:
+    def _resend(self) -> None:
         """Resend the unacknowledged settings. A reply to an earlier copy still counts."""
         for verb, value in self._wanted.items():
-            if self._known.get(verb) != value:
-                self._say(verb, value)
+            if self._acknowledged.get(verb) != value:
+                self._send_message(verb, value)
 
     def close(self) -> None:
         if self._timer is not None:
             self._timer.cancel()
 
-    def _want(self, verb: str, value: str) -> None:
+    def _set(self, verb: str, value: str) -> None:
         if self._wanted[verb] != value:
             self._wanted[verb] = value
             # An earlier message may still be carried out or answered, so only a reply to this one counts.
-            self._known.pop(verb, None)
-            self._asked = {name: asked for name, asked in self._asked.items() if asked[0] != verb}
-            self._say(verb, value)
+            self._acknowledged.pop(verb, None)
+            self._pending = {name: asked for name, asked in self._pending.items() if asked[0] != verb}
+            self._send_message(verb, value)
 
-    def _say(self, verb: str, value: str) -> None:
+    def _send_message(self, verb: str, value: str) -> None:
         self._count += 1
         name = f"x{self._count}"
-        self._asked[name] = (verb, value)
+        self._pending[name] = (verb, value)
         self._send(f"{verb} {name} {value}".rstrip().encode())
 
     # ---- replies
 
-    def take(self, words: list[bytes]) -> None:
+    def handle_reply(self, words: list[bytes]) -> None:
         fields = [word.decode("ascii", "replace") for word in words]
         if len(fields) < 2:
             return
-        self.heard_at = self.loop.time()
+        self.replied_at = self.loop.time()
         if fields[0] == "bad":
             # The refusal quotes the request: BAD VERB ID.
-            self._refused(fields[2] if len(fields) > 2 else "")
+            self._handle_refusal(fields[2] if len(fields) > 2 else "")
             return
-        verb, value = self._asked.pop(fields[1], ("", ""))
+        verb, value = self._pending.pop(fields[1], ("", ""))
         if verb == "state":
-            self._hear(dict(word.split("=", 1) for word in fields[2:] if "=" in word))
+            self._handle_state(dict(word.split("=", 1) for word in fields[2:] if "=" in word))
         elif verb:
-            self._known[verb] = value
+            self._acknowledged[verb] = value
             for changed in self._changed:
                 if not changed.done():
                     changed.set_result(None)
             self._changed.clear()
 
-    def _refused(self, name: str) -> None:
-        if self._asked.pop(name, None) is not None and not self._old:
-            self._old = True
-            self.tell(
+    def _handle_refusal(self, name: str) -> None:
+        if self._pending.pop(name, None) is not None and not self._is_old_version:
+            self._is_old_version = True
+            self.log(
                 "FAILFAST-OLD",
                 "warning",
                 "failfast is of an earlier version: it holds the lease deadline, but does not support panic, the "
                 "watchdog or a shutdown timeout; run 'svcadm restart failfast'",
             )
 
-    def _hear(self, state: dict[str, str]) -> None:
+    def _handle_state(self, state: dict[str, str]) -> None:
         before = self.state
         self.state = state
-        self._old = False
+        self._is_old_version = False
         if state.get("pid") != before.get("pid"):
             # This is a new failfast process, which knows only its deadlines.
-            known = self._known
-            self._known = {}
+            known = self._acknowledged
+            self._acknowledged = {}
             for verb, value in self._wanted.items():
                 if known.get(verb) == value or before:
-                    self._say(verb, value)
+                    self._send_message(verb, value)
         was = before.get("watchdog", "")
         now = state.get("watchdog", "")
         if now == "failing" and was != "failing":
-            self.tell(
+            self.log(
                 "WATCHDOG-FAILED",
                 "error",
                 "the controller's watchdog does not accept commands: ipmitool fails; if the watchdog is already "
                 "running, it resets this host when it expires; check protection.watchdog",
             )
         elif was == "failing" and now != "failing":
-            self.tell("WATCHDOG-BACK", "notice", f"the controller's watchdog accepts commands again: it is {now}")
+            self.log("WATCHDOG-BACK", "notice", f"the controller's watchdog accepts commands again: it is {now}")

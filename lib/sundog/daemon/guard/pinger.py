@@ -20,13 +20,13 @@ from sundog.core.ledger.events import PingTargetsReached
 
 _ROUNDS = 8  # rounds whose replies still count
 _ANSWERED_BEATS = 5  # an address counts as responding for this many heartbeat intervals after its last reply
-_MOST_AT_ONCE = 64
-_HEAD = struct.Struct(">BBHHH")  # type, code, checksum, identifier, sequence
-_NONCE = 8
+_MAX_READS = 64
+_HEADER = struct.Struct(">BBHHH")  # type, code, checksum, identifier, sequence
+_NONCE_BYTES = 8
 #: family -> protocol, type of the request, type of the reply
 _FAMILIES = {socket.AF_INET: (socket.IPPROTO_ICMP, 8, 0), socket.AF_INET6: (socket.IPPROTO_ICMPV6, 128, 129)}
 
-Tell = Callable[[str, str, str], None]  # code, severity, text
+LogFunction = Callable[[str, str, str], None]  # code, severity, text
 
 
 def checksum(raw: bytes) -> int:
@@ -38,26 +38,26 @@ def checksum(raw: bytes) -> int:
     return int(~total & 0xFFFF)
 
 
-def echo(kind: int, identifier: int, sequence: int, nonce: bytes) -> bytes:
+def build_echo(kind: int, identifier: int, sequence: int, nonce: bytes) -> bytes:
     """Return an echo message. For ICMPv6 the kernel replaces the checksum, which covers more than this message."""
-    raw = _HEAD.pack(kind, 0, 0, identifier, sequence) + nonce
-    return _HEAD.pack(kind, 0, checksum(raw), identifier, sequence) + nonce
+    raw = _HEADER.pack(kind, 0, 0, identifier, sequence) + nonce
+    return _HEADER.pack(kind, 0, checksum(raw), identifier, sequence) + nonce
 
 
-def reply_in(family: int, packet: bytes) -> Optional[tuple[int, int, bytes]]:
+def parse_echo_reply(family: int, packet: bytes) -> Optional[tuple[int, int, bytes]]:
     """Return the identifier, sequence and nonce of an echo reply from a raw socket, or None for any other packet.
 
     An IPv4 packet arrives with its header, which contains its own length. An IPv6 packet arrives without (RFC 3542).
     """
     if family == socket.AF_INET:
         packet = packet[(packet[0] & 0x0F) * 4 :] if packet else b""
-    if len(packet) < _HEAD.size + _NONCE or packet[0] != _FAMILIES[socket.AddressFamily(family)][2]:
+    if len(packet) < _HEADER.size + _NONCE_BYTES or packet[0] != _FAMILIES[socket.AddressFamily(family)][2]:
         return None
-    _, _, _, identifier, sequence = _HEAD.unpack_from(packet)
-    return identifier, sequence, packet[_HEAD.size : _HEAD.size + _NONCE]
+    _, _, _, identifier, sequence = _HEADER.unpack_from(packet)
+    return identifier, sequence, packet[_HEADER.size : _HEADER.size + _NONCE_BYTES]
 
 
-def addresses_of(cluster: Cluster) -> dict[str, str]:
+def floating_addresses(cluster: Cluster) -> dict[str, str]:
     """Return the group of each floating address."""
     return {
         value.address: group.name
@@ -76,30 +76,30 @@ class Pinger:
         loop: asyncio.AbstractEventLoop,
         cluster: Cluster,
         submit: Callable[[PingTargetsReached], None],
-        log: Tell,
+        log: LogFunction,
         silent: Callable[[], bool],
         here: Callable[[], Iterable[str]],
     ) -> None:
         self.loop = loop
-        self.happen = submit
-        self.tell = log
+        self.submit = submit
+        self.log = log
         self._silent = silent
         self._here = here
-        self.answered: dict[str, float] = {}  # by address: time of its last reply
+        self.replied_at: dict[str, float] = {}  # by address: time of its last reply
         self.reached_at: Optional[float] = None  # the newest round that reached enough targets
         self._sockets: dict[int, socket.socket] = {}
         self._identifier = struct.unpack(">H", os.urandom(2))[0]
-        self._nonce = os.urandom(_NONCE)
+        self._nonce = os.urandom(_NONCE_BYTES)
         self._sequence = 0
         self._rounds: dict[int, tuple[float, set[str]]] = {}  # by sequence: start time, and the targets that replied
         self._timer: Optional[asyncio.TimerHandle] = None
         self._since = loop.time()
         self._lost = False
-        self._trouble = ""
+        self._last_error = ""
         self.cluster = cluster
-        self._addresses = addresses_of(cluster)
+        self._addresses = floating_addresses(cluster)
 
-    def configured(self, cluster: Cluster) -> None:
+    def configure(self, cluster: Cluster) -> None:
         """Switch to a new configuration.
 
         If it has no targets, keep pinging the old ones: the ledger may still count their vote.
@@ -107,14 +107,14 @@ class Pinger:
         if cluster.arbiter is None and self.cluster.arbiter is not None:
             return
         self.cluster = cluster
-        self._addresses = addresses_of(cluster)
+        self._addresses = floating_addresses(cluster)
         if self._timer is None:
             self.start()
 
     def start(self) -> None:
         if self.cluster.arbiter is not None:
             self._since = self.loop.time()
-            self._beat()
+            self._send_round()
 
     def close(self) -> None:
         if self._timer is not None:
@@ -126,8 +126,8 @@ class Pinger:
 
     # ---- sending
 
-    def _beat(self) -> None:
-        self._timer = self.loop.call_later(self.cluster.timing.beat_s, self._beat)
+    def _send_round(self) -> None:
+        self._timer = self.loop.call_later(self.cluster.timing.beat_s, self._send_round)
         assert self.cluster.arbiter is not None
         self._sequence = (self._sequence + 1) & 0xFFFF
         self._rounds[self._sequence] = (self.loop.time(), set())
@@ -139,14 +139,16 @@ class Pinger:
             probed = [address for address, group in self._addresses.items() if group not in here]
         for address in (*self.cluster.arbiter.targets, *probed):
             self._send(address)
-        self._watch()
+        self._log_reachability()
 
     def _send(self, address: str) -> None:
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
         sock = self._sockets.get(family) or self._open(family)
         if sock is not None:
             try:
-                sock.sendto(echo(_FAMILIES[family][1], self._identifier, self._sequence, self._nonce), (address, 0))
+                sock.sendto(
+                    build_echo(_FAMILIES[family][1], self._identifier, self._sequence, self._nonce), (address, 0)
+                )
             except OSError:
                 return  # no route, or the interface is down: the same as no reply
 
@@ -154,75 +156,76 @@ class Pinger:
         try:
             sock = socket.socket(family, socket.SOCK_RAW, _FAMILIES[family][0])
         except OSError as error:
-            if str(error) != self._trouble:
-                self._trouble = str(error)
-                self.tell(
+            if str(error) != self._last_error:
+                self._last_error = str(error)
+                self.log(
                     "ARBITER-NO-SOCKET", "error", f"cannot open a socket to reach the ping targets: {error.strerror}"
                 )
             return None
         sock.setblocking(False)
         self._sockets[family] = sock
-        self.loop.add_reader(sock.fileno(), self._readable, family, sock)
+        self.loop.add_reader(sock.fileno(), self._read_replies, family, sock)
         return sock
 
-    def _watch(self) -> None:
+    def _log_reachability(self) -> None:
         """Log when the targets are lost, and when they are back."""
         reached = self._since if self.reached_at is None else self.reached_at
         lost = self.loop.time() - reached > self.cluster.timing.timeout_s
         if lost != self._lost:
             self._lost = lost
             if lost:
-                self.tell(
+                self.log(
                     "TARGETS-LOST",
                     "warning",
-                    f"too few ping targets answer ({self.line()}): if the other node is lost now, this node "
+                    f"too few ping targets answer ({self.describe_targets()}): if the other node is lost now, "
+                    "this node "
                     "resets itself",
                 )
             else:
-                self.tell("TARGETS-REACHED", "notice", f"the ping targets answer again: {self.line()}")
+                self.log("TARGETS-REACHED", "notice", f"the ping targets answer again: {self.describe_targets()}")
 
     # ---- receiving
 
-    def _readable(self, family: int, sock: socket.socket) -> None:
-        for _ in range(_MOST_AT_ONCE):
+    def _read_replies(self, family: int, sock: socket.socket) -> None:
+        for _ in range(_MAX_READS):
             try:
                 packet, source = sock.recvfrom(2048)
             except (BlockingIOError, InterruptedError):
                 return
             except OSError:
                 return  # an ICMP error came back for a request
-            reply = reply_in(family, packet)
+            reply = parse_echo_reply(family, packet)
             if reply is not None and reply[0] == self._identifier and reply[2] == self._nonce:
-                self._replied(str(ipaddress.ip_address(source[0].split("%")[0])), reply[1])
+                self._handle_reply(str(ipaddress.ip_address(source[0].split("%")[0])), reply[1])
 
-    def _replied(self, address: str, sequence: int) -> None:
+    def _handle_reply(self, address: str, sequence: int) -> None:
         arbiter = self.cluster.arbiter
         ping_round = self._rounds.get(sequence)
         if arbiter is None or ping_round is None:
             return
         began_at, answered = ping_round
-        self.answered[address] = self.loop.time()
+        self.replied_at[address] = self.loop.time()
         targets = {str(ipaddress.ip_address(target)) for target in arbiter.targets}
         if address not in targets or address in answered:
             return
         answered.add(address)
         if len(answered) == arbiter.threshold:
             self.reached_at = began_at
-            self.happen(PingTargetsReached(began_at, self.answering()))
+            self.submit(PingTargetsReached(began_at, self.responding_groups()))
 
     # ---- results
 
-    def answering(self) -> Mapping[str, str]:
+    def responding_groups(self) -> Mapping[str, str]:
         """Return, for each group that is not active here, its floating address if that has replied recently."""
         here = set(self._here())
         since = self.loop.time() - _ANSWERED_BEATS * self.cluster.timing.beat_s
         return {
             group: address
             for address, group in self._addresses.items()
-            if group not in here and self.answered.get(str(ipaddress.ip_address(address)), float("-inf")) >= since
+            if group not in here and self.replied_at.get(str(ipaddress.ip_address(address)), float("-inf")) >= since
         }
 
-    def line(self) -> str:
+    def describe_targets(self) -> str:
         return ", ".join(
             f"{target} {'answers' if state['answers'] else 'is silent'}"
             for target, state in self.state()["targets"].items()
@@ -237,7 +240,7 @@ class Pinger:
             return {}
         ages = {
             target: None if at is None else round(now - at, 3)
-            for target, at in ((one, self.answered.get(str(ipaddress.ip_address(one)))) for one in arbiter.targets)
+            for target, at in ((one, self.replied_at.get(str(ipaddress.ip_address(one)))) for one in arbiter.targets)
         }
         return {
             "threshold": arbiter.threshold,

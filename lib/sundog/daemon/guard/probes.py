@@ -21,11 +21,11 @@ _BLOCK = 512
 Check = Callable[[], str]
 
 
-class Incurable(str):
+class PersistentProblem(str):
     """A problem that a reset of the host would not fix."""
 
 
-def can_start(program: str = TRUE) -> str:
+def check_process_start(program: str = TRUE) -> str:
     """Check that a process can be started, which the stop methods need (fork(2): EAGAIN, ENOMEM)."""
     try:
         pid = process.start([program], {}, (None, 1, 2))
@@ -35,7 +35,7 @@ def can_start(program: str = TRUE) -> str:
     return ""
 
 
-def can_have(size: int) -> str:
+def check_memory(size: int) -> str:
     """Check that memory can be reserved, which on Solaris reserves swap (mmap(2): EAGAIN, ENOMEM), and touch part of
     it.
     """
@@ -48,7 +48,7 @@ def can_have(size: int) -> str:
     return ""
 
 
-def can_write(path: str) -> str:
+def check_disk_write(path: str) -> str:
     """Write one block to the root disk, sync it, and read it back."""
     block = os.urandom(_BLOCK)
     try:
@@ -60,27 +60,27 @@ def can_write(path: str) -> str:
         finally:
             os.close(fd)
     except OSError as error:
-        kind = Incurable if error.errno in (errno.ENOSPC, errno.EDQUOT) else str
+        kind = PersistentProblem if error.errno in (errno.ENOSPC, errno.EDQUOT) else str
         return kind(f"{path} cannot be written: {error.strerror}")
     return "" if same else f"{path} does not hold what was written to it"
 
 
-class Prober:
+class ProbeThread:
     """Runs one check at a time in its thread."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, name: str, check: Check) -> None:
         self._loop = loop
         self._check = check
-        self._orders: "queue.SimpleQueue[Optional[asyncio.Future[str]]]" = queue.SimpleQueue()
+        self._requests: "queue.SimpleQueue[Optional[asyncio.Future[str]]]" = queue.SimpleQueue()
         self._running: "Optional[asyncio.Future[str]]" = None
         # A daemon thread, so that a thread that hangs on a disk cannot keep the process from exiting.
         threading.Thread(target=self._work, name=name, daemon=True).start()
 
-    async def look(self, wait_s: float) -> Optional[str]:
+    async def run_check(self, wait_s: float) -> Optional[str]:
         """Return the result of the check, or None if it is still running after `wait_s`."""
         if self._running is None:
             self._running = self._loop.create_future()
-            self._orders.put(self._running)
+            self._requests.put(self._running)
         done, _ = await asyncio.wait({self._running}, timeout=wait_s)
         if not done:
             return None
@@ -89,20 +89,20 @@ class Prober:
         return result
 
     def close(self) -> None:
-        self._orders.put(None)
+        self._requests.put(None)
 
     def _work(self) -> None:
         while True:
-            request = self._orders.get()
+            request = self._requests.get()
             if request is None:
                 return
             result = self._check()
             try:
-                self._loop.call_soon_threadsafe(self._answer, request, result)
+                self._loop.call_soon_threadsafe(self._deliver, request, result)
             except RuntimeError:
                 return  # the loop is closed: the daemon has exited
 
     @staticmethod
-    def _answer(request: "asyncio.Future[str]", result: str) -> None:
+    def _deliver(request: "asyncio.Future[str]", result: str) -> None:
         if not request.done():
             request.set_result(result)

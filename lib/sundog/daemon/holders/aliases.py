@@ -9,40 +9,40 @@ import threading
 from contextlib import contextmanager
 from typing import Iterator
 
-from sundog.daemon.holders.known import Racks
+from sundog.daemon.holders.known import QuorumDeviceRegistry
 from sundog.link.holder import HolderFailed, HolderRefused
 
 
-class Aliases:
+class DuplicateDeviceGuard:
     """Tracks the store ID that each worker thread has found, and refuses a second name for the same store."""
 
-    def __init__(self, racks: Racks) -> None:
-        self._racks = racks
+    def __init__(self, racks: QuorumDeviceRegistry) -> None:
+        self._registry = racks
         self._lock = threading.Lock()
-        self._found: dict[str, str] = {}  # device name -> store ID
-        self._using: dict[str, str] = {}  # the same, for the devices that may be writing now
+        self._store_ids: dict[str, str] = {}  # device name -> store ID
+        self._writing: dict[str, str] = {}  # the same, for the devices that may be writing now
 
     @contextmanager
     def using(self, device: str, store_id: str) -> Iterator[None]:
         """Reserve the store with this ID while a device's worker writes to it. Raises HolderRefused, HolderFailed."""
         with self._lock:
-            self._found[device] = store_id
-            first = next((name for name in self._racks.known if self._found.get(name) == store_id), device)
+            self._store_ids[device] = store_id
+            first = next((name for name in self._registry.devices if self._store_ids.get(name) == store_id), device)
             if first != device:
                 raise HolderRefused(
                     f"it is the same store as quorum device {first}, and has only one vote",
                     f"run 'sundog quorum remove {device}'; another vote needs another disk or host",
                 )
-            if store_id in self._using.values():
+            if store_id in self._writing.values():
                 raise HolderFailed("a write under its other name has not finished", "it is retried automatically")
-            self._using[device] = store_id
+            self._writing[device] = store_id
         try:
             yield
         finally:
             with self._lock:
-                del self._using[device]
+                del self._writing[device]
 
-    def leave(self, device: str) -> None:
+    def forget(self, device: str) -> None:
         """Forget a device whose worker thread has ended."""
         with self._lock:
-            self._found.pop(device, None)
+            self._store_ids.pop(device, None)

@@ -13,19 +13,19 @@ from sundog.config.install import write_atomically
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder, WitnessHolder, ZooKeeperHolder
 from sundog.errors import ConfigProblem
 
-_KINDS: Mapping[str, Any] = {known.kind: known for known in (DiskHolder, WitnessHolder, ZooKeeperHolder)}
-_LATER = ("devices", "certificate", "client_certificate")
+_DEVICE_CLASSES: Mapping[str, Any] = {known.kind: known for known in (DiskHolder, WitnessHolder, ZooKeeperHolder)}
+_NEWER_FIELDS = ("devices", "certificate", "client_certificate")
 
 
-class Racks:
+class QuorumDeviceRegistry:
     """The known quorum devices by name. Raises ConfigProblem if the file at `path` is damaged."""
 
     def __init__(self, path: str) -> None:
         self._path = path
-        self.known: dict[str, PassiveHolder] = {}
+        self.devices: dict[str, PassiveHolder] = {}
         try:
             with open(path, encoding="utf-8") as file:
-                self.known = {name: _holder(**spec) for name, spec in json.load(file).items()}
+                self.devices = {name: _deserialize_device(**spec) for name, spec in json.load(file).items()}
         except FileNotFoundError:
             pass
         except (ValueError, AttributeError, TypeError, KeyError):
@@ -37,35 +37,35 @@ class Racks:
         """
         earlier = {
             name: device
-            for name, device in self.known.items()
+            for name, device in self.devices.items()
             if name not in cluster.holders and name not in cluster.heartbeat_disks
         }
-        self.follow(cluster, earlier)
+        self.update(cluster, earlier)
         return replace(cluster, retired=earlier)
 
-    def follow(self, cluster: Cluster, keep: Iterable[str]) -> None:
+    def update(self, cluster: Cluster, keep: Iterable[str]) -> None:
         """Record the devices of `cluster`, and keep those other devices that `keep` names.
 
         The file is durable on return.
         """
         new = {
-            **{name: self.known[name] for name in keep if name in self.known},
+            **{name: self.devices[name] for name in keep if name in self.devices},
             **cluster.holders,
             **cluster.heartbeat_disks,
         }
-        if new != self.known:
-            self.known = new
-            specs = {name: {"kind": device.kind, **_spec(device)} for name, device in sorted(new.items())}
+        if new != self.devices:
+            self.devices = new
+            specs = {name: {"kind": device.kind, **_serialize_device(device)} for name, device in sorted(new.items())}
             write_atomically(self._path, json.dumps(specs).encode() + b"\n")
 
 
-def _spec(device: PassiveHolder) -> dict[str, Any]:
+def _serialize_device(device: PassiveHolder) -> dict[str, Any]:
     """Return the device's fields. Unused fields that earlier versions do not know are left out."""
-    return {key: value for key, value in dataclasses.asdict(device).items() if key not in _LATER or value}
+    return {key: value for key, value in dataclasses.asdict(device).items() if key not in _NEWER_FIELDS or value}
 
 
-def _holder(kind: str, **values: Any) -> PassiveHolder:
-    device: PassiveHolder = _KINDS[kind](
+def _deserialize_device(kind: str, **values: Any) -> PassiveHolder:
+    device: PassiveHolder = _DEVICE_CLASSES[kind](
         **{key: tuple(value) if isinstance(value, list) else value for key, value in values.items()}
     )
     return device

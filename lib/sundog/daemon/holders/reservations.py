@@ -15,24 +15,25 @@ from sundog.fence.parts.claim import BARRED, HELD, OPEN, Claim, Claimant, claim_
 from sundog.fence.parts.device import FenceFailed, NoAnswer
 from sundog.solaris.run import Run, run
 
-LOOK_EACH_S = 10.0
+CHECK_INTERVAL_S = 10.0
 #: A disk that waits for the key of another node is checked sooner.
-AGAIN_S = 1.0
+RECHECK_S = 1.0
 #: For all disks together. A start method waits 15 s for its permit, which must also cover a check that is under way.
-WITHIN_S = 5.0
+CLAIM_TIMEOUT_S = 5.0
 #: Two more states besides those of a claim: the disk does not respond, or the claim has failed.
 SILENT = "silent"
 FAILED = "failed"
 
-Tell = Callable[[str, str, str], None]  # code, severity, text
+LogFunction = Callable[[str, str, str], None]  # code, severity, text
 
 
-class Reservations:
+class ScsiReservations:
     """Claims and checks the disks.
 
     `lease` returns when this boot's lease expires, or None if the node has not joined. `leased_from` returns the send
     time of the heartbeat that the lease answers. `members` returns the cluster's members, and `running` the groups that
-    are or may be active here. `condemn` resets the host at once. `changed` is called when the state of a disk changes.
+    are or may be active here. `reset_host` resets the host at once. `changed` is called when the state of a disk
+    changes.
     """
 
     def __init__(
@@ -46,7 +47,7 @@ class Reservations:
         running: Callable[[], Collection[str]],
         condemn: Callable[[], None],
         changed: Callable[[], None],
-        tell: Tell,
+        tell: LogFunction,
         run: Run = run,
     ) -> None:
         self.loop = loop
@@ -55,31 +56,31 @@ class Reservations:
         self.lease = lease
         self.members = members
         self.running = running
-        self.condemn = condemn
-        self.changed = changed
-        self.tell = tell
+        self.reset_host = condemn
+        self.on_change = changed
+        self.log = tell
         self.run = run
         self.leased_from = leased_from
         self._states: dict[str, tuple[str, str]] = {}  # disk -> state and message
         self._writers: set[str] = set()  # groups that have received their permit, or were found running
-        self._keyed: set[str] = set()  # disks on which this node's key has been seen
-        self._had_right = False
+        self._registered: set[str] = set()  # disks on which this node's key has been seen
+        self._had_lease = False
         self._renewals: list[tuple[float, "asyncio.Future[None]"]] = []
-        self._condemned = False
+        self._reset_logged = False
         self._wake = asyncio.Event()
-        self._one = asyncio.Lock()
+        self._claim_lock = asyncio.Lock()
 
     def adopt(self, groups: Collection[str]) -> None:
         """Allow writes by the groups that were running before the daemon started."""
         self._writers.update(groups)
 
     @property
-    def right(self) -> bool:
+    def has_lease(self) -> bool:
         """Whether this boot has joined the cluster and has a valid lease."""
         until = self.lease()
         return until is not None and self.loop.time() < until
 
-    def obstacles(self) -> list[str]:
+    def start_problems(self) -> list[str]:
         """Return the problems of this node's own disks, as of the last check, that keep every group from
         starting here.
         """
@@ -87,38 +88,40 @@ class Reservations:
         own_disks = scsi.disks_to_register(self.cluster(), self.name) if refusing else ()
         return [refusing[disk] for disk in own_disks if disk in refusing]
 
-    def follow(self, heard: bool = False) -> None:
+    def before_step(self, heard: bool = False) -> None:
         """Forget the groups that have stopped, and check the disks at once on a new lease. Call before each step of the
         core.
 
         `heard` is true if the step handles a frame. Most steps do. They stop no group, but may bring a lease.
         """
-        if heard and self._had_right and not self._renewals:
+        if heard and self._had_lease and not self._renewals:
             return
         if self._writers:
             self._writers.intersection_update(self.running())
         for since, renewed in self._renewals:
             if self.lease() is not None and self.leased_from() > since and not renewed.done():
                 renewed.set_result(None)
-        had_lease = self._had_right
-        self._had_right = self.right
-        if self._had_right and not had_lease:
+        had_lease = self._had_lease
+        self._had_lease = self.has_lease
+        if self._had_lease and not had_lease:
             self._wake.set()
 
-    async def keep(self) -> None:
+    async def check_periodically(self) -> None:
         """Check the disks until the task is cancelled."""
         while True:
             disks = scsi.all_fence_disks(self.cluster(), self.name)
-            if disks and self.right:
-                await self._look(disks)
+            if disks and self.has_lease:
+                await self._check_disks(disks)
             has_open_disk = any(state == OPEN for state, _ in self._states.values())
             try:
-                await asyncio.wait_for(self._wake.wait(), AGAIN_S if has_open_disk and self.right else LOOK_EACH_S)
+                await asyncio.wait_for(
+                    self._wake.wait(), RECHECK_S if has_open_disk and self.has_lease else CHECK_INTERVAL_S
+                )
             except asyncio.TimeoutError:
                 continue
             self._wake.clear()
 
-    async def ready(self, group: str) -> bool:
+    async def ensure_registered(self, group: str) -> bool:
         """Ensure that this node's key is on its own disks before the group may write. Return whether any disk was
         checked.
 
@@ -128,18 +131,18 @@ class Reservations:
         if group in self._writers:
             return False
         disks = scsi.disks_to_register(self.cluster(), self.name)
-        claims = await self._look(disks) if disks else {}
+        claims = await self._check_disks(disks) if disks else {}
         problems = [claim.text for claim in claims.values() if claim.state in (BARRED, FAILED)]
         if problems:
             raise NotPermitted(
                 f"group {group}: {'; '.join(problems)}", "run 'sundog fence test' to see the state of the disks"
             )
         if any(claim.put for claim in claims.values()):
-            await self._renewed(group)
+            await self._wait_for_renewal(group)
         self._writers.add(group)
         return bool(disks)
 
-    async def _renewed(self, group: str) -> None:
+    async def _wait_for_renewal(self, group: str) -> None:
         """Wait for a lease that answers a heartbeat sent after the key was registered (rule 12). Raises NotPermitted.
 
         The node may have been paused just before it registered, and fenced in the meantime. The cluster has then
@@ -158,30 +161,30 @@ class Reservations:
         finally:
             self._renewals.remove(renewal)
 
-    async def _look(self, disks: Sequence[str]) -> dict[str, Claim]:
+    async def _check_disks(self, disks: Sequence[str]) -> dict[str, Claim]:
         """Claim the disks, log changes, and reset the host if it was fenced. Return the claims by disk."""
-        async with self._one:
-            claims = await self._claimed(disks)
+        async with self._claim_lock:
+            claims = await self._claim_disks(disks)
         for disk, claim in claims.items():
-            self._say(disk, claim)
+            self._record_state(disk, claim)
             if claim.state in (HELD, OPEN):
-                self._keyed.add(disk)
-            elif claim.state == BARRED and disk in self._keyed and self._writers and self.right:
-                self._end(disk)
+                self._registered.add(disk)
+            elif claim.state == BARRED and disk in self._registered and self._writers and self.has_lease:
+                self._reset_fenced_host(disk)
         return claims
 
-    async def _claimed(self, disks: Sequence[str]) -> dict[str, Claim]:
+    async def _claim_disks(self, disks: Sequence[str]) -> dict[str, Claim]:
         name = self.cluster().name
         claimant = Claimant(
             name,
             scsi.reservation_key(name, self.name),
             {node: scsi.reservation_key(name, node) for node in self.members()},
-            lambda: self.right and not self._writers,
-            frozenset(self._keyed),
+            lambda: self.has_lease and not self._writers,
+            frozenset(self._registered),
         )
         outcomes: Mapping[str, Union[Claim, FenceFailed]]
         try:
-            outcomes = await in_thread(self.loop, lambda: claim_all(disks, claimant, WITHIN_S, self.run))
+            outcomes = await in_thread(self.loop, lambda: claim_all(disks, claimant, CLAIM_TIMEOUT_S, self.run))
         except NoThread as error:
             outcomes = dict.fromkeys(disks, FenceFailed(error.what, error.remedy, error.said))
         claims = {}
@@ -192,25 +195,25 @@ class Reservations:
                 claims[disk] = Claim(SILENT if isinstance(outcome, NoAnswer) else FAILED, str(outcome))
         return claims
 
-    def _say(self, disk: str, claim: Claim) -> None:
+    def _record_state(self, disk: str, claim: Claim) -> None:
         before = self._states.get(disk)
         self._states[disk] = (claim.state, claim.text)
         if self._states[disk] == before:
             return
-        self.changed()
+        self.on_change()
         if claim.state == HELD:
-            self.tell("SCSI-HELD", "notice", f"disk {disk} is reserved, and this node's key is registered on it")
+            self.log("SCSI-HELD", "notice", f"disk {disk} is reserved, and this node's key is registered on it")
         elif claim.state == OPEN:
-            self.tell("SCSI-OPEN", "notice", claim.text)
+            self.log("SCSI-OPEN", "notice", claim.text)
         else:
-            self.tell("SCSI-KEYLESS", "warning", claim.text)
+            self.log("SCSI-KEYLESS", "warning", claim.text)
 
-    def _end(self, disk: str) -> None:
+    def _reset_fenced_host(self, disk: str) -> None:
         """Reset this host. Another node has removed its key, and may start the groups that run here."""
-        self.condemn()
-        if not self._condemned:
-            self._condemned = True
-            self.tell(
+        self.reset_host()
+        if not self._reset_logged:
+            self._reset_logged = True
+            self.log(
                 "SCSI-BARRED",
                 "error",
                 f"this node's key was removed from disk {disk}: the node was fenced, and resets itself",

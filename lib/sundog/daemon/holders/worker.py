@@ -18,18 +18,18 @@ from sundog.core.ledger.effects import WriteDisk
 from sundog.core.ledger.events import DiskReplied
 from sundog.core.ledger.frames import Block
 from sundog.core.vote import paxos
-from sundog.daemon.holders.aliases import Aliases
+from sundog.daemon.holders.aliases import DuplicateDeviceGuard
 from sundog.errors import SundogError
 from sundog.link.holder import HolderRefused, Passive
 
-Answer = Callable[[DiskReplied], None]
-Tell = Callable[[str, str, str], None]  # code, severity, text
-Outcome = tuple[Optional[tuple[Block, ...]], Optional[SundogError]]
+ResultCallback = Callable[[DiskReplied], None]
+LogFunction = Callable[[str, str, str], None]  # code, severity, text
+ExchangeOutcome = tuple[Optional[tuple[Block, ...]], Optional[SundogError]]
 
 _TITLES = {"disk": "quorum disk", "witness": "witness", "zookeeper": "ZooKeeper ensemble"}
 
 
-class HolderWorker:
+class QuorumDeviceWorker:
     """The worker of node `me` for one quorum device.
 
     `kind` is "disk", "witness" or "zookeeper", and `within_s` is the timeout of one exchange.
@@ -43,35 +43,35 @@ class HolderWorker:
         kind: str,
         passive: Passive,
         within_s: float,
-        aliases: Aliases,
-        answer: Answer,
-        tell: Tell,
+        aliases: DuplicateDeviceGuard,
+        answer: ResultCallback,
+        tell: LogFunction,
     ) -> None:
         self.loop = loop
-        self.me = me
-        self.holder = holder
+        self.node = me
+        self.device = holder
         self.kind = kind
         self._title = _TITLES[kind]
-        self.passive = passive
-        self.within_s = within_s
-        self.aliases = aliases
-        self.answer = answer
-        self.tell = tell
-        self._kept: Optional[Block] = None  # this node's block, as the device has it
-        self._known = False
+        self.client = passive
+        self.timeout_s = within_s
+        self.duplicates = aliases
+        self.on_result = answer
+        self.log = tell
+        self._own_block: Optional[Block] = None  # this node's block, as the device has it
+        self._has_read = False
         self._orders: "queue.SimpleQueue[Optional[WriteDisk]]" = queue.SimpleQueue()
         self._running: Optional[WriteDisk] = None  # the write that the thread is working on
-        self._answered = False  # the running write has already been reported as failed
-        self._late: Optional[asyncio.TimerHandle] = None
+        self._timed_out = False  # the running write has already been reported as failed
+        self._timer: Optional[asyncio.TimerHandle] = None
         self._next: Optional[WriteDisk] = None
-        self._trouble = ""
-        self._life = ""
+        self._last_error = ""
+        self._store_id = ""
         self._closed = False
         self._thread = threading.Thread(target=self._work, name=f"{kind}-{holder}", daemon=True)
         self._thread.start()
 
     @property
-    def ended(self) -> bool:
+    def has_ended(self) -> bool:
         """Whether the worker is closed and its last exchange has finished."""
         return self._closed and not self._thread.is_alive()
 
@@ -81,17 +81,17 @@ class HolderWorker:
             superseded = self._next
             self._next = order
             if superseded is not None:
-                self._failed(superseded, f"slow {self.kind}: overtaken by a newer write")
+                self._report_failure(superseded, f"slow {self.kind}: overtaken by a newer write")
             return
         self._running = order
-        self._answered = False
-        self._late = self.loop.call_later(self.within_s, self._is_late, order)
+        self._timed_out = False
+        self._timer = self.loop.call_later(self.timeout_s, self._on_timeout, order)
         self._orders.put(order)
 
     def close(self) -> None:
         self._closed = True
-        if self._late is not None:
-            self._late.cancel()
+        if self._timer is not None:
+            self._timer.cancel()
         self._orders.put(None)
 
     # ---- in the worker thread
@@ -99,37 +99,39 @@ class HolderWorker:
     def _work(self) -> None:
         order = self._orders.get()
         while order is not None:
-            outcome: Outcome
+            outcome: ExchangeOutcome
             try:
                 outcome = self._exchange(order.block), None
             except SundogError as error:
                 outcome = None, error
             except Exception as defect:  # noqa: BLE001 (handed to the loop, where it ends the daemon)
-                self._hand_over(self._broken, defect)
+                self._call_in_loop(self._raise_in_loop, defect)
                 return
-            if not self._hand_over(self._ended, order, outcome, self.passive.life):
+            if not self._call_in_loop(self._on_finished, order, outcome, self.client.life):
                 break
             order = self._orders.get()
-        self.passive.close()
-        self.aliases.leave(self.holder)
+        self.client.close()
+        self.duplicates.forget(self.device)
 
     def _exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
         blocks: tuple[Block, ...] = ()
-        if block is None or not self._known:
-            blocks = self._learned(self.passive.exchange(None))
-        self._known = False  # a worker that is refused now must read again before it writes
-        with self.aliases.using(self.holder, self.passive.life):
-            self._known = True
+        if block is None or not self._has_read:
+            blocks = self._remember_own_block(self.client.exchange(None))
+        self._has_read = False  # a worker that is refused now must read again before it writes
+        with self.duplicates.using(self.device, self.client.life):
+            self._has_read = True
             return (
-                blocks if block is None else self._learned(self.passive.exchange(paxos.merge_blocks(self._kept, block)))
+                blocks
+                if block is None
+                else self._remember_own_block(self.client.exchange(paxos.merge_blocks(self._own_block, block)))
             )
 
-    def _learned(self, blocks: tuple[Block, ...]) -> tuple[Block, ...]:
-        self._known = True
-        self._kept = next((block for block in blocks if block.writer == self.me), None)
+    def _remember_own_block(self, blocks: tuple[Block, ...]) -> tuple[Block, ...]:
+        self._has_read = True
+        self._own_block = next((block for block in blocks if block.writer == self.node), None)
         return blocks
 
-    def _hand_over(self, call: Callable[..., None], *args: object) -> bool:
+    def _call_in_loop(self, call: Callable[..., None], *args: object) -> bool:
         try:
             self.loop.call_soon_threadsafe(call, *args)
         except RuntimeError:
@@ -139,60 +141,61 @@ class HolderWorker:
 
     # ---- in the event loop
 
-    def _broken(self, defect: Exception) -> None:
+    def _raise_in_loop(self, defect: Exception) -> None:
         """Re-raise an unexpected exception of the thread. It ends the daemon, as any exception in the loop does."""
         raise defect
 
-    def _is_late(self, order: WriteDisk) -> None:
-        self._answered = True
-        error = SundogError(f"no answer for {self.within_s:g} s")
-        self._say(error)
+    def _on_timeout(self, order: WriteDisk) -> None:
+        self._timed_out = True
+        error = SundogError(f"no answer for {self.timeout_s:g} s")
+        self._log_state_change(error)
         waiting = self._next
         self._next = None
-        self._failed(order, str(error))
+        self._report_failure(order, str(error))
         if waiting is not None:
-            self._failed(waiting, str(error))
+            self._report_failure(waiting, str(error))
 
-    def _ended(self, order: WriteDisk, outcome: Outcome, store_id: str) -> None:
+    def _on_finished(self, order: WriteDisk, outcome: ExchangeOutcome, store_id: str) -> None:
         if self._closed:
             return
-        if self._late is not None:
-            self._late.cancel()
+        if self._timer is not None:
+            self._timer.cancel()
         blocks, error = outcome
-        answered = self._answered
+        answered = self._timed_out
         self._running = None
-        self._say(error)
-        self._look_at(store_id)
+        self._log_state_change(error)
+        self._check_store_id(store_id)
         waiting = self._next
         self._next = None
         if waiting is not None:
             self.write(waiting)
         if not answered:
-            self.answer(DiskReplied(self.holder, order.request, blocks, str(error or ""), store_id))
+            self.on_result(DiskReplied(self.device, order.request, blocks, str(error or ""), store_id))
 
-    def _failed(self, order: WriteDisk, reason: str) -> None:
-        self.answer(DiskReplied(self.holder, order.request, None, reason))
+    def _report_failure(self, order: WriteDisk, reason: str) -> None:
+        self.on_result(DiskReplied(self.device, order.request, None, reason))
 
-    def _say(self, error: Optional[SundogError]) -> None:
+    def _log_state_change(self, error: Optional[SundogError]) -> None:
         message = str(error or "")
         code = "DISK" if self.kind == "disk" else "HOLDER"
-        if message and message != self._trouble:
+        if message and message != self._last_error:
             refused = isinstance(error, HolderRefused)
-            self.tell(
+            self.log(
                 "HOLDER-REFUSED" if refused else f"{code}-FAILED",
                 "error",
-                f"{self._title} {self.holder}: {message}",
+                f"{self._title} {self.device}: {message}",
             )
-        elif self._trouble and not message:
-            self.tell(f"{code}-BACK", "notice", f"{self._title} {self.holder} works again")
-        self._trouble = message
+        elif self._last_error and not message:
+            self.log(f"{code}-BACK", "notice", f"{self._title} {self.device} works again")
+        self._last_error = message
 
-    def _look_at(self, store_id: str) -> None:
-        if self._life and store_id and store_id != self._life:
-            self.tell(
+    def _check_store_id(self, store_id: str) -> None:
+        if self._store_id and store_id and store_id != self._store_id:
+            self.log(
                 "HOLDER-FORGOT",
                 "warning",
-                f"{self._title} {self.holder} has a new store ID ({store_id}, was {self._life}): its files were lost "
+                f"{self._title} {self.device} has a new store ID ({store_id}, was {self._store_id}): its files "
+                "were lost "
                 "or replaced, and with them the writes that it had acknowledged",
             )
-        self._life = store_id or self._life
+        self._store_id = store_id or self._store_id

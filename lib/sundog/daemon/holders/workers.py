@@ -7,114 +7,119 @@ from typing import Callable, Collection
 from sundog.config.model import Cluster, PassiveHolder, Timing, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.effects import WriteDisk
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.holders.aliases import Aliases
-from sundog.daemon.holders.known import Racks
-from sundog.daemon.holders.worker import Answer, HolderWorker, Tell
+from sundog.daemon.holders.aliases import DuplicateDeviceGuard
+from sundog.daemon.holders.known import QuorumDeviceRegistry
+from sundog.daemon.holders.worker import LogFunction, QuorumDeviceWorker, ResultCallback
 from sundog.link.holder import Passive
 from sundog.link.partition.disk import SlotDisk
 from sundog.link.witness import Witness
 
-Make = Callable[[PassiveHolder], HolderWorker]
+WorkerFactory = Callable[[PassiveHolder], QuorumDeviceWorker]
 
 
-def within_s(cluster: Cluster) -> float:
+def network_timeout_s(cluster: Cluster) -> float:
     """Return the timeout of an exchange over the network. After it, a retry or another server is more promising."""
     return cluster.timing.timeout_s / 2
 
 
-def passive(holder: PassiveHolder, cluster: Cluster, name: str, key: bytes, anew: bool) -> Passive:
+def create_client(holder: PassiveHolder, cluster: Cluster, name: str, key: bytes, anew: bool) -> Passive:
     """Create this node's client for a quorum device. `anew` allows it to initialise an empty store.
 
     Raises ConfigProblem if software that the device needs is not installed.
     """
     if isinstance(holder, WitnessHolder):
-        return Witness(holder.address, holder.port, cluster.name, name, key, within_s(cluster), holder.name)
+        return Witness(holder.address, holder.port, cluster.name, name, key, network_timeout_s(cluster), holder.name)
     if isinstance(holder, ZooKeeperHolder):
         from sundog.link.zookeeper import ZooKeeper
 
-        return ZooKeeper(holder, cluster.name, key, within_s(cluster), anew)
+        return ZooKeeper(holder, cluster.name, key, network_timeout_s(cluster), anew)
     return SlotDisk(holder.on(name), cluster.name, tuple(sorted(cluster.nodes)), name, key)
 
 
-def _may_be_new(holder: str, ledger: Ledger) -> bool:
+def _may_start_empty(holder: str, ledger: Ledger) -> bool:
     """Return whether the device can start empty without loss: there is no ledger yet, or quorum was forced
     without it.
     """
     return ledger.version == 0 or (ledger.forced is not None and holder not in {*ledger.voters, *ledger.next_voters})
 
 
-def maker(
+def worker_factory(
     loop: asyncio.AbstractEventLoop,
     cluster: Cluster,
     name: str,
     key: bytes,
     ledger: Callable[[], Ledger],
-    aliases: Aliases,
-    answer: Answer,
-    tell: Tell,
+    aliases: DuplicateDeviceGuard,
+    answer: ResultCallback,
+    tell: LogFunction,
     timing: Callable[[], Timing],
-) -> Make:
+) -> WorkerFactory:
     """Return a function that creates the worker for a device. Raises ConfigProblem.
 
     A hung disk gets the whole of `timing.timeout`.
     """
 
-    def make(holder: PassiveHolder) -> HolderWorker:
-        client = passive(holder, replace(cluster, timing=timing()), name, key, _may_be_new(holder.name, ledger()))
-        return HolderWorker(loop, name, holder.name, holder.kind, client, timing().timeout_s, aliases, answer, tell)
+    def make(holder: PassiveHolder) -> QuorumDeviceWorker:
+        client = create_client(
+            holder, replace(cluster, timing=timing()), name, key, _may_start_empty(holder.name, ledger())
+        )
+        return QuorumDeviceWorker(
+            loop, name, holder.name, holder.kind, client, timing().timeout_s, aliases, answer, tell
+        )
 
     for holder in cluster.holders.values():
         if isinstance(holder, ZooKeeperHolder):
             # report missing prerequisites now, not during a failover
-            passive(holder, cluster, name, key, False).close()
+            create_client(holder, cluster, name, key, False).close()
     return make
 
 
-class Holders:
+class QuorumDevices:
     """The workers of all quorum devices that this node writes to. Each is started on first use."""
 
-    def __init__(self, racks: Racks, make: Make) -> None:
-        self.racks = racks
-        self._make = make
-        self._workers: dict[str, tuple[PassiveHolder, HolderWorker]] = {}
-        self._ending: list[tuple[PassiveHolder, HolderWorker]] = []  # closed, but possibly still in an exchange
+    def __init__(self, racks: QuorumDeviceRegistry, make: WorkerFactory) -> None:
+        self.registry = racks
+        self._create_worker = make
+        self._workers: dict[str, tuple[PassiveHolder, QuorumDeviceWorker]] = {}
+        self._closing: list[tuple[PassiveHolder, QuorumDeviceWorker]] = []  # closed, but possibly still in an exchange
         self._needed: Collection[str] = ()
 
     def write(self, order: WriteDisk) -> None:
-        device = self.racks.known[order.device]
+        device = self.registry.devices[order.device]
         entry = self._workers.get(order.device)
         if entry is None or entry[0] != device:
-            self._end(order.device)
-            if self._in_use(order.device, device):
+            self._close_worker(order.device)
+            if self._is_in_use(order.device, device):
                 return  # an earlier write may still complete, and would overwrite a newer one
-            entry = self._workers[order.device] = (device, self._make(device))
+            entry = self._workers[order.device] = (device, self._create_worker(device))
         entry[1].write(order)
 
-    def configured(self, cluster: Cluster) -> None:
+    def reconfigure(self, cluster: Cluster) -> None:
         """Register the devices of a newly activated configuration."""
-        self.racks.follow(cluster, self._needed)
+        self.registry.update(cluster, self._needed)
 
-    def keep(self, needed: Collection[str]) -> None:
+    def retain(self, needed: Collection[str]) -> None:
         """Close the workers of devices that neither the configuration nor the ledger names any longer."""
         if needed is not self._needed:
             self._needed = needed
             for name in set(self._workers) - set(needed):
-                self._end(name)
+                self._close_worker(name)
 
-    def _in_use(self, name: str, holder: PassiveHolder) -> bool:
+    def _is_in_use(self, name: str, holder: PassiveHolder) -> bool:
         """Return whether a worker still runs under this name, or under another name for the same device."""
-        others = [*self._ending, *self._workers.values()]
+        others = [*self._closing, *self._workers.values()]
         return any(
-            not worker.ended and (other.name == name or replace(other, name=name) == holder) for other, worker in others
+            not worker.has_ended and (other.name == name or replace(other, name=name) == holder)
+            for other, worker in others
         )
 
-    def _end(self, name: str) -> None:
+    def _close_worker(self, name: str) -> None:
         entry = self._workers.pop(name, None)
         if entry is not None:
             entry[1].close()
-            self._ending = [other for other in self._ending if not other[1].ended] + [entry]
+            self._closing = [other for other in self._closing if not other[1].has_ended] + [entry]
 
     def close(self) -> None:
         """Close all workers. A later write creates a new one, with the timing that is active then."""
         for name in list(self._workers):
-            self._end(name)
+            self._close_worker(name)

@@ -11,10 +11,10 @@ from sundog.core.ledger.requests import AttachNode, DetachNode
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
-_FAILFAST_WITHIN_S = 1.0
+_FAILFAST_TIMEOUT_S = 1.0
 
 
-def runs_on(daemon: Coordinator) -> bool:
+def can_exit_detached(daemon: Coordinator) -> bool:
     """Return whether this coordinator may exit without stopping its groups.
 
     A coordinator that never had a lease leaves failfast as it was.
@@ -22,7 +22,7 @@ def runs_on(daemon: Coordinator) -> bool:
     node = daemon.node
     return (
         node.ledger.is_detached(daemon.name, daemon.boot.boot_id)
-        and not daemon.execution.goes_down.is_set()
+        and not daemon.execution.shutting_down.is_set()
         and (node.detached or node.lease_until is None)
     )
 
@@ -30,42 +30,42 @@ def runs_on(daemon: Coordinator) -> bool:
 async def detach(daemon: Coordinator) -> None:
     """Ask to detach this node if all its groups allow that, and wait until the ledger confirms it."""
     if (
-        daemon.leaving
-        or daemon.execution.goes_down.is_set()
+        daemon.is_shutting_down
+        or daemon.execution.shutting_down.is_set()
         or not detaching.may_detach(daemon.name, daemon.boot.boot_id, daemon.node.ledger)
     ):
         return
-    await _ask(daemon, DetachNode)
+    await _send_request(daemon, DetachNode)
     until = daemon.loop.time() + daemon.cluster.timing.timeout_s
     while not daemon.node.detached and daemon.loop.time() < until:
         await asyncio.sleep(daemon.cluster.timing.beat_s / 4)
 
 
-async def _ask(daemon: Coordinator, kind: type[Union[DetachNode, AttachNode]]) -> None:
+async def _send_request(daemon: Coordinator, kind: type[Union[DetachNode, AttachNode]]) -> None:
     with suppress(NotPermitted):  # the ledger shows the outcome, and the request is repeated
         await daemon.request(kind(daemon.name, daemon.boot.boot_id, daemon.boot.incarnation))
 
 
-class Attaching:
+class Reattacher:
     """Informs the leader once failfast has a deadline again for the groups that an earlier coordinator left running."""
 
     def __init__(self, daemon: Coordinator) -> None:
         self._daemon = daemon
-        self._asking = False
+        self._in_progress = False
 
-    def look(self) -> None:
+    def attach_if_needed(self) -> None:
         daemon = self._daemon
         ledger = daemon.node.ledger
         if (
             ledger.is_detached(daemon.name, daemon.boot.boot_id)
-            and not self._asking
+            and not self._in_progress
             and ledger.detached[daemon.name].incarnation < daemon.boot.incarnation
         ):
-            self._asking = True
-            daemon.begin(self._attach())
+            self._in_progress = True
+            daemon.start_task(self._attach())
 
     async def _attach(self) -> None:
         deadline = self._daemon.deadline
-        if deadline.at is not None and await deadline.confirmed(_FAILFAST_WITHIN_S):
-            await _ask(self._daemon, AttachNode)
-        self._asking = False
+        if deadline.at is not None and await deadline.wait_for_acknowledgement(_FAILFAST_TIMEOUT_S):
+            await _send_request(self._daemon, AttachNode)
+        self._in_progress = False

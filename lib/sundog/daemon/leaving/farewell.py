@@ -15,14 +15,14 @@ from sundog.core.ledger.ledger import OFFLINE
 from sundog.core.ledger.requests import QueryShutdown
 from sundog.core.vote import voters
 from sundog.daemon.coordinator import Coordinator
-from sundog.daemon.leaving.handover import hand_over
+from sundog.daemon.leaving.handover import hand_over_groups
 from sundog.errors import NotPermitted
 
-_SEEN_SILENT = 1.2  # times timing.timeout: after that, a node that has exited is known to be silent
-_ANSWERS_WITHIN = 2  # times timing.timeout: after that long without a leader, no node has a lease to lose
+_ROUND_TIMEOUTS = 1.2  # times timing.timeout: after that, a node that has exited is known to be silent
+_REPLY_TIMEOUTS = 2  # times timing.timeout: after that long without a leader, no node has a lease to lose
 
 
-class Around(NamedTuple):
+class ShutdownView(NamedTuple):
     """A node's view of the cluster once it has nothing left to stop.
 
     `owners` are the nodes that have groups, and `sets` are the voter sets with their store IDs.
@@ -35,50 +35,50 @@ class Around(NamedTuple):
     owners: AbstractSet[str]
 
     @property
-    def others(self) -> AbstractSet[str]:
+    def other_owners(self) -> AbstractSet[str]:
         """The other nodes that still run groups and are not silent."""
         return self.owners - self.silent - {self.name}
 
 
-def is_needed(view: Around) -> bool:
+def is_vote_needed(view: ShutdownView) -> bool:
     """Return whether the nodes with groups would lose quorum without this node."""
     return (
-        bool(view.others)
+        bool(view.other_owners)
         and any(view.name in voter_set for voter_set in view.sets)
         and not voters.can_reach_quorum(view.sets, {view.name, *view.silent})
     )
 
 
-def turn(view: Around) -> int:
+def shutdown_round(view: ShutdownView) -> int:
     """Return how many rounds of other nodes leave before this one; 0 if no other node has groups."""
-    if not view.others:
+    if not view.other_owners:
         return 0
     spare = min((len(set(voter_set) - view.silent) - voters.majority(voter_set) for voter_set in view.sets), default=0)
     voting = {node for voter_set in view.sets for node in voter_set}.intersection(view.nodes)
-    leaving = sorted((voting - view.silent - view.others) | {view.name})
+    leaving = sorted((voting - view.silent - view.other_owners) | {view.name})
     return leaving.index(view.name) // max(1, spare)
 
 
-async def vote_on(daemon: Coordinator) -> None:
+async def keep_voting_while_needed(daemon: Coordinator) -> None:
     """Return when no node needs this node's vote, or at the latest after half of `protection.shutdown`."""
     until = daemon.loop.time() + daemon.cluster.protection.shutdown_s / 2
     logged = False
-    while _around(daemon).owners and daemon.loop.time() < until:
-        await hand_over(daemon)  # a group may just have been assigned to this node
+    while _shutdown_view(daemon).owners and daemon.loop.time() < until:
+        await hand_over_groups(daemon)  # a group may just have been assigned to this node
         try:
-            reason = await _wait_for(daemon)
+            reason = await _query_leader(daemon)
         except NotPermitted:
-            await _vote_in_turn(daemon, until)
+            await _wait_by_local_view(daemon, until)
             return
         if not reason:
             return
         if not logged:
             logged = True
-            daemon.tell("VOTE-NEEDED", "warning", f"{daemon.name} delays its shutdown to keep voting: {reason}")
+            daemon.log("VOTE-NEEDED", "warning", f"{daemon.name} delays its shutdown to keep voting: {reason}")
         await asyncio.sleep(daemon.cluster.timing.beat_s)
 
 
-async def _wait_for(daemon: Coordinator) -> Optional[str]:
+async def _query_leader(daemon: Coordinator) -> Optional[str]:
     """Return why the leader wants this node to wait, if it does.
 
     Raises NotPermitted if the leader has an earlier version.
@@ -86,7 +86,7 @@ async def _wait_for(daemon: Coordinator) -> Optional[str]:
     while True:
         try:
             answer = await asyncio.wait_for(
-                daemon.request(QueryShutdown(daemon.name)), _ANSWERS_WITHIN * daemon.cluster.timing.timeout_s
+                daemon.request(QueryShutdown(daemon.name)), _REPLY_TIMEOUTS * daemon.cluster.timing.timeout_s
             )
             return str(answer["text"])
         except asyncio.TimeoutError:
@@ -94,20 +94,24 @@ async def _wait_for(daemon: Coordinator) -> Optional[str]:
                 return None
 
 
-async def _vote_in_turn(daemon: Coordinator, until: float) -> None:
+async def _wait_by_local_view(daemon: Coordinator, until: float) -> None:
     """Wait for this node's round, and then until its own view shows that its vote is not needed."""
-    await _until(daemon, lambda: False, turn(_around(daemon)) * _SEEN_SILENT * daemon.cluster.timing.timeout_s)
-    if is_needed(_around(daemon)):
-        daemon.tell(
+    await _poll_until(
+        daemon,
+        lambda: False,
+        shutdown_round(_shutdown_view(daemon)) * _ROUND_TIMEOUTS * daemon.cluster.timing.timeout_s,
+    )
+    if is_vote_needed(_shutdown_view(daemon)):
+        daemon.log(
             "VOTE-NEEDED",
             "warning",
             f"{daemon.name} delays its shutdown to keep voting: the nodes that still have groups would lose quorum and "
             "reset themselves",
         )
-        await _until(daemon, lambda: not is_needed(_around(daemon)), until - daemon.loop.time())
+        await _poll_until(daemon, lambda: not is_vote_needed(_shutdown_view(daemon)), until - daemon.loop.time())
 
 
-def _around(daemon: Coordinator) -> Around:
+def _shutdown_view(daemon: Coordinator) -> ShutdownView:
     since = daemon.loop.time() - daemon.cluster.timing.timeout_s
     silent = {
         name
@@ -115,10 +119,10 @@ def _around(daemon: Coordinator) -> Around:
         if name != daemon.name and max(daemon.node.last_heard_by_link(name).values(), default=0.0) < since
     }
     owners = {entry.owner or "" for entry in daemon.node.ledger.groups.values() if entry.state != OFFLINE}
-    return Around(daemon.name, set(daemon.cluster.nodes), daemon.node.voting.electorate(), silent, owners)
+    return ShutdownView(daemon.name, set(daemon.cluster.nodes), daemon.node.voting.electorate(), silent, owners)
 
 
-async def _until(daemon: Coordinator, condition: Callable[[], bool], timeout_s: float) -> None:
+async def _poll_until(daemon: Coordinator, condition: Callable[[], bool], timeout_s: float) -> None:
     """Poll `condition` several times per heartbeat interval. Incoming frames change it without any notification."""
     until = daemon.loop.time() + timeout_s
     while not condition() and daemon.loop.time() < until:

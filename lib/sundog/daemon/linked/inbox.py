@@ -15,8 +15,8 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.upkeep import find_suspension, suspended_parts
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups.track import ACTIVE
-from sundog.daemon.linked.records import Record, Records
-from sundog.daemon.linked.wire import ACTS_WITHIN_S, DONE, FAILED, WAITING, Event, Result
+from sundog.daemon.linked.records import EventRecord, EventStore
+from sundog.daemon.linked.wire import ACTION_TIMEOUT_S, DONE, FAILED, WAITING, EventResult, RemoteEvent
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.json_types import Answer
@@ -27,66 +27,68 @@ from sundog.text import clean, shorten_message
 BEGUN = "begun"
 
 
-class Inbox:
-    def __init__(self, daemon: Coordinator, peers: PeerClient, records: Records) -> None:
+class EventInbox:
+    def __init__(self, daemon: Coordinator, peers: PeerClient, records: EventStore) -> None:
         self._daemon = daemon
         self._peers = peers
         self.records = records
         self._locks: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
-    async def take(self, event: Event) -> Result:
+    async def receive(self, event: RemoteEvent) -> EventResult:
         """Forward an event to the owner of each of its groups, and return the combined result. Any node can do this."""
         reaction = self._reaction(event.sender, event.name)
         if reaction is None:
-            return Result(FAILED, f"cluster {event.to} has no {event.name} under cluster_links.{event.sender}.receive")
+            return EventResult(
+                FAILED, f"cluster {event.to} has no {event.name} under cluster_links.{event.sender}.receive"
+            )
         results = await asyncio.gather(
             *(
-                self._pass_on(Record(event.sender, event.name, event.id, group, time.time()))
+                self._forward(EventRecord(event.sender, event.name, event.id, group, time.time()))
                 for group in reaction.groups
             )
         )
         state = next(state for state in (WAITING, FAILED, DONE) if any(result.state == state for result in results))
-        return Result(
+        return EventResult(
             state,
             shorten_message("; ".join(result.text for result in results if result.state == state), 1000),
             all(result.repeated for result in results),
         )
 
-    async def _pass_on(self, record: Record) -> Result:
-        node = self._responsible(record.group)
+    async def _forward(self, record: EventRecord) -> EventResult:
+        node = self._responsible_node(record.group)
         if node in (None, self._daemon.name):
             return await self.carry_out(record)
         try:
-            return Result(
-                *(await self._peers.ask(str(node), _request("carry-out", record), ACTS_WITHIN_S + 30))["result"]
+            return EventResult(
+                *(await self._peers.ask(str(node), _step_request("carry-out", record), ACTION_TIMEOUT_S + 30))["result"]
             )
         except SundogError as error:
-            return Result(WAITING, error.what)
+            return EventResult(WAITING, error.what)
 
-    async def carry_out(self, record: Record) -> Result:
+    async def carry_out(self, record: EventRecord) -> EventResult:
         """Carry out an event for one group on this node, unless it was begun before."""
         async with self._locks[record.group]:
             try:
-                existing = self.records.like(record) or await self._known_elsewhere(record)
+                existing = self.records.find(record) or await self._find_on_peers(record)
                 if existing is not None and existing.state == BEGUN:
-                    return Result(FAILED, f"{existing.text}, but interrupted; it is not repeated")
+                    return EventResult(FAILED, f"{existing.text}, but interrupted; it is not repeated")
                 if existing is not None:
-                    return Result(existing.state, existing.text, repeated=True)
-                reaction = self._ready(record)
+                    return EventResult(existing.state, existing.text, repeated=True)
+                reaction = self._check_ready(record)
                 begun = record._replace(state=BEGUN, text=f"begun for {record.group} on {self._daemon.name}")
                 await self.records.put(begun)
             except SundogError as error:
-                return Result(WAITING, str(error))
-            await self._share(begun)
-            result = await self._act(record, reaction)
+                return EventResult(WAITING, str(error))
+            await self._replicate(begun)
+            result = await self._run_action(record, reaction)
             message = f"event {record.event} of cluster {record.link}: {result.text}"
             if result.state == DONE:
-                self._daemon.tell("EVENT-DONE", "notice", message, record.group)
+                self._daemon.log("EVENT-DONE", "notice", message, record.group)
             else:
-                self._daemon.tell("EVENT-FAILED", "error", message, record.group)
+                self._daemon.log("EVENT-FAILED", "error", message, record.group)
             ended = record._replace(state=result.state, text=result.text)
-            await self.records.remember(ended)
-            await self._share(ended)
+            await self.records.put_best_effort(ended)
+            await self._replicate(ended)
             return result
 
     def _reaction(self, link: str, event: str) -> Optional[Reaction]:
@@ -96,12 +98,12 @@ class Inbox:
     def _entry(self, group: str) -> GroupEntry:
         return self._daemon.node.ledger.groups.get(group, GroupEntry())
 
-    def _responsible(self, group: str) -> Optional[str]:
+    def _responsible_node(self, group: str) -> Optional[str]:
         """Return the group's owner, or the leader if the group is offline."""
         entry = self._entry(group)
         return self._daemon.node.leader if entry.state == OFFLINE else entry.owner
 
-    def _ready(self, record: Record) -> Reaction:
+    def _check_ready(self, record: EventRecord) -> Reaction:
         """Return the configured reaction to the event. Raises SundogError if this node may not act now."""
         daemon = self._daemon
         group = record.group
@@ -110,7 +112,7 @@ class Inbox:
         reaction = self._reaction(record.link, record.event)
         if reaction is None or group not in reaction.groups:
             raise SundogError(f"{daemon.name} has a different configuration")
-        if daemon.leaving or not daemon.node.leader or self._responsible(group) != daemon.name:
+        if daemon.is_shutting_down or not daemon.node.leader or self._responsible_node(group) != daemon.name:
             raise SundogError(f"{daemon.name} cannot act for group {group} now")
         if entry.state != OFFLINE and find_suspension(daemon.node.ledger.maintenance, group):
             raise SundogError(f"group {group} is suspended")
@@ -118,50 +120,52 @@ class Inbox:
             raise SundogError(f"{group}.{reaction.restart} is suspended")
         if entry.state != OFFLINE and (entry.state != ONLINE or track is None or track.phase != ACTIVE):
             raise SundogError(f"group {group} is starting or stopping")
-        if entry.state != OFFLINE and daemon.asked_restarts.is_restarting(group):
+        if entry.state != OFFLINE and daemon.requested_restarts.is_restarting(group):
             raise SundogError(f"a resource of group {group} is restarting")
         return reaction
 
-    async def _known_elsewhere(self, record: Record) -> Optional[Record]:
+    async def _find_on_peers(self, record: EventRecord) -> Optional[EventRecord]:
         """Return another member's record of the event, or None if no member has one.
 
         Raises SundogError if none was found and a member does not reply, because that member may have carried the event
         out.
         """
-        answers = (await self._peers.ask_all(_request("find", record), self._peers.up())).values()
-        records = [Record(*answer["record"]) for answer in answers if answer.get("record")]
+        answers = (await self._peers.ask_all(_step_request("find", record), self._peers.up())).values()
+        records = [EventRecord(*answer["record"]) for answer in answers if answer.get("record")]
         errors = [answer["error"] for answer in answers if not answer["ok"]]
         if errors and not records:
             raise SundogError(errors[0])
         return min(records, key=lambda candidate: candidate.state == BEGUN, default=None)
 
-    async def _share(self, record: Record) -> None:
+    async def _replicate(self, record: EventRecord) -> None:
         await self._peers.ask_all(
-            {**_request("keep", record), "state": record.state, "text": record.text}, self._peers.up()
+            {**_step_request("keep", record), "state": record.state, "text": record.text}, self._peers.up()
         )
 
-    async def _act(self, record: Record, reaction: Reaction) -> Result:
+    async def _run_action(self, record: EventRecord, reaction: Reaction) -> EventResult:
         action = (
             f"the restart of {record.group}.{reaction.restart}"
             if reaction.restart
             else f"the command for {record.group}"
         )
         try:
-            self._ready(record)  # Check again, because recording the event took time.
+            self._check_ready(record)  # Check again, because recording the event took time.
             if self._entry(record.group).state == OFFLINE:
-                return Result(DONE, f"group {record.group} is offline: nothing to do")
+                return EventResult(DONE, f"group {record.group} is offline: nothing to do")
             failure = await (
-                self._restart(record, reaction.restart) if reaction.restart else self._run(record, reaction.run)
+                self._restart_resource(record, reaction.restart)
+                if reaction.restart
+                else self._run_command(record, reaction.run)
             )
         except SundogError as error:
             failure = str(error)
         return (
-            Result(FAILED, f"{action} failed on {self._daemon.name}: {failure}")
+            EventResult(FAILED, f"{action} failed on {self._daemon.name}: {failure}")
             if failure
-            else Result(DONE, f"{action} is done on {self._daemon.name}")
+            else EventResult(DONE, f"{action} is done on {self._daemon.name}")
         )
 
-    async def _run(self, record: Record, command: str) -> str:
+    async def _run_command(self, record: EventRecord, command: str) -> str:
         variables = {"LINK": record.link, "EVENT": record.event, "EVENT_ID": record.id, "GROUP": record.group}
         argv = [
             "/usr/bin/env",
@@ -170,20 +174,20 @@ class Inbox:
             "-c",
             command,
         ]
-        result: Done = await in_thread(self._daemon.loop, partial(run, argv, timeout_s=ACTS_WITHIN_S, most=1 << 20))
+        result: Done = await in_thread(self._daemon.loop, partial(run, argv, timeout_s=ACTION_TIMEOUT_S, most=1 << 20))
         if result.timed_out:
-            return f"it did not finish within {ACTS_WITHIN_S:g} s"
+            return f"it did not finish within {ACTION_TIMEOUT_S:g} s"
         return "" if result.ok else clean(f"status {result.rc} {result.last_line or ''}", 300)
 
-    async def _restart(self, record: Record, resource: str) -> str:
-        ended = self._daemon.asked_restarts.begin(
+    async def _restart_resource(self, record: EventRecord, resource: str) -> str:
+        ended = self._daemon.requested_restarts.begin(
             record.group, self._entry(record.group).epoch, resource, f"event {record.event} of cluster {record.link}"
         )
-        await asyncio.wait([ended], timeout=ACTS_WITHIN_S)
-        return ended.result() if ended.done() else f"it did not finish within {ACTS_WITHIN_S:g} s"
+        await asyncio.wait([ended], timeout=ACTION_TIMEOUT_S)
+        return ended.result() if ended.done() else f"it did not finish within {ACTION_TIMEOUT_S:g} s"
 
 
-def _request(step: str, record: Record) -> Answer:
+def _step_request(step: str, record: EventRecord) -> Answer:
     return {
         "op": "event-step",
         "step": step,

@@ -10,31 +10,31 @@ from sundog.errors import SundogError
 from sundog.link.key import load_key
 from sundog.link.tcp.connections import Door, caller
 
-BIND_AGAIN_S = 2.0
-MOST_AT_ONCE = 64
-_MOST_TOLD = 16
+BIND_RETRY_S = 2.0
+MAX_CONNECTIONS = 64
+_MAX_WARNINGS = 16
 
 #: An address and a port. The address None stands for all addresses of the host.
-Seat = tuple[Optional[str], int]
+ListenAddress = tuple[Optional[str], int]
 
 
-class Listener:
-    def __init__(self, daemon: Coordinator, take: Callable[[wire.Event], Awaitable[wire.Result]]) -> None:
+class EventListener:
+    def __init__(self, daemon: Coordinator, take: Callable[[wire.RemoteEvent], Awaitable[wire.EventResult]]) -> None:
         self._daemon = daemon
-        self._take = take
-        self._door = Door()
-        self._servers: dict[Seat, asyncio.AbstractServer] = {}
-        self._told: set[str] = set()
-        self._busy = 0
-        self._runs = False
+        self._on_event = take
+        self._limiter = Door()
+        self._servers: dict[ListenAddress, asyncio.AbstractServer] = {}
+        self._logged: set[str] = set()
+        self._connections = 0
+        self._is_running = False
 
-    def follow(self) -> None:
+    def start_if_configured(self) -> None:
         """Start listening if the configuration has events to receive."""
-        if not self._runs and self._seats():
-            self._runs = True
-            self._daemon.begin(self._listen())
+        if not self._is_running and self._listen_addresses():
+            self._is_running = True
+            self._daemon.start_task(self._listen())
 
-    def _seats(self) -> set[Seat]:
+    def _listen_addresses(self) -> set[ListenAddress]:
         cluster = self._daemon.cluster
         own = cluster.nodes[self._daemon.name].addresses or (None,)
         return {
@@ -46,48 +46,48 @@ class Listener:
 
     async def _listen(self) -> None:
         try:
-            while endpoints := self._seats():
+            while endpoints := self._listen_addresses():
                 for endpoint in self._servers.keys() - endpoints:
                     self._servers.pop(endpoint).close()
                 for endpoint in endpoints - self._servers.keys():
                     await self._bind(endpoint)
-                await asyncio.sleep(BIND_AGAIN_S)
+                await asyncio.sleep(BIND_RETRY_S)
         finally:
-            self._runs = False
+            self._is_running = False
             while self._servers:
                 self._servers.popitem()[1].close()
 
-    async def _bind(self, endpoint: Seat) -> None:
+    async def _bind(self, endpoint: ListenAddress) -> None:
         try:
             self._servers[endpoint] = await asyncio.start_server(
-                lambda *line: self._daemon.begin(self._client(*line)), *endpoint, limit=wire.LONGEST_LINE
+                lambda *line: self._daemon.start_task(self._serve_client(*line)), *endpoint, limit=wire.MAX_LINE_BYTES
             )
         except OSError as error:
             # An address that is missing here belongs to another node, or is configured later.
             if error.errno in (errno.EADDRINUSE, errno.EACCES):
-                self._once(f"cannot listen for events on port {endpoint[1]}: {error.strerror}")
+                self._warn_once(f"cannot listen for events on port {endpoint[1]}: {error.strerror}")
 
-    async def _client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _serve_client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         address = caller(writer)
-        greeting = wire.greeting()
-        self._busy += 1
+        greeting = wire.make_greeting()
+        self._connections += 1
         try:
-            if self._busy > MOST_AT_ONCE or self._door.full(address):
+            if self._connections > MAX_CONNECTIONS or self._limiter.full(address):
                 return
             writer.write(greeting)
-            line = await self._door.proven(address, reader.readline())
-            event = wire.event_of(line)
-            key = self._key(event, greeting, line)
-            writer.write(wire.signed(key, line, (await self._take(event))._asdict()))
+            line = await self._limiter.proven(address, reader.readline())
+            event = wire.parse_event(line)
+            key = self._verify_signature(event, greeting, line)
+            writer.write(wire.sign_message(key, line, (await self._on_event(event))._asdict()))
         except SundogError as error:
-            self._once(f"an event from {address} is refused: {error}")
+            self._warn_once(f"an event from {address} is refused: {error}")
         except (OSError, ValueError, asyncio.TimeoutError):
             pass  # A port scan or a broken connection; a sender tries again.
         finally:
-            self._busy -= 1
+            self._connections -= 1
             writer.close()
 
-    def _key(self, event: wire.Event, greeting: bytes, line: bytes) -> bytes:
+    def _verify_signature(self, event: wire.RemoteEvent, greeting: bytes, line: bytes) -> bytes:
         """Check the event's signature, and return the key of its sender. Raises SundogError."""
         link = self._daemon.cluster.cluster_links.get(event.sender)
         if link is None or event.to != self._daemon.cluster.name:
@@ -97,7 +97,7 @@ class Listener:
             raise SundogError(f"it is not signed with the key in {link.key_file}")
         return key
 
-    def _once(self, text: str) -> None:
-        if text not in self._told and len(self._told) < _MOST_TOLD:
-            self._told.add(text)
-            self._daemon.tell("EVENT-REFUSED", "warning", text)
+    def _warn_once(self, text: str) -> None:
+        if text not in self._logged and len(self._logged) < _MAX_WARNINGS:
+            self._logged.add(text)
+            self._daemon.log("EVENT-REFUSED", "warning", text)

@@ -18,11 +18,11 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 
 #: Longer than a sender keeps trying, so that a repeated event is recognised.
-KEPT_S = 3 * 86400.0
-MOST = 2000
+RETENTION_S = 3 * 86400.0
+MAX_RECORDS = 2000
 
 
-class Record(NamedTuple):
+class EventRecord(NamedTuple):
     link: str
     event: str
     id: str
@@ -36,50 +36,51 @@ class Record(NamedTuple):
         return hashlib.sha256(json.dumps(self[:4]).encode()).hexdigest()
 
 
-class Records:
+class EventStore:
     def __init__(self, folder: str) -> None:
-        self._folder = folder
-        self._writing = asyncio.Lock()
-        self._known: dict[str, Record] = {}
+        self._directory = folder
+        self._write_lock = asyncio.Lock()
+        self._records: dict[str, EventRecord] = {}
         for name in os.listdir(folder) if os.path.isdir(folder) else ():
             with contextlib.suppress(OSError, ValueError, TypeError), open(os.path.join(folder, name), "rb") as file:
-                record = Record(*json.load(file))
+                record = EventRecord(*json.load(file))
                 if record.key == name:
-                    self._known[name] = record
+                    self._records[name] = record
 
-    def all(self) -> list[Record]:
-        return sorted(self._known.values(), key=lambda record: record.time)
+    def all(self) -> list[EventRecord]:
+        return sorted(self._records.values(), key=lambda record: record.time)
 
-    def like(self, record: Record) -> Optional[Record]:
+    def find(self, record: EventRecord) -> Optional[EventRecord]:
         """Return the stored record of the same event and group, if there is one."""
-        return self._known.get(record.key)
+        return self._records.get(record.key)
 
-    async def put(self, record: Record) -> None:
+    async def put(self, record: EventRecord) -> None:
         """Store a record, and delete old ones. If it cannot be written, raise SundogError and do not keep it."""
-        async with self._writing:
+        async with self._write_lock:
             records = self.all()
-            excess = [other for other in records if other.state != WAITING][: max(len(records) - MOST, 0)]
+            excess = [other for other in records if other.state != WAITING][: max(len(records) - MAX_RECORDS, 0)]
             expired = {
-                other.key for other in (*excess, *(other for other in records if other.time < time.time() - KEPT_S))
+                other.key
+                for other in (*excess, *(other for other in records if other.time < time.time() - RETENTION_S))
             }
             try:
                 await in_thread(asyncio.get_running_loop(), partial(self._write, record, sorted(expired)))
             except OSError as error:
-                raise SundogError(f"{self._folder}: {error.strerror}", "check the free space with 'df -h'") from None
+                raise SundogError(f"{self._directory}: {error.strerror}", "check the free space with 'df -h'") from None
             for key in expired:
-                del self._known[key]
-            self._known[record.key] = record
+                del self._records[key]
+            self._records[record.key] = record
 
-    async def remember(self, record: Record) -> None:
+    async def put_best_effort(self, record: EventRecord) -> None:
         """Store a record like `put`, but keep it in memory if it cannot be written."""
         try:
             await self.put(record)
         except SundogError:
-            self._known[record.key] = record
+            self._records[record.key] = record
 
-    def _write(self, record: Record, old: list[str]) -> None:
-        os.makedirs(self._folder, 0o700, exist_ok=True)
+    def _write(self, record: EventRecord, old: list[str]) -> None:
+        os.makedirs(self._directory, 0o700, exist_ok=True)
         for key in old:
             with contextlib.suppress(FileNotFoundError):
-                os.unlink(os.path.join(self._folder, key))
-        write_atomically(os.path.join(self._folder, record.key), json.dumps(record).encode(), 0o600)
+                os.unlink(os.path.join(self._directory, key))
+        write_atomically(os.path.join(self._directory, record.key), json.dumps(record).encode(), 0o600)

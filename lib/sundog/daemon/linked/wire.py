@@ -20,31 +20,31 @@ from sundog.text import clean
 DONE = "done"
 FAILED = "failed"
 WAITING = "waiting"
-ACTS_WITHIN_S = 300.0
-LONGEST_LINE = 16384
-ID = re.compile(r"[A-Za-z0-9_.:-]{1,160}")
+ACTION_TIMEOUT_S = 300.0
+MAX_LINE_BYTES = 16384
+ID_PATTERN = re.compile(r"[A-Za-z0-9_.:-]{1,160}")
 _GREETING = b"sundog-link 1 "
-_CONNECTS_WITHIN_S = 3.0
+_CONNECT_TIMEOUT_S = 3.0
 
 
-class Result(NamedTuple):
+class EventResult(NamedTuple):
     state: str
     text: str
     repeated: bool = False  # the event had been carried out before
 
 
-class Event(NamedTuple):
+class RemoteEvent(NamedTuple):
     sender: str
     to: str
     name: str
     id: str
 
 
-def greeting() -> bytes:
+def make_greeting() -> bytes:
     return _GREETING + os.urandom(16).hex().encode() + b"\n"
 
 
-def signed(key: bytes, before: bytes, body: Mapping[str, Any]) -> bytes:
+def sign_message(key: bytes, before: bytes, body: Mapping[str, Any]) -> bytes:
     """Return the line that carries `body`, with a signature that also covers the previous line, `before`."""
     text = json.dumps(body).encode() + b"\n"
     return _signature(key, before, text) + b" " + text
@@ -59,26 +59,26 @@ def _signature(key: bytes, before: bytes, text: bytes) -> bytes:
     return hmac.digest(key, before + text, "sha256").hex().encode()
 
 
-def event_of(line: bytes) -> Event:
+def parse_event(line: bytes) -> RemoteEvent:
     """Parse the event in a line, without checking its signature. Raises ValueError."""
-    body = _body(line)
-    if not all(isinstance(body.get(key), str) and ID.fullmatch(body[key]) for key in Event._fields):
+    body = _parse_body(line)
+    if not all(isinstance(body.get(key), str) and ID_PATTERN.fullmatch(body[key]) for key in RemoteEvent._fields):
         raise ValueError("the message is not an event")
-    return Event(*(body[key] for key in Event._fields))
+    return RemoteEvent(*(body[key] for key in RemoteEvent._fields))
 
 
-def _body(line: bytes) -> dict[str, Any]:
+def _parse_body(line: bytes) -> dict[str, Any]:
     try:
         return dict(json.loads(line.partition(b" ")[2]))
     except (TypeError, RecursionError):
         raise ValueError("the message is not a JSON object") from None
 
 
-async def send(address: str, port: int, key: bytes, event: Event) -> Result:
+async def send_event(address: str, port: int, key: bytes, event: RemoteEvent) -> EventResult:
     """Send an event and return its result. Raises SundogError if no signed result arrives."""
     try:
         reader, writer = await asyncio.wait_for(
-            asyncio.open_connection(address, port, limit=LONGEST_LINE), _CONNECTS_WITHIN_S
+            asyncio.open_connection(address, port, limit=MAX_LINE_BYTES), _CONNECT_TIMEOUT_S
         )
         try:
             line, reply = await _exchange(reader, writer, key, event)
@@ -86,20 +86,22 @@ async def send(address: str, port: int, key: bytes, event: Event) -> Result:
             writer.close()
         if not is_signed(key, line, reply):
             raise ValueError(f"no signed answer; is it cluster {event.to}, with a link {event.sender} of the same key?")
-        body = _body(reply)
+        body = _parse_body(reply)
     except (OSError, ValueError, asyncio.TimeoutError) as error:
         reason = os.strerror(error.errno) if isinstance(error, OSError) and error.errno else str(error) or "no answer"
         raise SundogError(f"{address} port {port}: {reason}") from None
     text = clean(str(body.get("text")))
-    return Result(body["state"] if body.get("state") in (DONE, FAILED) else WAITING, text, bool(body.get("repeated")))
+    return EventResult(
+        body["state"] if body.get("state") in (DONE, FAILED) else WAITING, text, bool(body.get("repeated"))
+    )
 
 
 async def _exchange(
-    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, event: Event
+    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, event: RemoteEvent
 ) -> tuple[bytes, bytes]:
-    greeted = await asyncio.wait_for(reader.readline(), _CONNECTS_WITHIN_S)
+    greeted = await asyncio.wait_for(reader.readline(), _CONNECT_TIMEOUT_S)
     if not greeted.startswith(_GREETING):
         raise ValueError("the service on that port is not a Sundog cluster link")
-    line = signed(key, greeted, {**event._asdict(), "nonce": os.urandom(16).hex()})
+    line = sign_message(key, greeted, {**event._asdict(), "nonce": os.urandom(16).hex()})
     writer.write(line)
-    return line, await asyncio.wait_for(reader.readline(), ACTS_WITHIN_S + 60)
+    return line, await asyncio.wait_for(reader.readline(), ACTION_TIMEOUT_S + 60)

@@ -11,24 +11,24 @@ from typing import NamedTuple, Optional
 from sundog.config.model import Cluster
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups.starts import HAS_STOPPED
-from sundog.daemon.groups.track import ACTIVE, Track
+from sundog.daemon.groups.track import ACTIVE, GroupStateMachine
 from sundog.daemon.methods.restart_gate import RestartGate
 from sundog.errors import SundogError
 from sundog.resource import by_hook
 from sundog.solaris.holds import Holds
 from sundog.solaris.smf import DEGRADED, DISABLED, MAINTENANCE, OFFLINE, ONLINE, Restarter
 
-READ_EACH_S = 1.0
+READ_INTERVAL_S = 1.0
 
 
-class Service(NamedTuple):
+class HostService(NamedTuple):
     group: str
     resource: str
     instance: str  # Sundog's own instance for the resource
     fmri: str
 
 
-class Reading(NamedTuple):
+class ServiceReading(NamedTuple):
     """The last states read for a service. `is_held` is true if its hold file existed."""
 
     instance: Restarter
@@ -42,8 +42,8 @@ class HostServices:
         self._gate = gate
         self._holds = holds
         self._cluster: Optional[Cluster] = None
-        self._services: list[Service] = []
-        self._readings: dict[Service, Reading] = {}
+        self._services: list[HostService] = []
+        self._readings: dict[HostService, ServiceReading] = {}
         self._is_reading = False
 
     def follow(self) -> None:
@@ -53,22 +53,22 @@ class HostServices:
             return
         self._cluster = cluster
         self._services = [
-            Service(group.name, one.name, one.instance(group.name), fmri)
+            HostService(group.name, one.name, one.instance(group.name), fmri)
             for group in cluster.groups.values()
             for one in group.resources
             if (fmri := by_hook(one.type, "stands_for", one.params))
         ]
         if self._services and not self._is_reading:
             self._is_reading = True
-            self._daemon.begin(self._read_on())
+            self._daemon.start_task(self._read_loop())
 
-    async def _read_on(self) -> None:
+    async def _read_loop(self) -> None:
         while self._services:
             await self._read()
-            await asyncio.sleep(READ_EACH_S)
+            await asyncio.sleep(READ_INTERVAL_S)
         self._is_reading = False
 
-    def _active(self) -> list[tuple[Service, Track]]:
+    def _active(self) -> list[tuple[HostService, GroupStateMachine]]:
         tracks = self._daemon.execution.tracks
         return [
             (one, tracks[one.group])
@@ -89,25 +89,27 @@ class HostServices:
             if before is not None and before.instance.start_pid != instance.start_pid:
                 before = None
             try:
-                await self._judge(one, track, service, before)
+                await self._apply_rules(one, track, service, before)
             except (SundogError, OSError) as error:
-                self._daemon.tell("SVCADM-FAILED", "error", f"group {one.group}: {error}", group=one.group)
-            self._readings[one] = Reading(instance, service, self._holds.has(one.fmri))
+                self._daemon.log("SVCADM-FAILED", "error", f"group {one.group}: {error}", group=one.group)
+            self._readings[one] = ServiceReading(instance, service, self._holds.has(one.fmri))
 
-    async def _judge(self, one: Service, track: Track, now: Restarter, before: Optional[Reading]) -> None:
+    async def _apply_rules(
+        self, one: HostService, track: GroupStateMachine, now: Restarter, before: Optional[ServiceReading]
+    ) -> None:
         is_suspended = one.resource in track.starts.suspended
         was_held = self._holds.has(one.fmri) or before is not None and before.is_held
         if now.state == OFFLINE and not now.is_moving and was_held:
             await self._end_wait(one, track, is_suspended and not now.is_operators_request)
             return
         if before is not None and now.start_pid != before.service.start_pid:
-            await self._count(one, track, now.is_operators_request or _awaits_operators_start(before.service))
+            await self._count_restart(one, track, now.is_operators_request or _awaits_operators_start(before.service))
         if is_suspended and now.state in (ONLINE, DEGRADED) and one.resource not in track.starts.withheld:
             self._holds.put(one.fmri)
         elif now.state in (DISABLED, MAINTENANCE):
             self._holds.lift(one.fmri)  # so that an operator can enable it
 
-    async def _end_wait(self, one: Service, track: Track, stays_stopped: bool) -> None:
+    async def _end_wait(self, one: HostService, track: GroupStateMachine, stays_stopped: bool) -> None:
         """Handle a service that SMF wants to start, but that its hold file blocks."""
         if stays_stopped:
             await self._keep_stopped(one, track, HAS_STOPPED)
@@ -117,19 +119,19 @@ class HostServices:
         execution = self._daemon.execution
         await self._daemon.loop.run_in_executor(execution.pool, execution.smf.refresh, one.fmri)
 
-    async def _count(self, one: Service, track: Track, by_operator: bool) -> None:
+    async def _count_restart(self, one: HostService, track: GroupStateMachine, by_operator: bool) -> None:
         """Count a start of the service since the last reading."""
         if by_operator or one.resource in track.starts.withheld:
             track.starts.withheld.pop(one.resource, None)
-            self._daemon.watched.started(one.group, one.resource)
+            self._daemon.health_tracker.reset_checks(one.group, one.resource)
             return
-        reason = self._gate.count(one.group, one.resource)
+        reason = self._gate.count_restart(one.group, one.resource)
         if reason:
             await self._keep_stopped(one, track, reason)
         else:
-            self._daemon.watched.starts(one.group, one.resource)
+            self._daemon.health_tracker.record_start(one.group, one.resource)
 
-    async def _keep_stopped(self, one: Service, track: Track, reason: str) -> None:
+    async def _keep_stopped(self, one: HostService, track: GroupStateMachine, reason: str) -> None:
         if self._gate.withhold(track, one.resource, reason):
             execution = self._daemon.execution
             await self._daemon.loop.run_in_executor(execution.pool, execution.smf.disable, (one.fmri,), False)

@@ -12,9 +12,9 @@ from typing import Mapping, Optional
 
 from sundog.core.ledger import effects, events, formats
 from sundog.daemon.coordinator import Coordinator
-from sundog.daemon.groups.findings import DISABLED, Seen
+from sundog.daemon.groups.findings import DISABLED, InstanceStatus
 from sundog.daemon.groups.starts import HAS_STOPPED, RESTARTS_USED_UP
-from sundog.daemon.groups.track import Track
+from sundog.daemon.groups.track import GroupStateMachine
 from sundog.errors import NotPermitted, SundogError
 from sundog.resource import by_hook
 from sundog.solaris.smf import Restarter
@@ -38,12 +38,12 @@ class RestartGate:
         if (
             track is None
             or resource is None
-            or not track.starts.is_own_restart(name)
+            or not track.starts.is_smf_restart(name)
             or not by_hook(resource.type, "can_die", resource.params)
         ):
             return ""
         fmri = resource.instance(group)
-        if track.states.get(fmri) == Seen(DISABLED, False):
+        if track.states.get(fmri) == InstanceStatus(DISABLED, False):
             return ""  # an operator has enabled it
         facts = (await self.read_restarter(fmri)).get(fmri, Restarter())
         # svc.startd retries a failed start method twice. An older svc.startd also treats a refusal as a failure.
@@ -53,7 +53,7 @@ class RestartGate:
             return track.starts.withheld[name] if is_retry else ""
         if facts.is_operators_request or is_retry and facts.changed_at:
             return ""
-        reason = self.count(group, name)
+        reason = self.count_restart(group, name)
         if reason and not self.withhold(track, name, reason):
             raise NotPermitted(f"{name} is not restarted: {reason}", f"find out why it stops: svcs -L {fmri}")
         return reason
@@ -66,17 +66,17 @@ class RestartGate:
         except SundogError:
             return {}
 
-    def count(self, group: str, name: str) -> str:
+    def count_restart(self, group: str, name: str) -> str:
         """Have the core count one restart. Return the reason if the core refuses the restart, otherwise ""."""
         self._answer = None
-        self._daemon.happen(events.RestartRequested(group, name))
+        self._daemon.submit(events.RestartRequested(group, name))
         # The core gives no answer only on a host that is about to be reset, and such a host grants no permit either.
         return _REASONS.get(self._answer.refusal, "") if self._answer is not None else ""
 
-    def answered(self, effect: effects.AnswerRestart) -> None:
+    def handle_answer(self, effect: effects.AnswerRestart) -> None:
         self._answer = effect
 
-    def withhold(self, track: Track, name: str, reason: str) -> bool:
+    def withhold(self, track: GroupStateMachine, name: str, reason: str) -> bool:
         """Keep the resource stopped and report it as unhealthy.
 
         Return False if the group cannot stay online without it.
@@ -84,5 +84,5 @@ class RestartGate:
         # A leader of the first release does not fail a group over for an unhealthy resource.
         if self._daemon.node.ledger.format < formats.SECOND or not track.withhold(name, reason):
             return False
-        self._daemon.watched.withheld(track.group.name, name)
+        self._daemon.health_tracker.record_withheld(track.group.name, name)
         return True

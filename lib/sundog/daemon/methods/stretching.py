@@ -10,28 +10,28 @@ from sundog.config.model import Cluster
 from sundog.control.connection import TIMEOUT_MULTIPLIER_FILE
 from sundog.core.ledger.timeouts import effective_factor
 from sundog.daemon.coordinator import Coordinator
-from sundog.daemon.groups.host import Surroundings
+from sundog.daemon.groups.host import HostOperations
 from sundog.errors import SundogError
 
-_AGAIN_S = 5.0
+_RETRY_S = 5.0
 
 # digest of the configuration whose instances are changed, and the factors by group
 Limits = tuple[str, dict[str, float]]
-_PLAIN: Limits = ("", {})
+_NO_MULTIPLIERS: Limits = ("", {})
 
 
-class Stretching:
+class TimeoutMultipliers:
     """Keeps the host's timeouts in line with the ledger. `pool` is the single thread that writes SMF instances."""
 
-    def __init__(self, daemon: Coordinator, host: Surroundings, pool: Executor, run: str, var: str) -> None:
+    def __init__(self, daemon: Coordinator, host: HostOperations, pool: Executor, run: str, var: str) -> None:
         self._daemon = daemon
         self._host = host
         self._pool = pool
         # SMF's repository survives a reboot, so the marker for its changed timeouts must survive too.
-        self._factors = os.path.join(run, TIMEOUT_MULTIPLIER_FILE)
-        self._sign = os.path.join(var, "stretched")
-        self._written: Optional[Limits] = None if os.path.exists(self._sign) else _PLAIN
-        self._wanted = _PLAIN
+        self._factors_path = os.path.join(run, TIMEOUT_MULTIPLIER_FILE)
+        self._marker_path = os.path.join(var, "stretched")
+        self._written: Optional[Limits] = None if os.path.exists(self._marker_path) else _NO_MULTIPLIERS
+        self._wanted = _NO_MULTIPLIERS
         self._writing = False
 
     def follow(self) -> None:
@@ -39,15 +39,15 @@ class Stretching:
         daemon = self._daemon
         stretches = self._daemon.node.ledger.stretches
         factors = {name: effective_factor(stretches, name) for name in daemon.cluster.groups} if stretches else {}
-        wanted = (daemon.cluster.digest, factors) if factors else _PLAIN
+        wanted = (daemon.cluster.digest, factors) if factors else _NO_MULTIPLIERS
         if wanted != self._wanted:
             self._wanted = wanted
             for name, track in daemon.execution.tracks.items():
-                track.stretch = factors.get(name, 1.0)
-            daemon.watched.retimed()
+                track.timeout_multiplier = factors.get(name, 1.0)
+            daemon.health_tracker.notify_monitord()
         if wanted != self._written and not self._writing:
             self._writing = True
-            daemon.begin(self._catch_up())
+            daemon.start_task(self._catch_up())
 
     async def _catch_up(self) -> None:
         daemon = self._daemon
@@ -60,15 +60,15 @@ class Stretching:
                 self._written = wanted
             except (SundogError, OSError) as error:
                 if not is_logged:
-                    daemon.tell("STRETCH-FAILED", "warning", f"cannot change the timeouts of the SMF methods: {error}")
+                    daemon.log("STRETCH-FAILED", "warning", f"cannot change the timeouts of the SMF methods: {error}")
                 is_logged = True
-                await asyncio.sleep(_AGAIN_S)
+                await asyncio.sleep(_RETRY_S)
         self._writing = False
 
     def _write(self, cluster: Cluster, factors: dict[str, float]) -> None:
-        write_atomically(self._sign, b"")
-        write_atomically(self._factors, "".join(f"{group} {times}\n" for group, times in factors.items()).encode())
+        write_atomically(self._marker_path, b"")
+        write_atomically(self._factors_path, "".join(f"{group} {times}\n" for group, times in factors.items()).encode())
         self._host.stretch(cluster, factors)
         if not factors:
-            os.unlink(self._factors)
-            os.unlink(self._sign)
+            os.unlink(self._factors_path)
+            os.unlink(self._marker_path)

@@ -38,7 +38,7 @@ class Suspensions:
         for track in daemon.execution.tracks.values():
             track.starts.suspended = self._suspended(ledger, track.group)
             held |= _restarted_by_smf(track.group, track.starts.suspended)
-        self._write(held)
+        self._write_holds(held)
 
     def _suspended(self, ledger: Ledger, group: Group) -> set[str]:
         entry = ledger.groups.get(group.name)
@@ -55,7 +55,7 @@ class Suspensions:
             else names & upkeep.suspended_parts(ledger.maintenance, group.name)
         )
 
-    def _write(self, held: set[str]) -> None:
+    def _write_holds(self, held: set[str]) -> None:
         """Update the hold files.
 
         Only newly suspended instances get a file, because daemon/methods/host_services.py removes a hold to let an
@@ -66,7 +66,7 @@ class Suspensions:
             for fmri in held - (self._held or set()):
                 self.holds.put(fmri)
         except OSError as error:
-            self._daemon.tell(
+            self._daemon.log(
                 "RESOURCE-WARNING",
                 "warning",
                 f"suspension: SMF may restart a suspended service: {error.filename}: {error.strerror}",

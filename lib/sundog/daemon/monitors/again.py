@@ -3,48 +3,50 @@
 from typing import Any, Callable
 
 from sundog.config.model import Group
-from sundog.daemon.groups.findings import needing
+from sundog.daemon.groups.findings import with_dependents
 from sundog.incident.facts import finding_fields
 
-SAID_EACH_S = 600.0
+LOG_INTERVAL_S = 600.0
 
 
-def concerned(group: Group, resource: str) -> set[str]:
+def affected_checks(group: Group, resource: str) -> set[str]:
     """Return the names of the resource, the dependents that SMF restarts with it, and their monitors."""
-    resources = needing(group, resource)
+    resources = with_dependents(group, resource)
     return resources | {
         name for one in group.monitors if one.resource in resources for name in (one.name, *one.members)
     }
 
 
-class StartsAgain:
-    """Logs SMF's restarts, at most once in `SAID_EACH_S` for each resource. `log` writes a journal entry."""
+class SmfRestartLog:
+    """Logs SMF's restarts, at most once in `LOG_INTERVAL_S` for each resource. `log` writes a journal entry."""
 
     def __init__(self, clock: Callable[[], float], log: Callable[..., Any]) -> None:
         self._clock = clock
-        self._tell = log
-        self._said: dict[tuple[str, str], tuple[float, int]] = {}  # time of the last entry, and the restarts since
-        self._follow: dict[str, tuple[int, set[str]]] = {}  # by group: its run, and the dependents that will start next
+        self._log = log
+        self._logged: dict[tuple[str, str], tuple[float, int]] = {}  # time of the last entry, and the restarts since
+        self._following: dict[
+            str, tuple[int, set[str]]
+        ] = {}  # by group: its run, and the dependents that will start next
 
-    def begins(self, group: Group, run: int, resource: str) -> None:
+    def record_start(self, group: Group, run: int, resource: str) -> None:
         """Log a restart. A resource that only follows the restart of a dependency has not failed itself, and is not
         logged.
         """
-        previous_run, following = self._follow.get(group.name, (run, set()))
+        previous_run, following = self._following.get(group.name, (run, set()))
         following = following if previous_run == run else set()
-        self._follow[group.name] = run, (following | needing(group, resource)) - {resource}
+        self._following[group.name] = run, (following | with_dependents(group, resource)) - {resource}
         if resource in following:
             return
         key = (group.name, resource)
         now = self._clock()
-        logged_at, skipped = self._said.get(key, (float("-inf"), 0))
-        if now < logged_at + SAID_EACH_S:
-            self._said[key] = logged_at, skipped + 1
+        logged_at, skipped = self._logged.get(key, (float("-inf"), 0))
+        if now < logged_at + LOG_INTERVAL_S:
+            self._logged[key] = logged_at, skipped + 1
             return
-        self._said[key] = now, 0
+        self._logged[key] = now, 0
         repeats = f", {skipped + 1} times since the last report" if skipped else ""
         text = f"SMF is restarting it{repeats}"
-        self._tell(
+        self._log(
             "STARTED-AGAIN",
             "warning",
             f"{resource}: {text}",

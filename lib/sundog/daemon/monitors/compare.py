@@ -14,7 +14,7 @@ from sundog.json_types import Plain
 
 #: Tests a monitor once on some nodes. Takes the group, monitor and nodes, and returns the results of those that
 #: replied.
-Try = Callable[[str, Monitor, Sequence[str]], Awaitable[Mapping[str, Plain]]]
+MonitorTester = Callable[[str, Monitor, Sequence[str]], Awaitable[Mapping[str, Plain]]]
 
 
 def is_better(result: Plain) -> bool:
@@ -26,8 +26,8 @@ def is_better(result: Plain) -> bool:
     return bool(result["state"] == GOOD or (result["state"] == UNKNOWN and result["warning"]))
 
 
-async def compare(
-    try_on: Try,
+async def compare_with_peers(
+    try_on: MonitorTester,
     group: str,
     monitor: Monitor,
     node: str,

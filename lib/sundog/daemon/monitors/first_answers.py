@@ -5,23 +5,23 @@ from typing import Any, Callable, Optional
 from sundog.config.model import Group
 
 
-class FirstAnswers:
+class FirstResultTimer:
     """`log` writes the journal entry, whose `steps` have the format of daemon/groups/durations.py."""
 
     def __init__(self, node: str, clock: Callable[[], float], log: Callable[..., Any]) -> None:
         self._node = node
         self._clock = clock
-        self._tell = log
+        self._log = log
         self._awaited: dict[str, tuple[float, dict[str, Optional[float]]]] = {}
 
-    def online(self, group: Group) -> None:
+    def record_online(self, group: Group) -> None:
         """Begin timing a group. A member of an `any` monitor may never be good, so only the combined
         monitor is timed.
         """
         members = {name for one in group.monitors for name in one.members}
         self._awaited[group.name] = self._clock(), {one.name: None for one in group.monitors if one.name not in members}
 
-    def good(self, group: str, monitor: str) -> None:
+    def record_good(self, group: str, monitor: str) -> None:
         online_at, good_at = self._awaited.get(group, (0.0, {}))
         if monitor not in good_at or good_at[monitor] is not None:
             return
@@ -32,6 +32,4 @@ class FirstAnswers:
             if at is not None
         }
         if len(steps) == len(good_at):
-            self._tell(
-                "GROUP-ANSWERS", "notice", f"group {group} answers on {self._node}", group, more={"steps": steps}
-            )
+            self._log("GROUP-ANSWERS", "notice", f"group {group} answers on {self._node}", group, more={"steps": steps})

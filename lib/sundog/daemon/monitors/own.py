@@ -35,7 +35,7 @@ def _monitor_of(entry: Mapping[str, Any]) -> str:
     return str(entry.get("fields", {}).get("monitor") or legacy.finding_of(entry["text"]).monitor)
 
 
-class OwnMonitors:
+class HostMonitors:
     """`entries` returns the ledger's maintenance entries, `begin` starts a task, and `condemn` resets the host."""
 
     def __init__(
@@ -48,11 +48,13 @@ class OwnMonitors:
     ) -> None:
         self._loop = loop
         self._entries = entries
-        self._tell = log
+        self._log = log
         self._begin = begin
         self._condemn = condemn
         self.monitors: tuple[Monitor, ...] = ()
-        self._found: dict[str, tuple[CheckResult, float]] = {}  # by monitor: its result, and when it entered that state
+        self._results: dict[
+            str, tuple[CheckResult, float]
+        ] = {}  # by monitor: its result, and when it entered that state
         self._recovery = HostRecovery()
         self._timer: Optional[asyncio.TimerHandle] = None
 
@@ -68,37 +70,37 @@ class OwnMonitors:
     def configure(self, monitors: tuple[Monitor, ...]) -> None:
         unchanged = unchanged_monitors(self.monitors, monitors)
         self.monitors = monitors
-        self._found = {name: one for name, one in self._found.items() if name in unchanged}
+        self._results = {name: one for name, one in self._results.items() if name in unchanged}
         self._submit(HostMonitorsConfigured(monitors))
-        self.judge()
+        self.evaluate()
 
     @property
-    def bad(self) -> tuple[str, ...]:
+    def failed_monitors(self) -> tuple[str, ...]:
         """The monitors that were logged as failed, and have had no good result since."""
         return self._recovery.failed_monitors
 
     def forget(self) -> None:
         """Drop all results, because monitord has gone: stale results must not lead to recovery."""
-        self._found.clear()
+        self._results.clear()
         self._submit(HostChecked({}))
 
-    def found(self, name: str, result: CheckResult) -> None:
+    def record_result(self, name: str, result: CheckResult) -> None:
         if any(one.name == name for one in self.monitors):
-            self._keep(name, result)
-            self.judge()
+            self._store_result(name, result)
+            self.evaluate()
 
-    def judge(self) -> None:
+    def evaluate(self) -> None:
         """Compute the results of `any` and `all` monitors, and pass all results to the core."""
-        for name, result in verdicts.combinations(self.monitors, self._entries(), HOST, self._result).items():
-            self._keep(name, result)
-        self._submit(HostChecked({name: result for name, (result, _) in self._found.items()}))
+        for name, result in verdicts.combined_results(self.monitors, self._entries(), HOST, self._result).items():
+            self._store_result(name, result)
+        self._submit(HostChecked({name: result for name, (result, _) in self._results.items()}))
 
     def rows(self, waiting: str) -> Plain:
         """Return the status rows. `waiting` explains why a monitor has no result yet."""
         now = self._loop.time()
         rows = {}
         for monitor in self.monitors:
-            result, since = self._found.get(monitor.name, (CheckResult(WAITING, waiting), now))
+            result, since = self._results.get(monitor.name, (CheckResult(WAITING, waiting), now))
             rows[monitor.name] = {"type": monitor.type, **status_row(result, now - since)}
         return rows
 
@@ -106,13 +108,13 @@ class OwnMonitors:
         self._set_timer(None)
 
     def _result(self, name: str) -> Optional[CheckResult]:
-        return self._found[name][0] if name in self._found else None
+        return self._results[name][0] if name in self._results else None
 
-    def _keep(self, name: str, result: CheckResult) -> None:
-        before, since = self._found.get(name, (CheckResult(WAITING, ""), 0.0))
-        self._found[name] = result, since if before.state == result.state else self._loop.time()
+    def _store_result(self, name: str, result: CheckResult) -> None:
+        before, since = self._results.get(name, (CheckResult(WAITING, ""), 0.0))
+        self._results[name] = result, since if before.state == result.state else self._loop.time()
         if result.warning and result.warning_key != before.warning_key:
-            self._tell(
+            self._log(
                 "RESOURCE-WARNING",
                 "warning",
                 f"{name}: {result.warning}",
@@ -133,7 +135,7 @@ class OwnMonitors:
 
     def _carry_out(self, effect: HostEffect) -> None:
         if isinstance(effect, JournalMessage):
-            self._tell(effect.code, effect.severity, effect.text, fields=effect.fields)
+            self._log(effect.code, effect.severity, effect.text, fields=effect.fields)
         elif isinstance(effect, RunHostScript):
             self._begin(self._run_script(effect))
         else:
@@ -141,5 +143,7 @@ class OwnMonitors:
 
     async def _run_script(self, effect: RunHostScript) -> None:
         name = steps.FINAL if effect.is_final else steps.RESTART
-        await steps.before(self._loop, self._tell, steps.Step(name, HOST, effect.monitor, effect.reason, effect.script))
+        await steps.run_script(
+            self._loop, self._log, steps.ScriptCall(name, HOST, effect.monitor, effect.reason, effect.script)
+        )
         self._submit(HostScriptEnded(effect.monitor))

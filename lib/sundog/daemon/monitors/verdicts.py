@@ -25,7 +25,7 @@ def status_row(result: CheckResult, for_s: float) -> Plain:
     }
 
 
-def spec(monitor: Monitor) -> Plain:
+def monitor_spec(monitor: Monitor) -> Plain:
     """Return a monitor's definition as monitord receives it."""
     params = {
         name: encode_value(format_param(getattr(monitor.params, name))) for name in type(monitor.params).__annotations__
@@ -42,12 +42,12 @@ def spec(monitor: Monitor) -> Plain:
     }
 
 
-def specs(monitors: Sequence[Monitor]) -> Plain:
+def monitor_specs(monitors: Sequence[Monitor]) -> Plain:
     """Return the definitions by name, without the `any` and `all` monitors, which the coordinator computes."""
-    return {one.name: spec(one) for one in monitors if not one.members}
+    return {one.name: monitor_spec(one) for one in monitors if not one.members}
 
 
-def combinations(
+def combined_results(
     monitors: Sequence[Monitor],
     entries: upkeep.MaintenanceRecords,
     group: str,

@@ -22,7 +22,7 @@ _FIRST_PAUSE_S = 0.5
 _LONGEST_PAUSE_S = 60.0
 
 
-class VerifiedQuestions:
+class VerifiedMonitors:
     """The keys of the verified monitors. `begin` starts a task, and `changed` is called when a key is added."""
 
     def __init__(

@@ -13,43 +13,45 @@ from typing import Any, Awaitable, Callable, ContextManager, Coroutine, Optional
 from sundog.control.client import MAX_COMMENT_LENGTH
 from sundog.control.operations import BadRequest
 from sundog.control.rights import Rights, filter_reply
-from sundog.daemon.callers import Caller, Callers
-from sundog.daemon.changes.versions import Origin
+from sundog.daemon.callers import Caller, CallerDirectory
+from sundog.daemon.changes.versions import ChangeOrigin
 from sundog.daemon.loop import Daemon
 from sundog.journal.writer import Journal
 from sundog.json_types import Answer as Answer
 from sundog.text import clean
 
-LONGEST_NOTE = 1000
+MAX_NOTE_LENGTH = 1000
 
 Handler = Callable[..., Awaitable[Optional[Answer]]]
 
 
-class Server(Protocol):
+class HandlerServices(Protocol):
     """The parts of the control socket's server (daemon/control.py) that handlers use."""
 
     loop: asyncio.AbstractEventLoop
     path: str
     daemon: Daemon
     journal: Journal
-    callers: Callers
-    applied_again: str
+    callers: CallerDirectory
+    unfinished_source: str
 
-    def following(self, call: "Call") -> ContextManager[None]: ...
+    def register_follower(self, call: "ClientCall") -> ContextManager[None]: ...
 
-    def watching(self, call: "Call") -> ContextManager[asyncio.Event]: ...
+    def register_watcher(self, call: "ClientCall") -> ContextManager[asyncio.Event]: ...
 
-    def looking(self) -> ContextManager[None]: ...
+    def measure_status_cost(self) -> ContextManager[None]: ...
 
-    async def admit(self, call: "Call") -> None: ...
+    async def authorise(self, call: "ClientCall") -> None: ...
 
-    async def pace(self, call: "Call") -> None: ...
+    async def throttle(self, call: "ClientCall") -> None: ...
 
 
-class Call:
+class ClientCall:
     """One client's connection, as a handler sees it."""
 
-    def __init__(self, control: Server, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, uid: int) -> None:
+    def __init__(
+        self, control: HandlerServices, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, uid: int
+    ) -> None:
         self.control = control
         self.reader = reader
         self.writer = writer
@@ -58,31 +60,31 @@ class Call:
         self.caller = Caller(str(uid), Rights())
         self.request: Any = None  # the current request as it was received; the next two attributes hold its parsed form
         self.name = ""
-        self.words: dict[str, Any] = {}
+        self.params: dict[str, Any] = {}
 
-    def asked(self, by: str, action: str, group: str = "") -> None:
+    def log_request(self, by: str, action: str, group: str = "") -> None:
         """Write an audit entry that says who requested what.
 
         support/anonymous/sources.py finds user names by the wording of this entry.
         """
-        self.daemon.tell("ASKED", "notice", f"{one_line(by) or 'a program'} asks: {one_line(action)}", one_line(group))
+        self.daemon.log("ASKED", "notice", f"{one_line(by) or 'a program'} asks: {one_line(action)}", one_line(group))
 
-    def origin(self, by: str, comment: str) -> Origin:
+    def origin(self, by: str, comment: str) -> ChangeOrigin:
         """Return the author and comment of a new configuration version. Raises BadRequest."""
         if len(comment) > MAX_COMMENT_LENGTH:
             raise BadRequest(
                 f"the comment has {len(comment)} characters; the limit is {MAX_COMMENT_LENGTH}", "shorten it"
             )
-        return Origin(one_line(by) or self.caller.user, one_line(comment))
+        return ChangeOrigin(one_line(by) or self.caller.user, one_line(comment))
 
-    async def say(self, reply: Answer) -> None:
+    async def send_reply(self, reply: Answer) -> None:
         """Send one reply line, without the parts that the caller has no right to see."""
         filtered = filter_reply(self.caller.rights, self.name, reply)
         if filtered is not None:
             self.writer.write(json.dumps(filtered, separators=(",", ":")).encode() + b"\n")
             await self.writer.drain()
 
-    async def unless_gone(self, work: Coroutine[Any, Any, Any]) -> Any:
+    async def await_while_connected(self, work: Coroutine[Any, Any, Any]) -> Any:
         """Await `work` and return its result. Raises ConnectionResetError if the client disconnects first."""
         task = asyncio.ensure_future(work)
         disconnect = asyncio.ensure_future(self.reader.read(1))
@@ -100,11 +102,11 @@ class Call:
         await asyncio.wait({disconnect})
         result = task.result()
         # The caller may have lost the right meanwhile.
-        await self.control.admit(self)
+        await self.control.authorise(self)
         return result
 
 
-def handlers() -> dict[str, Handler]:
+def load_handlers() -> dict[str, Handler]:
     """Return the handlers of all modules in this package."""
     by_operation: dict[str, Handler] = {}
     for file in sorted(os.listdir(os.path.dirname(__file__))):
@@ -115,4 +117,4 @@ def handlers() -> dict[str, Handler]:
 
 def one_line(text: str) -> str:
     """Return the text as one line of limited length, for the journal."""
-    return clean(text, LONGEST_NOTE)
+    return clean(text, MAX_NOTE_LENGTH)

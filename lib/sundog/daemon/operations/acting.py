@@ -7,39 +7,39 @@ from sundog.core.ledger.findings import Findings, encode_findings
 from sundog.core.ledger.request_codec import parse_command
 from sundog.core.ledger.requests import AcceptIdentity, BeginMaintenance, EndMaintenance, QueryPlacement
 from sundog.core.ledger.upkeep import MaintenanceRecord
-from sundog.daemon.operations import Answer, Call, one_line
-from sundog.daemon.operations.backups import accept_everywhere
+from sundog.daemon.operations import Answer, ClientCall, one_line
+from sundog.daemon.operations.backups import accept_pools_on_all_nodes
 from sundog.daemon.operations.suspending import await_owners
 
 
-async def note(call: Call, text: str, severity: str, group: str, by: str) -> Answer:
+async def write_note(call: ClientCall, text: str, severity: str, group: str, by: str) -> Answer:
     if not one_line(text):
         raise BadRequest("there is no text to write")
     message = f"{one_line(by) or 'a program'}: {one_line(text)}"
-    call.daemon.tell("NOTE", severity, message, one_line(group))
+    call.daemon.log("NOTE", severity, message, one_line(group))
     return {"ok": True, "text": message}
 
 
-async def request(call: Call, request: str, group: str, node: str, by: str) -> Answer:
+async def submit_request(call: ClientCall, request: str, group: str, node: str, by: str) -> Answer:
     if request == EXPLAIN_REQUEST:
         verdicts = (await call.daemon.request(QueryPlacement(group)))["verdicts"]
         return {"ok": True, "text": encode_findings(request, Findings(verdicts))}
-    call.asked(by, f"{request} {group} {node}", group)
+    call.log_request(by, f"{request} {group} {node}", group)
     if request != "accept":
         note = await call.daemon.check_strays_before(request, group)
         return _with_note(await call.daemon.request(parse_command(request, group, node)), note)
     # The status does not show a group's resource identities, so a client cannot know whether there are any to forget.
     before = call.daemon.node.ledger.groups.get(group)
     reply = await call.daemon.request(AcceptIdentity(group))
-    released = await accept_everywhere(call, group)
+    released = await accept_pools_on_all_nodes(call, group)
     return {**reply, "changed": released or bool(before and before.identities)}
 
 
-async def maintain(
-    call: Call, request: str, group: str, node: str, reason: str, by: str, for_s: int, fail_over: bool
+async def change_maintenance(
+    call: ClientCall, request: str, group: str, node: str, reason: str, by: str, for_s: int, fail_over: bool
 ) -> Answer:
     verb = "drain" if node and request == "suspend" else request
-    call.asked(by, f"{verb} {f'node {node}' if node else group or 'the cluster'}", group)
+    call.log_request(by, f"{verb} {f'node {node}' if node else group or 'the cluster'}", group)
     now = int(time.time())
     entry = MaintenanceRecord(
         one_line(reason), one_line(by) or "a program", now, now + for_s if for_s else 0, fail_over
@@ -57,20 +57,20 @@ def _with_note(reply: Answer, note: str) -> Answer:
     return {**reply, "text": reply["text"] + note}
 
 
-async def fence(call: Call, request: str, node: str, by: str) -> Answer:
-    call.asked(by, f"{request} {node}")
+async def fence_node(call: ClientCall, request: str, node: str, by: str) -> Answer:
+    call.log_request(by, f"{request} {node}")
     return await call.daemon.fence(request, node)
 
 
-async def fence_test(call: Call, node: str, by: str) -> Answer:
-    call.asked(by, f"fence-test {node}")
-    return await call.daemon.fence_test(node)
+async def check_fence_devices(call: ClientCall, node: str, by: str) -> Answer:
+    call.log_request(by, f"fence-test {node}")
+    return await call.daemon.test_fence_devices(node)
 
 
 HANDLERS = {
-    "note": note,
-    "request": request,
-    "maintain": maintain,
-    "fence": fence,
-    "fence-test": fence_test,
+    "note": write_note,
+    "request": submit_request,
+    "maintain": change_maintenance,
+    "fence": fence_node,
+    "fence-test": check_fence_devices,
 }

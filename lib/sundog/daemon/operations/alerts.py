@@ -9,25 +9,25 @@ from sundog.alertd import queue, receipts
 from sundog.alertd.duty import STALE_S
 from sundog.alertd.report import SILENT, UNUSED
 from sundog.control.operations import BadRequest
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.tasks import in_thread
 
-_TEST_S = 120.0
-_ASK_S = 3.0
+_TEST_TIMEOUT_S = 120.0
+_PEER_TIMEOUT_S = 3.0
 _POLL_S = 0.2
 
 
-async def alerts(call: Call, here: bool, fresh: bool) -> Answer:
+async def list_alerts(call: ClientCall, here: bool, fresh: bool) -> Answer:
     daemon = call.daemon
     state, replies = await asyncio.gather(
         _sender_state(call, fresh),
         daemon.peers.ask_all(
             {"op": "alerts", "here": True, "fresh": fresh},
             [] if here else daemon.peers.up(),
-            _ASK_S + (STALE_S if fresh else 0.0),
+            _PEER_TIMEOUT_S + (STALE_S if fresh else 0.0),
         ),
     )
-    rows = await in_thread(daemon.loop, partial(queue.summarize_queue, _place(call), daemon.cluster.alerts))
+    rows = await in_thread(daemon.loop, partial(queue.summarize_queue, _queue_directory(call), daemon.cluster.alerts))
     by_name = {row["alert"]: row for row in rows}
     local = daemon.alerting.summary()
     # The files hold nothing about lights or pings, and no messages if the disk is full.
@@ -40,7 +40,7 @@ async def alerts(call: Call, here: bool, fresh: bool) -> Answer:
         senders.update(reply.get("senders", {node: "unknown"}))
         for other in reply.get("alerts", ()):
             if other["alert"] in by_name:
-                _add_row(by_name[other["alert"]], other, node)
+                _merge_row(by_name[other["alert"]], other, node)
     return {
         "ok": True,
         "alerts": rows,
@@ -49,7 +49,7 @@ async def alerts(call: Call, here: bool, fresh: bool) -> Answer:
     }
 
 
-async def _sender_state(call: Call, fresh: bool) -> str:
+async def _sender_state(call: ClientCall, fresh: bool) -> str:
     """Return the state of alertd.
 
     With `fresh`, wait for its next report, because it may have hung since the last one.
@@ -67,7 +67,7 @@ async def _sender_state(call: Call, fresh: bool) -> str:
         await asyncio.sleep(_POLL_S)
 
 
-def _add_row(row: Answer, other: Answer, node: str) -> None:
+def _merge_row(row: Answer, other: Answer, node: str) -> None:
     """Merge another node's row into this one. Every node queues a message until one delivers it, so count it once."""
     row["keys"] = list(dict.fromkeys([*row["keys"], *other.get("keys", ())]))
     row["waiting"] = max(len(row["keys"]), row["waiting"], other["waiting"])
@@ -75,15 +75,15 @@ def _add_row(row: Answer, other: Answer, node: str) -> None:
     row["trouble"] = row["trouble"] or other["trouble"] and f"{node}: {other['trouble']}"
 
 
-async def alert_test(call: Call, alert: str, by: str) -> Answer:
+async def send_test_alerts(call: ClientCall, alert: str, by: str) -> Answer:
     daemon = call.daemon
-    call.asked(by, f"test alert {alert}" if alert else "test all alerts")
+    call.log_request(by, f"test alert {alert}" if alert else "test all alerts")
     return {
         "ok": True,
-        **await daemon.children.call(
+        **await daemon.child_runner.call(
             "sundog.alertd.testing:send_tests",
-            _TEST_S,
-            file=os.path.join(daemon.settlement.shelf.etc, "cluster.yaml"),
+            _TEST_TIMEOUT_S,
+            file=os.path.join(daemon.rollout.bundles.etc, "cluster.yaml"),
             wanted=alert,
             folder=os.path.dirname(daemon.journal.path),
             control=daemon.control.path,
@@ -91,10 +91,10 @@ async def alert_test(call: Call, alert: str, by: str) -> Answer:
     }
 
 
-async def alert_receipts(call: Call, nodes: list[str], keys: list[str]) -> Answer:
+async def get_receipts(call: ClientCall, nodes: list[str], keys: list[str]) -> Answer:
     daemon = call.daemon
     if not nodes:
-        local = await in_thread(daemon.loop, partial(receipts.read_receipts, _place(call)))
+        local = await in_thread(daemon.loop, partial(receipts.read_receipts, _queue_directory(call)))
         wanted = set(keys)
         return {
             "ok": True,
@@ -103,7 +103,7 @@ async def alert_receipts(call: Call, nodes: list[str], keys: list[str]) -> Answe
                 daemon.name: {name: receipt for name, receipt in local.items() if not wanted or name in wanted}
             },
         }
-    replies = await daemon.peers.ask_all({"op": "alert-receipts", "keys": keys}, nodes, _ASK_S)
+    replies = await daemon.peers.ask_all({"op": "alert-receipts", "keys": keys}, nodes, _PEER_TIMEOUT_S)
     merged: Answer = {"ok": True, "receipts": {}, "reports": {}}
     for reply in replies.values():
         merged["receipts"].update(reply.get("receipts", {}))
@@ -111,7 +111,7 @@ async def alert_receipts(call: Call, nodes: list[str], keys: list[str]) -> Answe
     return merged
 
 
-async def alert_report(call: Call, report: str) -> Answer:
+async def receive_report(call: ClientCall, report: str) -> Answer:
     try:
         parsed = json.loads(report)
         channels = [*parsed["channels"].values(), *parsed.get("deliveries", {}).values()]
@@ -123,8 +123,13 @@ async def alert_report(call: Call, report: str) -> Answer:
     return {"ok": True}
 
 
-def _place(call: Call) -> str:
+def _queue_directory(call: ClientCall) -> str:
     return os.path.join(os.path.dirname(call.daemon.journal.path), queue.QUEUE_DIRECTORY)
 
 
-HANDLERS = {"alerts": alerts, "alert-test": alert_test, "alert-receipts": alert_receipts, "alert-report": alert_report}
+HANDLERS = {
+    "alerts": list_alerts,
+    "alert-test": send_test_alerts,
+    "alert-receipts": get_receipts,
+    "alert-report": receive_report,
+}

@@ -2,31 +2,31 @@
 
 from functools import partial
 
-from sundog.daemon.operations import Answer, Call, one_line
+from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.resource.parts import restored
 
 
-async def backup_written(call: Call, file: str, by: str) -> Answer:
+async def log_backup(call: ClientCall, file: str, by: str) -> Answer:
     # support/anonymous/sources.py finds the user's name by this wording.
-    call.daemon.tell("BACKUP-WRITTEN", "notice", one_line(f"{by or 'a program'} has written a backup to {file}"))
+    call.daemon.log("BACKUP-WRITTEN", "notice", one_line(f"{by or 'a program'} has written a backup to {file}"))
     return {"ok": True}
 
 
-async def accept_everywhere(call: Call, group: str) -> bool:
+async def accept_pools_on_all_nodes(call: ClientCall, group: str) -> bool:
     """Accept the group's restored pools on all nodes. Return whether any node had a pending pool.
 
     A node that does not respond continues to refuse the pool, which is safe.
     """
-    local = await accept_here(call, group)
+    local = await accept_local_pools(call, group)
     peers = call.daemon.peers
     replies = await peers.ask_all({"op": "accept-restored", "group": group}, peers.up())
     return any(reply.get("changed") for reply in (local, *replies.values()))
 
 
-async def accept_here(call: Call, group: str) -> Answer:
-    configured = call.daemon.settlement.cluster.groups.get(group)
+async def accept_local_pools(call: ClientCall, group: str) -> Answer:
+    configured = call.daemon.rollout.cluster.groups.get(group)
     pools = configured.pools if configured else ()
     try:
         return {"ok": True, "changed": await in_thread(call.daemon.loop, partial(restored.release, pools))}
@@ -34,4 +34,4 @@ async def accept_here(call: Call, group: str) -> Answer:
         raise SundogError(f"{restored.FOLDER}: {error.strerror}") from None
 
 
-HANDLERS = {"backup-written": backup_written, "accept-restored": accept_here}
+HANDLERS = {"backup-written": log_backup, "accept-restored": accept_local_pools}

@@ -5,60 +5,60 @@ from functools import partial
 from typing import Optional
 
 from sundog.daemon.changes import checks, impact, past
-from sundog.daemon.changes.change import Change
+from sundog.daemon.changes.change import ConfigChange
 from sundog.daemon.changes.plan import ChangePlan, make_plan
-from sundog.daemon.changes.removal import Removal, RemovalDeadline
-from sundog.daemon.changes.undo import undo
-from sundog.daemon.changes.versions import Origin
+from sundog.daemon.changes.removal import NodeRemoval, RemovalDeadline
+from sundog.daemon.changes.undo import roll_back_change
+from sundog.daemon.changes.versions import ChangeOrigin
 from sundog.daemon.loop import Daemon
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 
 _REMOVAL_POLL_S = 0.2
 
 
-async def export(call: Call, version: int, here: bool) -> Answer:
-    return {"ok": True, **await past.configuration(call.daemon, version, here)}
+async def export_config(call: ClientCall, version: int, here: bool) -> Answer:
+    return {"ok": True, **await past.get_configuration(call.daemon, version, here)}
 
 
-async def layout(call: Call, version: int) -> Answer:
+async def get_layout_result(call: ClientCall, version: int) -> Answer:
     daemon = call.daemon
-    return {"ok": True, "causes": await daemon.settlement.outcome(version), "run": str(daemon.boot.incarnation)}
+    return {"ok": True, "causes": await daemon.rollout.wait_for_layout(version), "run": str(daemon.boot.incarnation)}
 
 
-async def layout_report(call: Call, node: str, run: str, causes: dict[str, str]) -> Answer:
-    call.daemon.layouts.received(node, run, causes)
-    call.daemon.control.changed()
+async def receive_layout_report(call: ClientCall, node: str, run: str, causes: dict[str, str]) -> Answer:
+    call.daemon.layouts.receive_report(node, run, causes)
+    call.daemon.control.notify_watchers()
     return {"ok": True}
 
 
-async def check_here(call: Call, source: str, files: dict[str, str]) -> Answer:
-    return {"ok": True, "check": await checks.on_this_host(call.daemon, source, files)}
+async def check_config_locally(call: ClientCall, source: str, files: dict[str, str]) -> Answer:
+    return {"ok": True, "check": await checks.check_local_node(call.daemon, source, files)}
 
 
-async def foretell(
-    call: Call, source: str, files: dict[str, str], version: int, base_version: Optional[int], check: bool
+async def diff_config(
+    call: ClientCall, source: str, files: dict[str, str], version: int, base_version: Optional[int], check: bool
 ) -> Answer:
     daemon = call.daemon
-    rollout = call.daemon.settlement
+    rollout = call.daemon.rollout
     if version:
-        stored = await past.configuration(daemon, version)
+        stored = await past.get_configuration(daemon, version)
         source = stored["source"]
         files = stored["files"]
     if base_version is None:
         base_version = daemon.node.ledger.config_version
-    new = await rollout.read(source, files)
+    new = await rollout.parse_config(source, files)
     if rollout.version is None and daemon.node.ledger.config_digest and new.digest != rollout.cluster.digest:
-        await rollout.agreed(daemon.node.ledger.config_digest)
+        await rollout.wait_until_active(daemon.node.ledger.config_digest)
     plan = make_plan(rollout, rollout.cluster, new, base_version)
     old = plan.old
     ledger = plan.ledger
     change = plan.diff
     same = new.digest == ledger.config_digest
     refusal = "" if plan.refusal is None else str(plan.refusal)
-    hosts = await checks.on_every_host(daemon, new) if check and not same and not refusal else {}
-    times = await past.times(daemon, old.groups)
+    hosts = await checks.check_all_nodes(daemon, new) if check and not same and not refusal else {}
+    times = await past.group_durations(daemon, old.groups)
     groups = await in_thread(daemon.loop, partial(plan.impacts, times))
     return {
         "ok": True,
@@ -66,20 +66,20 @@ async def foretell(
             "version": ledger.config_version,
             "same": same,
             "text": str(change),
-            "lines": await in_thread(daemon.loop, partial(impact.lines, old, new)),
+            "lines": await in_thread(daemon.loop, partial(impact.unified_diff_lines, old, new)),
             "groups": [group_impact._asdict() for group_impact in groups],
             "settings": change.live + change.fixed,
             "nodes_added": change.coming,
             "nodes_removed": change.going,
             "interrupts": any(group_impact.action in impact.INTERRUPTING for group_impact in groups),
-            "refusal": refusal or checks.refusal(hosts) or None,
+            "refusal": refusal or checks.format_errors(hosts) or None,
             "hosts": hosts,
         },
     }
 
 
-async def apply(
-    call: Call,
+async def apply_config(
+    call: ClientCall,
     source: str,
     files: dict[str, str],
     base_version: Optional[int],
@@ -91,22 +91,22 @@ async def apply(
     what: str = "apply a configuration",
 ) -> Answer:
     origin = call.origin(by, comment)
-    if source != call.control.applied_again:
-        call.asked(by, what)
-    call.control.applied_again = ""
+    if source != call.control.unfinished_source:
+        call.log_request(by, what)
+    call.control.unfinished_source = ""
     reply = await _apply(call.daemon, source, files, base_version, stop, check, origin, rollback)
-    call.control.applied_again = source if reply.get("leaving") else ""
+    call.control.unfinished_source = source if reply.get("leaving") else ""
     return reply
 
 
-async def rollback(
-    call: Call, version: int, base_version: Optional[int], stop: bool, check: bool, by: str, comment: str
+async def roll_back_config(
+    call: ClientCall, version: int, base_version: Optional[int], stop: bool, check: bool, by: str, comment: str
 ) -> Answer:
     base = call.daemon.node.ledger.config_version if base_version is None else base_version
     if not version and base < 2:
         raise SundogError("there is no earlier configuration: the first one is active")
-    stored = await past.configuration(call.daemon, await past.rollback_target(call.daemon, version, base))
-    reply = await apply(
+    stored = await past.get_configuration(call.daemon, await past.rollback_target(call.daemon, version, base))
+    reply = await apply_config(
         call,
         stored["source"],
         stored["files"],
@@ -128,20 +128,20 @@ async def _apply(
     base: Optional[int],
     stop: bool,
     check: bool,
-    origin: Origin,
+    origin: ChangeOrigin,
     undoes: bool,
 ) -> Answer:
-    rollout = daemon.settlement
+    rollout = daemon.rollout
     if base is None and daemon.node.ledger.config_version:
         base = daemon.node.ledger.config_version
-    new = await rollout.read(source, files)
-    refusal = checks.refusal(await checks.on_every_host(daemon, new)) if check else ""
+    new = await rollout.parse_config(source, files)
+    refusal = checks.format_errors(await checks.check_all_nodes(daemon, new)) if check else ""
     if refusal:
         raise ConfigProblem(f"nothing was applied: {refusal}")
     plan = make_plan(rollout, rollout.cluster, new, base)
     deadline = RemovalDeadline(daemon, plan.diff.going)
     while True:
-        reply = await _carry_out(daemon, plan, stop, origin, undoes, deadline)
+        reply = await _execute_plan(daemon, plan, stop, origin, undoes, deadline)
         if not reply.get("leaving") or deadline.has_passed():
             return reply
         # With a leader of an earlier version, an intermediate configuration is now active and drains the nodes.
@@ -149,39 +149,39 @@ async def _apply(
         plan = make_plan(rollout, rollout.cluster, new, reply["version"])
 
 
-async def _carry_out(
-    daemon: Daemon, plan: ChangePlan, stop: bool, origin: Origin, undoes: bool, deadline: RemovalDeadline
+async def _execute_plan(
+    daemon: Daemon, plan: ChangePlan, stop: bool, origin: ChangeOrigin, undoes: bool, deadline: RemovalDeadline
 ) -> Answer:
     """Carry out the plan. A reply with `leaving` means that nodes to be removed are not empty yet."""
     if plan.conflict is not None:
         raise plan.conflict
-    async with Removal(daemon, plan.new, plan.diff) as removal:
+    async with NodeRemoval(daemon, plan.new, plan.diff) as removal:
         if plan.diff.going:
-            plan = plan.updated(daemon.settlement)
+            plan = plan.updated(daemon.rollout)
             if plan.refusal is not None:
                 raise plan.refusal
-            leaving = await removal.empty(plan.groups_to_stop, stop, deadline)
+            leaving = await removal.evacuate(plan.groups_to_stop, stop, deadline)
             if leaving:
                 return {"ok": True, "text": "nothing was applied", "version": plan.base, "leaving": leaving}
-            plan = plan.updated(daemon.settlement)
-        change = Change(daemon, plan, stop, removal.in_steps)
+            plan = plan.updated(daemon.rollout)
+        change = ConfigChange(daemon, plan, stop, removal.in_steps)
         if undoes:
             await change.protect_healthy_groups()
-        reply = await change.put_in_force(origin)
+        reply = await change.commit(origin)
     if reply.get("leaving"):
         return reply
     reply.update(await change.finish(reply["version"]), rolled_back=None)
     if change.unhealthy:
-        reply.update(await undo(change, reply["version"], origin.author))
+        reply.update(await roll_back_change(change, reply["version"], origin.author))
     return reply
 
 
 HANDLERS = {
-    "export": export,
-    "check": check_here,
-    "diff": foretell,
-    "apply": apply,
-    "rollback": rollback,
-    "layout": layout,
-    "layout-report": layout_report,
+    "export": export_config,
+    "check": check_config_locally,
+    "diff": diff_config,
+    "apply": apply_config,
+    "rollback": roll_back_config,
+    "layout": get_layout_result,
+    "layout-report": receive_layout_report,
 }

@@ -5,14 +5,14 @@ import time
 
 from sundog.config.fields import Name
 from sundog.control.operations import BadRequest
-from sundog.daemon.linked.outbox import MOST_WAITING
-from sundog.daemon.linked.records import Record
-from sundog.daemon.linked.wire import ID
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.linked.outbox import MAX_WAITING
+from sundog.daemon.linked.records import EventRecord
+from sundog.daemon.linked.wire import ID_PATTERN
+from sundog.daemon.operations import Answer, ClientCall
 from sundog.text import shorten
 
 
-async def events(call: Call, lines: int, id: str) -> Answer:
+async def list_events(call: ClientCall, lines: int, id: str) -> Answer:
     links = call.daemon.cluster_links
     rows = [
         {"direction": direction, **record._asdict()}
@@ -23,7 +23,7 @@ async def events(call: Call, lines: int, id: str) -> Answer:
     return {"ok": True, "events": sorted(rows, key=lambda row: row["time"])[-max(lines, 1) :]}
 
 
-async def event_send(call: Call, link: str, event: str, id: str, by: str) -> Answer:
+async def send_event(call: ClientCall, link: str, event: str, id: str, by: str) -> Answer:
     daemon = call.daemon
     outbox = call.daemon.cluster_links.outbox
     reachable = [name for name, remote in daemon.cluster.cluster_links.items() if remote.addresses]
@@ -34,15 +34,15 @@ async def event_send(call: Call, link: str, event: str, id: str, by: str) -> Ans
         )
     if Name.objection(event):
         raise BadRequest(f"{shorten(event, 40)!r} is not a valid event name: {Name.objection(event)}")
-    if id and not ID.fullmatch(id):
+    if id and not ID_PATTERN.fullmatch(id):
         raise BadRequest("an ID has at most 160 characters: letters, digits and _.:-")
-    if len(outbox.waiting(link)) >= MOST_WAITING:
+    if len(outbox.waiting(link)) >= MAX_WAITING:
         raise BadRequest(
-            f"{MOST_WAITING} events are already waiting for cluster {link}", "run 'sundog event list' to see why"
+            f"{MAX_WAITING} events are already waiting for cluster {link}", "run 'sundog event list' to see why"
         )
-    call.asked(by, f"send event {event} to cluster {link}")
-    record = Record(link, event, id or os.urandom(8).hex(), "", time.time())
-    is_new = outbox.records.like(record) is None
+    call.log_request(by, f"send event {event} to cluster {link}")
+    record = EventRecord(link, event, id or os.urandom(8).hex(), "", time.time())
+    is_new = outbox.records.find(record) is None
     await outbox.add(record, at_once=True)
     await daemon.peers.ask_all(
         {"op": "event-step", "step": "stand-by", "link": link, "event": event, "id": record.id}, daemon.peers.up()
@@ -50,17 +50,17 @@ async def event_send(call: Call, link: str, event: str, id: str, by: str) -> Ans
     return {"ok": True, "id": record.id, "changed": is_new}
 
 
-async def event_step(
-    call: Call, step: str, link: str, event: str, id: str, group: str, state: str, text: str
+async def run_event_step(
+    call: ClientCall, step: str, link: str, event: str, id: str, group: str, state: str, text: str
 ) -> Answer:
     links = call.daemon.cluster_links
-    record = Record(link, event, id, group, time.time(), state, text)
+    record = EventRecord(link, event, id, group, time.time(), state, text)
     if step == "find":
-        return {"ok": True, "record": links.inbox.records.like(record)}
+        return {"ok": True, "record": links.inbox.records.find(record)}
     if step == "carry-out":
         return {"ok": True, "result": await links.inbox.carry_out(record)}
-    await (links.inbox.records.remember(record) if step == "keep" else links.outbox.add(record, at_once=False))
+    await (links.inbox.records.put_best_effort(record) if step == "keep" else links.outbox.add(record, at_once=False))
     return {"ok": True}
 
 
-HANDLERS = {"events": events, "event-send": event_send, "event-step": event_step}
+HANDLERS = {"events": list_events, "event-send": send_event, "event-step": run_event_step}

@@ -15,23 +15,23 @@ from sundog.core.ledger import events, upkeep
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.vote import voters
 from sundog.daemon.loop import Daemon
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import NotPermitted
 from sundog.link import codec
 from sundog.text import clean
 
-_REPORT = {"op": "quorum-survivor"}
-_LONGEST_NAME = 50  # characters of the operator's name in the ledger
+_REPORT_REQUEST = {"op": "quorum-survivor"}
+_MAX_NAME_LENGTH = 50  # characters of the operator's name in the ledger
 
 
-async def survivor(call: Call) -> Answer:
+async def report_survivor(call: ClientCall) -> Answer:
     packed = codec.pack(call.daemon.node.build_survivor_report(call.daemon.loop.time()))
     return {"ok": True, "survivor": base64.b64encode(packed).decode()}
 
 
-async def force(call: Call, dry_run: bool, lost: Optional[list[str]], by: str) -> Answer:
+async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]], by: str) -> Answer:
     daemon = call.daemon
-    others = [] if daemon.node.leader is not None else await call.unless_gone(_other_survivors(daemon))
+    others = [] if daemon.node.leader is not None else await call.await_while_connected(_query_survivors(daemon))
     # Nothing is awaited from here on, so this node's report still holds when the ledger is stored.
     survivors = [daemon.node.build_survivor_report(daemon.loop.time()), *others]
     objection = forcing.check_force(daemon.cluster, survivors)
@@ -39,19 +39,21 @@ async def force(call: Call, dry_run: bool, lost: Optional[list[str]], by: str) -
         return {"ok": True, "wait_s": round(objection.seconds, 3), "changed": False}
     lost_now = forcing.lost_nodes(daemon.cluster, forcing.newest_ledger(survivors)[0], survivors)
     if not dry_run:
-        call.asked(by, "quorum force" + (f" without {', '.join(lost_now)}" if lost_now and objection is None else ""))
+        call.log_request(
+            by, "quorum force" + (f" without {', '.join(lost_now)}" if lost_now and objection is None else "")
+        )
     if objection is not None:
-        raise _refusal(objection, lost_now)
+        raise _refusal_error(objection, lost_now)
     if lost is not None and sorted(lost) != list(lost_now):
         raise NotPermitted(
-            f"the lost nodes are now {_listed(lost_now)}, but you confirmed {_listed(lost)}",
+            f"the lost nodes are now {_join_names(lost_now)}, but you confirmed {_join_names(lost)}",
             "run 'sundog quorum force' again",
         )
-    operator = clean(by, _LONGEST_NAME) or "a program"
+    operator = clean(by, _MAX_NAME_LENGTH) or "a program"
     ledger = forcing.build_first_ledger(daemon.cluster, survivors, time.time_ns() // 1000, operator)
-    plan = _plan(daemon, survivors, ledger, lost_now)
+    plan = _describe_plan(daemon, survivors, ledger, lost_now)
     if not dry_run:
-        daemon.happen(events.QuorumForced(ledger))
+        daemon.submit(events.QuorumForced(ledger))
         if daemon.node.ledger.generation != ledger.generation:
             raise NotPermitted(
                 f"the coordinator of {daemon.name} is shutting down", "run the command again when it is back"
@@ -59,17 +61,19 @@ async def force(call: Call, dry_run: bool, lost: Optional[list[str]], by: str) -
     return {"ok": True, "force": plan, "changed": not dry_run}
 
 
-async def _other_survivors(daemon: Daemon) -> list[Survivor]:
+async def _query_survivors(daemon: Daemon) -> list[Survivor]:
     """Return the reports of the other nodes that respond.
 
     Each is queried twice, because its first report becomes outdated while the queries to the lost nodes time out.
     """
-    first = await daemon.peers.ask_all(_REPORT)
+    first = await daemon.peers.ask_all(_REPORT_REQUEST)
     present = [node for node, reply in first.items() if reply.get("older") or not reply.get("unreachable")]
-    return [_unpacked(node, reply) for node, reply in (await daemon.peers.ask_all(_REPORT, present)).items()]
+    return [
+        _unpack_report(node, reply) for node, reply in (await daemon.peers.ask_all(_REPORT_REQUEST, present)).items()
+    ]
 
 
-def _unpacked(node: str, reply: Answer) -> Survivor:
+def _unpack_report(node: str, reply: Answer) -> Survivor:
     """Decode a node's report. Raises NotPermitted if the node cannot take part."""
     if reply.get("unreachable") and not reply.get("older"):
         raise NotPermitted(f"{node} responded a moment ago, but no longer does", "run the command again")
@@ -84,7 +88,7 @@ def _unpacked(node: str, reply: Answer) -> Survivor:
     return report
 
 
-def _refusal(objection: ForceRefusal, lost: Sequence[str]) -> NotPermitted:
+def _refusal_error(objection: ForceRefusal, lost: Sequence[str]) -> NotPermitted:
     node = objection.node
     if objection.cause == forcing.HAS_QUORUM:
         return NotPermitted(
@@ -103,18 +107,19 @@ def _refusal(objection: ForceRefusal, lost: Sequence[str]) -> NotPermitted:
             "run the command again when the lease has ended",
         )
     return NotPermitted(
-        f"not every node is known to run a Sundog version that supports forced quorum: {_listed(lost, ' or ')} could "
+        "not every node is known to run a Sundog version that supports forced quorum: "
+        f"{_join_names(lost, ' or ')} could "
         "return and start groups that also run on the survivors",
         "bring back enough votes for a majority, or begin a new cluster with a new key: "
         "docs/reference/quorum.md, 'Begin a new cluster'",
     )
 
 
-def _listed(names: Sequence[str], separator: str = ", ") -> str:
+def _join_names(names: Sequence[str], separator: str = ", ") -> str:
     return separator.join(names) or "none"
 
 
-def _plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger, lost: Sequence[str]) -> Answer:
+def _describe_plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger, lost: Sequence[str]) -> Answer:
     """Describe the consequences of the forced ledger for the operator."""
     old, source = forcing.newest_ledger(survivors)
     voted = {name for item in voters.active_sets(old, voters.configured_set(daemon.cluster)) for name in item}
@@ -133,11 +138,11 @@ def _plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger, lost: S
             identity_key.removeprefix("pool ") for entry in ledger.groups.values() for identity_key in entry.devices
         ),
         "wait_s": ledger.wait_s(daemon.cluster.timing),
-        "groups": _groups(daemon, ledger, lost),
+        "groups": _group_outcomes(daemon, ledger, lost),
     }
 
 
-def _groups(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict[str, Answer]:
+def _group_outcomes(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict[str, Answer]:
     """Return the previous owner of each group, and what happens to the group."""
     groups = {}
     for name, group in daemon.cluster.groups.items():
@@ -156,4 +161,4 @@ def _groups(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict[str, An
     return groups
 
 
-HANDLERS = {"quorum-force": force, "quorum-survivor": survivor}
+HANDLERS = {"quorum-force": force_quorum, "quorum-survivor": report_survivor}

@@ -6,39 +6,39 @@ from sundog.config.model import Group
 from sundog.control.operations import BadRequest
 from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.changes import checks, past, preflight, preview
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
 
-REHEARSED_WITHIN_S = 50.0
+REHEARSAL_TIMEOUT_S = 50.0
 
 
-async def foretell(call: Call, group: str, request: str, node: str) -> Answer:
-    result = await preview.preview(call.daemon, _group(call, group), request, node)
+async def preview_request(call: ClientCall, group: str, request: str, node: str) -> Answer:
+    result = await preview.preview_request(call.daemon, _require_group(call, group), request, node)
     rights = call.caller.rights
     others = [other for other in result["others"] if rights.read or other["group"] in rights.groups]
     return {"ok": True, "preview": {**result, "others": others}}
 
 
-async def obstacles(call: Call, group: str, resources: list[str]) -> Answer:
-    return {"ok": True, "obstacles": await preview.obstacles(call.daemon, _group(call, group), resources)}
+async def find_blockers(call: ClientCall, group: str, resources: list[str]) -> Answer:
+    return {"ok": True, "obstacles": await preview.local_blockers(call.daemon, _require_group(call, group), resources)}
 
 
-async def dry_start(call: Call, groups: list[str], node: str, here: bool) -> Answer:
+async def run_preflight(call: ClientCall, groups: list[str], node: str, here: bool) -> Answer:
     daemon = call.daemon
-    cluster = call.daemon.settlement.cluster
+    cluster = call.daemon.rollout.cluster
     names = list(dict.fromkeys(groups or cluster.groups))
     if here:
-        return {"ok": True, "preflight": await preflight.on_this_host(daemon, names)}
+        return {"ok": True, "preflight": await preflight.run_local_preflight(daemon, names)}
     if node and node not in cluster.nodes:
         raise SundogError(f"there is no node {node}", "see 'sundog node list'")
-    wanted = [(name, host) for name in names for host in _group(call, name).nodes if node in ("", host)]
+    wanted = [(name, host) for name in names for host in _require_group(call, name).nodes if node in ("", host)]
     hosts = {host for _, host in wanted}
     local, replies = await asyncio.gather(
-        preflight.on_this_host(daemon, names if daemon.name in hosts else ()),
+        preflight.run_local_preflight(daemon, names if daemon.name in hosts else ()),
         daemon.peers.ask_all(
             {"op": "preflight", "groups": names, "here": True},
             [host for host in daemon.peers.up() if host in hosts],
-            2 * checks.WITHIN_S,
+            2 * checks.CHECK_TIMEOUT_S,
         ),
     )
     results = {
@@ -51,36 +51,41 @@ async def dry_start(call: Call, groups: list[str], node: str, here: bool) -> Ans
         "ok": True,
         "preflight": [
             results.get((name, host))
-            or preflight.row(name, host, preflight.UNKNOWN, [errors.get(host, "it is not up")])
+            or preflight.make_row(name, host, preflight.UNKNOWN, [errors.get(host, "it is not up")])
             for name, host in wanted
         ],
     }
 
 
-async def rehearse(call: Call, faults: int) -> Answer:
+async def run_rehearsal(call: ClientCall, faults: int) -> Answer:
     daemon = call.daemon
-    cluster = call.daemon.settlement.cluster
+    cluster = call.daemon.rollout.cluster
     if faults < 1:
         raise BadRequest("faults must be at least 1")
     return {
         "ok": True,
-        "rehearsal": await daemon.children.call(
+        "rehearsal": await daemon.child_runner.call(
             "sundog.rehearsal.report:of_texts",
-            2 * REHEARSED_WITHIN_S,
+            2 * REHEARSAL_TIMEOUT_S,
             source=cluster.source,
             files=dict(cluster.files),
-            times=await past.times(daemon, cluster.groups),
+            times=await past.group_durations(daemon, cluster.groups),
             faults=faults,
-            within_s=REHEARSED_WITHIN_S,
+            within_s=REHEARSAL_TIMEOUT_S,
         ),
     }
 
 
-def _group(call: Call, name: str) -> Group:
-    groups = call.daemon.settlement.cluster.groups
+def _require_group(call: ClientCall, name: str) -> Group:
+    groups = call.daemon.rollout.cluster.groups
     if name not in groups:
         raise UnknownGroup(f"there is no group {name}", "see 'sundog group list'")
     return groups[name]
 
 
-HANDLERS = {"preview": foretell, "obstacles": obstacles, "preflight": dry_start, "rehearse": rehearse}
+HANDLERS = {
+    "preview": preview_request,
+    "obstacles": find_blockers,
+    "preflight": run_preflight,
+    "rehearse": run_rehearsal,
+}

@@ -8,25 +8,25 @@ from datetime import datetime
 from typing import Mapping
 
 from sundog.control.operations import BadRequest
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
 from sundog.incident import clocks, entries
 from sundog.incident.entries import MOST_LINES, Choice
 from sundog.journal.writer import Entry
 
 #: The limit on the entries of all nodes that the coordinator merges for one reply.
-MOST_MERGED = 30000
-MOST_NAMES = 500
+MAX_MERGED_ENTRIES = 30000
+MAX_FILTER_NAMES = 500
 #: A node that has not joined the cluster is most likely off, so it gets a shorter timeout.
-_MEMBER_S = 8.0
-_ABSENT_S = 1.0
-_ASKED_OF_OUTAGES = 3
-_SKEW_S = 5.0
-_QUERIES = "sundog.incident.queries"
+_MEMBER_TIMEOUT_S = 8.0
+_NON_MEMBER_TIMEOUT_S = 1.0
+_NODES_ASKED_FOR_GAPS = 3
+_MAX_SKEW_S = 5.0
+_QUERY_MODULE = "sundog.incident.queries"
 
 
-async def journal(
-    call: Call,
+async def read_journal(
+    call: ClientCall,
     lines: int,
     group: str,
     groups: str,
@@ -43,58 +43,63 @@ async def journal(
     advice: bool,
     here: bool,
 ) -> Answer:
-    _bounded("lines", lines, 0, MOST_LINES)
+    _check_range("lines", lines, 0, MOST_LINES)
     severity = "" if severity == entries.SEVERITIES[0] else severity
     now = datetime.now().astimezone()
     choice = Choice(
-        (group,) if group else _names(groups),
-        _names(nodes),
-        _names(codes.upper()),
+        (group,) if group else _split_names(groups),
+        _split_names(nodes),
+        _split_names(codes.upper()),
         severity,
         since and entries.instant(since, now),
         until and entries.instant(until, now),
         text[:200],
-        _names(hosts),
+        _split_names(hosts),
     )
     behind_s = min(clock - time.time(), clocks.LARGEST_STEP_S)
     if choice.since and behind_s > entries.OTHER_CLOCK_S:
         choice = replace(choice, since=clocks.time_of(clocks.seconds(choice.since) - behind_s))
-    reply = await _gathered(call, lines, choice, after, here, cursors)
+    reply = await _gather_entries(call, lines, choice, after, here, cursors)
     if advice:
         reply["entries"] = [entries.advised(entry) for entry in reply["entries"]]
     return reply
 
 
-async def incidents(call: Call, lines: int, id: str, group: str, planned: bool) -> Answer:
-    _bounded("lines", lines, 1, 1000)
+async def list_incidents(call: ClientCall, lines: int, id: str, group: str, planned: bool) -> Answer:
+    _check_range("lines", lines, 1, 1000)
     await call.daemon.history.catch_up()
     return {
         "ok": True,
-        **await call.daemon.children.call(
-            f"{_QUERIES}:incidents", folder=_folder(call), lines=lines, wanted=id, group=group, planned=planned
+        **await call.daemon.child_runner.call(
+            f"{_QUERY_MODULE}:incidents",
+            folder=_journal_directory(call),
+            lines=lines,
+            wanted=id,
+            group=group,
+            planned=planned,
         ),
     }
 
 
-async def history_records(call: Call, buckets: list[str], start: int, digest: str) -> Answer:
-    return {"ok": True, **await call.daemon.history.records(buckets, max(start, 0), digest)}
+async def serve_history_records(call: ClientCall, buckets: list[str], start: int, digest: str) -> Answer:
+    return {"ok": True, **await call.daemon.history.serve_records(buckets, max(start, 0), digest)}
 
 
-async def history_fetch(call: Call, node: str) -> Answer:
+async def fetch_history(call: ClientCall, node: str) -> Answer:
     await (call.daemon.history.fetch(node) if node else call.daemon.history.catch_up())
     return {"ok": True}
 
 
-async def outages(call: Call, here: bool) -> Answer:
+async def sum_outages(call: ClientCall, here: bool) -> Answer:
     """Return the outage totals of the groups.
 
     If the history has gaps, take the highest figures of a few other nodes, which may run an earlier version.
     """
-    local = await call.daemon.children.call("sundog.incident.outages:outages", folder=_folder(call))
+    local = await call.daemon.child_runner.call("sundog.incident.outages:outages", folder=_journal_directory(call))
     sums = local["outages"]
     peers = call.daemon.peers
-    queried = list(peers.up())[:_ASKED_OF_OUTAGES] if local["gaps"] and not here else []
-    for reply in (await peers.ask_all({"op": "outages", "here": True}, queried, _MEMBER_S / 2)).values():
+    queried = list(peers.up())[:_NODES_ASKED_FOR_GAPS] if local["gaps"] and not here else []
+    for reply in (await peers.ask_all({"op": "outages", "here": True}, queried, _MEMBER_TIMEOUT_S / 2)).values():
         for window, groups in reply.get("outages", {}).items():
             for group, peer_totals in groups.items():
                 totals = sums.setdefault(window, {}).setdefault(group, {})
@@ -102,25 +107,29 @@ async def outages(call: Call, here: bool) -> Answer:
     return {"ok": True, "outages": sums}
 
 
-async def timeline(call: Call, group: str, moves: int, here: bool) -> Answer:
+async def build_timeline(call: ClientCall, group: str, moves: int, here: bool) -> Answer:
     """Return the failovers and switchovers of a group.
 
     If the history has gaps, the missing ones are taken from a few other nodes, which may run an earlier version.
     """
-    _bounded("moves", moves, 1, 1000)
+    _check_range("moves", moves, 1, 1000)
     codes = ("GROUP-ONLINE", "GROUP-STOPPED", "GROUP-ANSWERS")
     merged, _ = await asyncio.gather(
-        _gathered(call, 5 * moves, Choice((group,), codes=codes), {}, False), call.daemon.history.catch_up()
+        _gather_entries(call, 5 * moves, Choice((group,), codes=codes), {}, False), call.daemon.history.catch_up()
     )
-    result = await call.daemon.children.call(
-        f"{_QUERIES}:timeline", folder=_folder(call), group=group, count=moves, foreign=merged["entries"]
+    result = await call.daemon.child_runner.call(
+        f"{_QUERY_MODULE}:timeline",
+        folder=_journal_directory(call),
+        group=group,
+        count=moves,
+        foreign=merged["entries"],
     )
     all_moves = result["moves"]
     peers = call.daemon.peers
-    queried = list(peers.up())[:_ASKED_OF_OUTAGES] if result["gaps"] and not here else []
+    queried = list(peers.up())[:_NODES_ASKED_FOR_GAPS] if result["gaps"] and not here else []
     request = {"op": "timeline", "group": group, "moves": moves, "here": True}
-    for reply in (await peers.ask_all(request, queried, _MEMBER_S / 2)).values():
-        all_moves = with_missed(all_moves, reply.get("moves", []))
+    for reply in (await peers.ask_all(request, queried, _MEMBER_TIMEOUT_S / 2)).values():
+        all_moves = merge_moves(all_moves, reply.get("moves", []))
     return {
         "ok": True,
         "group": group,
@@ -130,7 +139,7 @@ async def timeline(call: Call, group: str, moves: int, here: bool) -> Answer:
     }
 
 
-def with_missed(local: list[Answer], theirs: list[Answer]) -> list[Answer]:
+def merge_moves(local: list[Answer], theirs: list[Answer]) -> list[Answer]:
     """Merge two lists of moves, ordered by time.
 
     Nodes see the same move begin at different times, so a move is identified by its target and the time of its last
@@ -144,27 +153,29 @@ def with_missed(local: list[Answer], theirs: list[Answer]) -> list[Answer]:
     missed = [
         move
         for move, at in zip(theirs, map(decided_at, theirs))
-        if not any(target == move["to"] and abs(at - local_at) < _SKEW_S for target, local_at in seen)
+        if not any(target == move["to"] and abs(at - local_at) < _MAX_SKEW_S for target, local_at in seen)
     ]
     return sorted([*local, *missed], key=lambda move: move["begin"])
 
 
-async def _gathered(
-    call: Call, lines: int, choice: Choice, after: dict[str, str], here: bool, cursors: Mapping[str, str] = {}
+async def _gather_entries(
+    call: ClientCall, lines: int, choice: Choice, after: dict[str, str], here: bool, cursors: Mapping[str, str] = {}
 ) -> Answer:
     peers = call.daemon.peers
     others, up = ([], []) if here else (peers.others(), peers.up())
-    each = min(lines, MOST_MERGED // (len(others) + 1))
+    each = min(lines, MAX_MERGED_ENTRIES // (len(others) + 1))
     request = {**choice.request(each), "after": after, "cursors": dict(cursors), "clock": time.time(), "here": True}
     local, members, absent = await asyncio.gather(
-        _own(call, each, choice, after, cursors),
-        peers.ask_all(request, up, _MEMBER_S),
-        peers.ask_all(request, [node for node in others if node not in up], _ABSENT_S),
+        _read_local_entries(call, each, choice, after, cursors),
+        peers.ask_all(request, up, _MEMBER_TIMEOUT_S),
+        peers.ask_all(request, [node for node in others if node not in up], _NON_MEMBER_TIMEOUT_S),
     )
     return local if here else entries.of_cluster({peers.name: local, **members, **absent}, lines, each)
 
 
-async def _own(call: Call, lines: int, choice: Choice, after: dict[str, str], cursors: Mapping[str, str]) -> Answer:
+async def _read_local_entries(
+    call: ClientCall, lines: int, choice: Choice, after: dict[str, str], cursors: Mapping[str, str]
+) -> Answer:
     """Return this node's entries, and the final log lines that it has received from other nodes.
 
     The files are read only if the entries in memory do not reach back far enough.
@@ -172,7 +183,7 @@ async def _own(call: Call, lines: int, choice: Choice, after: dict[str, str], cu
     daemon = call.daemon
     journal = call.daemon.journal
     recent = journal.last(entries.RECENT)
-    final_lines = daemon.last_words.kept()
+    final_lines = daemon.final_log.stored_entries()
     cursor = journal.cursor()
     is_following = bool(after or cursors)
     if daemon.name in cursors:
@@ -197,8 +208,8 @@ async def _own(call: Call, lines: int, choice: Choice, after: dict[str, str], cu
         ):
             try:
                 selected = (
-                    await daemon.children.call(
-                        f"{_QUERIES}:journal", path=journal.path, lines=lines, choice=asdict(local)
+                    await daemon.child_runner.call(
+                        f"{_QUERY_MODULE}:journal", path=journal.path, lines=lines, choice=asdict(local)
                     )
                 )["entries"]
             except SundogError as error:
@@ -219,26 +230,26 @@ def _begins_before(recent: list[Entry], since: str) -> bool:
     return bool(recent) and clocks.seconds(recent[0]["time"]) + clocks.LARGEST_STEP_S < clocks.seconds(since)
 
 
-def _names(text: str) -> list[str]:
-    if text.count(",") >= MOST_NAMES:
-        raise BadRequest(f"a filter has more than {MOST_NAMES} names")
+def _split_names(text: str) -> list[str]:
+    if text.count(",") >= MAX_FILTER_NAMES:
+        raise BadRequest(f"a filter has more than {MAX_FILTER_NAMES} names")
     return [name.strip() for name in text.split(",") if name.strip()]
 
 
-def _bounded(name: str, number: int, minimum: int, maximum: int) -> None:
+def _check_range(name: str, number: int, minimum: int, maximum: int) -> None:
     if not minimum <= number <= maximum:
         raise BadRequest(f"{name} must be from {minimum} to {maximum}")
 
 
-def _folder(call: Call) -> str:
+def _journal_directory(call: ClientCall) -> str:
     return os.path.dirname(call.daemon.journal.path)
 
 
 HANDLERS = {
-    "journal": journal,
-    "incidents": incidents,
-    "outages": outages,
-    "timeline": timeline,
-    "history-records": history_records,
-    "history-fetch": history_fetch,
+    "journal": read_journal,
+    "incidents": list_incidents,
+    "outages": sum_outages,
+    "timeline": build_timeline,
+    "history-records": serve_history_records,
+    "history-fetch": fetch_history,
 }

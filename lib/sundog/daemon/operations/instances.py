@@ -3,21 +3,25 @@
 from functools import partial
 
 from sundog.daemon.answers.status import UnknownGroup
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.solaris.smf import DISABLED
 
 
-async def instances(call: Call, group: str, here: bool) -> Answer:
+async def list_instances(call: ClientCall, group: str, here: bool) -> Answer:
     daemon = call.daemon
-    configured = daemon.settlement.cluster.groups.get(group)
+    configured = daemon.rollout.cluster.groups.get(group)
     if configured is None:
         raise UnknownGroup(f"there is no group {group}", "see 'sundog group list'")
     entry = daemon.node.ledger.groups.get(group)
     hosts = [daemon.name] if here else [*configured.nodes, *([entry.owner] if entry and entry.owner else [])]
     states = daemon.execution.states(group)
-    unhealthy = {name: item["said"] for name, item in daemon.watched.told(configured).items() if item["state"] == "bad"}
+    unhealthy = {
+        name: item["said"]
+        for name, item in daemon.health_tracker.resource_rows(configured).items()
+        if item["state"] == "bad"
+    }
     # All instances on a standby are disabled, so an open console page starts no process there.
     fmris = [item.instance(group) for item in configured.resources if states.get(item.name, DISABLED) != DISABLED]
     try:
@@ -41,4 +45,4 @@ async def instances(call: Call, group: str, here: bool) -> Answer:
     }
 
 
-HANDLERS = {"instances": instances}
+HANDLERS = {"instances": list_instances}

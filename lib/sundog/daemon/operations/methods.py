@@ -4,22 +4,22 @@ import asyncio
 from typing import Any
 
 from sundog.core.ledger import check_result
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.operations import Answer, ClientCall
 
 
-async def permit(call: Call, group: str, resource: str) -> Answer:
+async def grant_permit(call: ClientCall, group: str, resource: str) -> Answer:
     return await call.daemon.permit(group, resource)
 
 
-async def dependents(call: Call, fmri: str, group: str) -> Answer:
+async def list_running_dependents(call: ClientCall, fmri: str, group: str) -> Answer:
     running = list(await call.daemon.execution.stop_waits_for(fmri, group))
     if not running:
         await call.daemon.record_devices(group, fmri)
     return {"ok": True, "running": running}
 
 
-async def outcome(
-    call: Call,
+async def receive_outcome(
+    call: ClientCall,
     fmri: str,
     group: str,
     method: str,
@@ -30,42 +30,44 @@ async def outcome(
     known: dict[str, str],
 ) -> Answer:
     if known:
-        call.daemon.identified(group, known)
+        call.daemon.record_identities(group, known)
     if ok and method == "start":
         await call.daemon.record_devices(group, fmri)
-    may_retry = call.daemon.outcome(
+    may_retry = call.daemon.record_outcome(
         fmri, group, method, ok, f"{error}; {remedy}" if error and remedy else error, refused
     )
     return {"ok": True, **({"again": False} if may_retry is False else {})}
 
 
-async def watched(call: Call) -> None:
+async def stream_health_checks(call: ClientCall) -> None:
     """Send monitord the health checks that it must run, now and at every change."""
     changed = asyncio.Event()
-    with call.daemon.watched.by(changed):
+    with call.daemon.health_tracker.subscribe(changed):
         while True:
             changed.clear()
-            await call.say({"ok": True, "watched": call.daemon.watched.wanted()})
-            await call.unless_gone(changed.wait())
+            await call.send_reply({"ok": True, "watched": call.daemon.health_tracker.check_list()})
+            await call.await_while_connected(changed.wait())
 
 
-async def found(call: Call, group: str, epoch: int, resource: str, failing_s: float, **fields: Any) -> Answer:
-    call.daemon.watched.good_at[group, resource] = call.control.loop.time() - max(failing_s, 0)
-    call.daemon.watched.found(group, epoch, resource, check_result.from_request(fields))
+async def receive_check_result(
+    call: ClientCall, group: str, epoch: int, resource: str, failing_s: float, **fields: Any
+) -> Answer:
+    call.daemon.health_tracker.good_at[group, resource] = call.control.loop.time() - max(failing_s, 0)
+    call.daemon.health_tracker.record_result(group, epoch, resource, check_result.from_request(fields))
     return {"ok": True}
 
 
-async def network(call: Call) -> Answer:
+async def handle_network_change(call: ClientCall) -> Answer:
     """Handle monitord's report that an address has gone or that a datalink has changed."""
     call.daemon.network_changed()
     return {"ok": True}
 
 
 HANDLERS = {
-    "permit": permit,
-    "dependents": dependents,
-    "outcome": outcome,
-    "watched": watched,
-    "found": found,
-    "network": network,
+    "permit": grant_permit,
+    "dependents": list_running_dependents,
+    "outcome": receive_outcome,
+    "watched": stream_health_checks,
+    "found": receive_check_result,
+    "network": handle_network_change,
 }

@@ -18,27 +18,27 @@ from sundog.control.operations import BadRequest
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.check_result import UNKNOWN
 from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
-from sundog.daemon.answers.queries import SPARE_S
+from sundog.daemon.answers.queries import EXTRA_TIME_S
 from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.monitors.verdicts import OFF
-from sundog.daemon.operations import Answer, Call, one_line
+from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.operations.suspending import await_owners
 from sundog.monitord import replay, trial
 
 YEAR_S = 366 * 86400
-MOST_POINTS = 2000
-LISTED_WITHIN_S = 5.0
+MAX_POINTS = 2000
+LIST_TIMEOUT_S = 5.0
 
 
-def _configured(call: Call, group: str) -> Sequence[Monitor]:
-    cluster = call.daemon.settlement.cluster
+def _configured_monitors(call: ClientCall, group: str) -> Sequence[Monitor]:
+    cluster = call.daemon.rollout.cluster
     if group and group not in cluster.groups:
         raise UnknownGroup(f"there is no group {quoted(group)}", "see 'sundog group list'")
     return cluster.groups[group].monitors if group else cluster.monitors
 
 
-def _monitor(call: Call, group: str, name: str) -> Monitor:
-    configured = next((monitor for monitor in _configured(call, group) if monitor.name == name), None)
+def _require_monitor(call: ClientCall, group: str, name: str) -> Monitor:
+    configured = next((monitor for monitor in _configured_monitors(call, group) if monitor.name == name), None)
     if configured is None:
         raise BadRequest(
             f"{f'group {group}' if group else 'the host'} has no monitor {quoted(name)}",
@@ -47,13 +47,13 @@ def _monitor(call: Call, group: str, name: str) -> Monitor:
     return configured
 
 
-def _bounded(name: str, value: float, minimum: float, maximum: float) -> None:
+def _check_range(name: str, value: float, minimum: float, maximum: float) -> None:
     if not minimum <= value <= maximum:
         raise BadRequest(f"{name} is out of range", f"use a value from {minimum:.0f} to {maximum:.0f}")
 
 
-async def _gathered(
-    call: Call, local: Awaitable[Answer], nodes: Iterable[str], wait_s: float, **request: Any
+async def _gather_replies(
+    call: ClientCall, local: Awaitable[Answer], nodes: Iterable[str], wait_s: float, **request: Any
 ) -> tuple[dict[str, Answer], dict[str, str]]:
     """Return the replies of this node and of `nodes`, and the error of each node that gave none."""
     daemon = call.daemon
@@ -69,17 +69,17 @@ async def _gathered(
     }
 
 
-async def _rows(call: Call, only: str) -> Answer:
+async def _local_rows(call: ClientCall, only: str) -> Answer:
     """Return a row for every monitor, as this node knows it."""
     daemon = call.daemon
     rows = []
-    groups = daemon.settlement.cluster.groups
+    groups = daemon.rollout.cluster.groups
     for group in [only] if only else [*groups, ""]:
-        states = daemon.watched.answers(groups[group]) if group else daemon.watched.of_host()
+        states = daemon.health_tracker.monitor_rows(groups[group]) if group else daemon.health_tracker.host_rows()
         suspended = upkeep.suspended_parts(daemon.node.ledger.maintenance, group)
-        for monitor in (monitor for monitor in _configured(call, group) if monitor.name in states):
+        for monitor in (monitor for monitor in _configured_monitors(call, group) if monitor.name in states):
             is_running = states[monitor.name]["state"] != OFF
-            took_s, slowest_s = (daemon.watched.timings if is_running else {}).get(
+            took_s, slowest_s = (daemon.health_tracker.timings if is_running else {}).get(
                 f"{group}.{monitor.name}", (None, None)
             )
             rows.append(
@@ -98,18 +98,20 @@ async def _rows(call: Call, only: str) -> Answer:
     return {"ok": True, "monitors": rows}
 
 
-async def monitors(call: Call, group: str, here: bool) -> Answer:
-    _configured(call, group)
+async def list_monitors(call: ClientCall, group: str, here: bool) -> Answer:
+    _configured_monitors(call, group)
     if here:
-        return {"ok": True, "monitors": [row for row in (await _rows(call, group))["monitors"] if row["node"]]}
-    cluster = call.daemon.settlement.cluster
+        return {"ok": True, "monitors": [row for row in (await _local_rows(call, group))["monitors"] if row["node"]]}
+    cluster = call.daemon.rollout.cluster
     owners = {
         name: entry.owner
         for name, entry in call.daemon.node.ledger.groups.items()
         if entry.owner and group in ("", name) and name in cluster.groups and cluster.groups[name].monitors
     }
     nodes = cluster.nodes if cluster.monitors and not group else set(owners.values())
-    replies, unreached = await _gathered(call, _rows(call, group), nodes, LISTED_WITHIN_S, op="monitors", group=group)
+    replies, unreached = await _gather_replies(
+        call, _local_rows(call, group), nodes, LIST_TIMEOUT_S, op="monitors", group=group
+    )
     rows = {
         (row["group"] or node, bool(row["group"]), row["monitor"]): row
         for node, reply in replies.items()
@@ -125,9 +127,9 @@ async def monitors(call: Call, group: str, here: bool) -> Answer:
     return {"ok": True, "monitors": list(rows.values()), "unreached": unreached}
 
 
-def _stored(call: Call, group: str, monitor: Monitor, since_s: int) -> dict[str, Any]:
+def _result_location(call: ClientCall, group: str, monitor: Monitor, since_s: int) -> dict[str, Any]:
     """Return the location of the monitor's stored results, as arguments for monitord/query.py."""
-    _bounded("since_s", since_s, 1, YEAR_S)
+    _check_range("since_s", since_s, 1, YEAR_S)
     if monitor.members:
         raise BadRequest(
             f"{monitor.name} only combines other monitors, and has no check results of its own",
@@ -140,21 +142,21 @@ def _stored(call: Call, group: str, monitor: Monitor, since_s: int) -> dict[str,
     }
 
 
-def _hosts(call: Call, group: str) -> tuple[str, ...]:
-    cluster = call.daemon.settlement.cluster
+def _monitor_nodes(call: ClientCall, group: str) -> tuple[str, ...]:
+    cluster = call.daemon.rollout.cluster
     return tuple(cluster.groups[group].nodes if group else cluster.nodes)
 
 
-async def monitor_answers(call: Call, group: str, monitor: str, since_s: int, points: int, here: bool) -> Answer:
-    configured = _monitor(call, group, monitor)
-    stored = _stored(call, group, configured, since_s)
-    _bounded("points", points, 1, MOST_POINTS)
+async def read_results(call: ClientCall, group: str, monitor: str, since_s: int, points: int, here: bool) -> Answer:
+    configured = _require_monitor(call, group, monitor)
+    stored = _result_location(call, group, configured, since_s)
+    _check_range("points", points, 1, MAX_POINTS)
     step_s = math.ceil(since_s / points)
-    replies, unreached = await _gathered(
+    replies, unreached = await _gather_replies(
         call,
-        call.daemon.queries.run("answers", **stored, step_s=step_s),
-        () if here else _hosts(call, group),
-        SPARE_S,
+        call.daemon.monitor_queries.run("answers", **stored, step_s=step_s),
+        () if here else _monitor_nodes(call, group),
+        EXTRA_TIME_S,
         op="monitor-answers",
         group=group,
         monitor=monitor,
@@ -171,29 +173,31 @@ async def monitor_answers(call: Call, group: str, monitor: str, since_s: int, po
     }
 
 
-async def monitor_replay(
-    call: Call, group: str, monitor: str, within_s: float, tries: int, since_s: int, here: bool
+async def replay_results(
+    call: ClientCall, group: str, monitor: str, within_s: float, tries: int, since_s: int, here: bool
 ) -> Answer:
-    configured = _monitor(call, group, monitor)
-    hosts = _hosts(call, group)
-    steps_window_s = call.daemon.settlement.cluster.recovery.window_s
+    configured = _require_monitor(call, group, monitor)
+    hosts = _monitor_nodes(call, group)
+    steps_window_s = call.daemon.rollout.cluster.recovery.window_s
     within_s = within_s or configured.watch.within_s
     tries = tries or configured.tries
-    _bounded("within_s", within_s, CheckTimeout.least_s, CheckTimeout.most_s)
-    _bounded("tries", tries, 1, MAX_TRIES)
+    _check_range("within_s", within_s, CheckTimeout.least_s, CheckTimeout.most_s)
+    _check_range("tries", tries, 1, MAX_TRIES)
     settings = [(configured.watch.within_s, configured.tries), (within_s, tries)]
-    local = call.daemon.queries.run("replayed", **_stored(call, group, configured, since_s), settings=settings)
+    local = call.daemon.monitor_queries.run(
+        "replayed", **_result_location(call, group, configured, since_s), settings=settings
+    )
     if here:
         return {"ok": True, **await local}
-    acting, alone = replay.acting(configured, _configured(call, group))
+    acting, alone = replay.acting(configured, _configured_monitors(call, group))
     steps = acting.steps if group and len(hosts) > 1 else replace(acting.steps, moves=0)
     if not group and not steps.script:
         steps = replace(steps, restarts=0)
-    replies, unreached = await _gathered(
+    replies, unreached = await _gather_replies(
         call,
         local,
         hosts,
-        SPARE_S,
+        EXTRA_TIME_S,
         op="monitor-replay",
         group=group,
         monitor=monitor,
@@ -229,26 +233,28 @@ async def monitor_replay(
     }
 
 
-async def monitor_test(call: Call, group: str, monitor: str, node: str, standby: bool) -> Answer:
+async def run_monitor_test(call: ClientCall, group: str, monitor: str, node: str, standby: bool) -> Answer:
     daemon = call.daemon
-    configured = _monitor(call, group, monitor)
+    configured = _require_monitor(call, group, monitor)
     if standby:
         if not configured.compared:
             raise BadRequest(f"a monitor of type {configured.type} is not compared with standbys")
-        return {"ok": True, **await daemon.queries.test(replace(configured, zone=""))}
-    members = [_monitor(call, group, name) for name in configured.members] or [configured]
-    if node and node not in _hosts(call, group):
-        raise BadRequest(f"{monitor} does not run on {quoted(node)}", f"name one of {', '.join(_hosts(call, group))}")
+        return {"ok": True, **await daemon.monitor_queries.test(replace(configured, zone=""))}
+    members = [_require_monitor(call, group, name) for name in configured.members] or [configured]
+    if node and node not in _monitor_nodes(call, group):
+        raise BadRequest(
+            f"{monitor} does not run on {quoted(node)}", f"name one of {', '.join(_monitor_nodes(call, group))}"
+        )
     entry = daemon.node.ledger.groups.get(group)
     node = node or (entry and entry.owner) or daemon.name
     if node != daemon.name:
         return await daemon.peers.ask(
             node,
             {"op": "monitor-test", "group": group, "monitor": monitor, "node": node},
-            within_s=max(member.watch.within_s for member in members) + SPARE_S,
+            within_s=max(member.watch.within_s for member in members) + EXTRA_TIME_S,
         )
     replies = await asyncio.gather(
-        *(daemon.queries.test(member, daemon.watched.is_verified(group, member)) for member in members)
+        *(daemon.monitor_queries.test(member, daemon.health_tracker.is_verified(group, member)) for member in members)
     )
     return {
         "ok": True,
@@ -257,14 +263,16 @@ async def monitor_test(call: Call, group: str, monitor: str, node: str, standby:
     }
 
 
-async def freeze(call: Call, request: str, group: str, name: str, reason: str, for_s: int, by: str) -> Answer:
-    _configured(call, group)
-    if f"{group}.{name}" not in call.daemon.settlement.cluster.parts:
+async def change_suspension(
+    call: ClientCall, request: str, group: str, name: str, reason: str, for_s: int, by: str
+) -> Answer:
+    _configured_monitors(call, group)
+    if f"{group}.{name}" not in call.daemon.rollout.cluster.parts:
         raise BadRequest(f"{f'group {group}' if group else 'the host'} has no resource or monitor {quoted(name)}")
-    _bounded("for_s", for_s, request == "suspend", YEAR_S)
+    _check_range("for_s", for_s, request == "suspend", YEAR_S)
     if request == "suspend" and not one_line(reason):
         raise BadRequest("the reason is missing", "give a reason, which the status shows during the suspension")
-    call.asked(by, f"{request} {upkeep.describe_subject(upkeep.record_key(f'{group}.{name}'))}", group)
+    call.log_request(by, f"{request} {upkeep.describe_subject(upkeep.record_key(f'{group}.{name}'))}", group)
     now = int(time.time())
     entry = upkeep.MaintenanceRecord(one_line(reason), one_line(by) or "a program", now, now + for_s)
     if group:
@@ -277,26 +285,28 @@ async def freeze(call: Call, request: str, group: str, name: str, reason: str, f
     return reply
 
 
-async def timings(call: Call, took: dict[str, str]) -> Answer:
+async def receive_timings(call: ClientCall, took: dict[str, str]) -> Answer:
     try:
         pairs = {name: text.split() for name, text in took.items()}
-        call.daemon.watched.timings = {name: (float(last), float(slowest)) for name, (last, slowest) in pairs.items()}
+        call.daemon.health_tracker.timings = {
+            name: (float(last), float(slowest)) for name, (last, slowest) in pairs.items()
+        }
     except ValueError:
         raise BadRequest("took must have two numbers for each monitor") from None
     return {"ok": True}
 
 
-async def verified_monitors(call: Call, keys: list[str]) -> Answer:
-    verified = call.daemon.watched.verified
+async def exchange_verified(call: ClientCall, keys: list[str]) -> Answer:
+    verified = call.daemon.health_tracker.verified
     return {"ok": True, "keys": verified.exchange(keys) if verified is not None else []}
 
 
 HANDLERS = {
-    "monitors": monitors,
-    "monitor-answers": monitor_answers,
-    "monitor-replay": monitor_replay,
-    "monitor-test": monitor_test,
-    "freeze": freeze,
-    "timings": timings,
-    "verified-monitors": verified_monitors,
+    "monitors": list_monitors,
+    "monitor-answers": read_results,
+    "monitor-replay": replay_results,
+    "monitor-test": run_monitor_test,
+    "freeze": change_suspension,
+    "timings": receive_timings,
+    "verified-monitors": exchange_verified,
 }

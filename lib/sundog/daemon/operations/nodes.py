@@ -5,21 +5,21 @@ import asyncio
 from sundog.core.ledger.requests import ReplaceNode
 from sundog.daemon.changes import versions
 from sundog.daemon.changes.removal import has_current_leader
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
 
-_LEARNS_WITHIN_S = 8.0
-_LOOK_S = 0.05
+_LEDGER_TIMEOUT_S = 8.0
+_POLL_S = 0.05
 
 
-async def replace_node(call: Call, node: str, dry_run: bool, by: str, comment: str) -> Answer:
+async def replace_node(call: ClientCall, node: str, dry_run: bool, by: str, comment: str) -> Answer:
     daemon = call.daemon
     origin = call.origin(by, comment)
-    if node not in daemon.settlement.cluster.nodes:
+    if node not in daemon.rollout.cluster.nodes:
         raise SundogError(f"there is no node {node}", "'sundog node list' shows the nodes; 'sundog invite' adds one")
     if not dry_run:
-        call.asked(by, f"replace node {node}")
-        await daemon.settlement.remember()
+        call.log_request(by, f"replace node {node}")
+        await daemon.rollout.save_to_history()
     version = daemon.node.ledger.config_version
     try:
         if not await has_current_leader(daemon):
@@ -34,11 +34,11 @@ async def replace_node(call: Call, node: str, dry_run: bool, by: str, comment: s
         raise
     if dry_run:
         return {**reply, "version": version}
-    deadline = daemon.loop.time() + _LEARNS_WITHIN_S
+    deadline = daemon.loop.time() + _LEDGER_TIMEOUT_S
     while daemon.node.ledger.config_version == version and daemon.loop.time() < deadline:
-        await asyncio.sleep(_LOOK_S)
-    await versions.record(daemon, version + 1, daemon.settlement.cluster.digest, f"node replaced: {node}", origin)
-    await daemon.settlement.remember()
+        await asyncio.sleep(_POLL_S)
+    await versions.record_version(daemon, version + 1, daemon.rollout.cluster.digest, f"node replaced: {node}", origin)
+    await daemon.rollout.save_to_history()
     return {**reply, "version": version + 1}
 
 

@@ -12,16 +12,16 @@ from sundog.core.ledger.requests import QueryFitness, QueryLinks, QueryQuorum
 from sundog.core.place import outage, whatif
 from sundog.core.vote import voters
 from sundog.daemon.changes import preview
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import NotPermitted
 
 
-async def simulate(call: Call, fail: str) -> Answer:
+async def simulate_failure(call: ClientCall, fail: str) -> Answer:
     daemon = call.daemon
     failing = list(outage.classify_names(call.daemon.cluster, fail.replace(",", " ").split()))
-    nodes = await _nodes(call)
-    present = await _present(call)
-    async with daemon.forecasting:
+    nodes = await _query_node_readiness(call)
+    present = await _query_current_faults(call)
+    async with daemon.forecast_lock:
         return {
             "ok": True,
             "simulate": await asyncio.to_thread(
@@ -30,21 +30,21 @@ async def simulate(call: Call, fail: str) -> Answer:
         }
 
 
-async def balance(call: Call) -> Answer:
+async def plan_balance(call: ClientCall) -> Answer:
     daemon = call.daemon
-    nodes = await _nodes(call)
-    async with daemon.forecasting:
+    nodes = await _query_node_readiness(call)
+    async with daemon.forecast_lock:
         return {
             "ok": True,
             "balance": await asyncio.to_thread(whatif.balance_report, daemon.cluster, nodes, daemon.node.ledger),
         }
 
 
-async def preview_drain(call: Call, node: str) -> Answer:
-    return {"ok": True, "previews": await preview.of_drain(call.daemon, node, await _nodes(call))}
+async def preview_drain(call: ClientCall, node: str) -> Answer:
+    return {"ok": True, "previews": await preview.preview_drain(call.daemon, node, await _query_node_readiness(call))}
 
 
-async def _nodes(call: Call) -> NodeConditions:
+async def _query_node_readiness(call: ClientCall) -> NodeConditions:
     daemon = call.daemon
     if daemon.node.leader is None:
         raise NotPermitted(
@@ -61,7 +61,7 @@ async def _nodes(call: Call) -> NodeConditions:
     )
 
 
-async def _present(call: Call) -> outage.ClusterCondition:
+async def _query_current_faults(call: ClientCall) -> outage.ClusterCondition:
     daemon = call.daemon
     responses = (await daemon.request(QueryQuorum()))["holders"]
     silent = (await daemon.request(QueryLinks()))["silent"]
@@ -81,4 +81,4 @@ async def _present(call: Call) -> outage.ClusterCondition:
     )
 
 
-HANDLERS = {"simulate": simulate, "balance": balance, "preview-drain": preview_drain}
+HANDLERS = {"simulate": simulate_failure, "balance": plan_balance, "preview-drain": preview_drain}

@@ -1,15 +1,15 @@
 """Operations that deliver evidence for the health model, from monitord and from other nodes."""
 
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.operations import Answer, ClientCall
 
 
-async def monitor_alive(call: Call, checked: list[str]) -> Answer:
-    call.daemon.watched.liveness.alive(checked)
+async def receive_liveness(call: ClientCall, checked: list[str]) -> Answer:
+    call.daemon.health_tracker.liveness.record_keepalive(checked)
     return {"ok": True}
 
 
-async def health_exchange(call: Call, node: str, message: str) -> Answer:
-    return {"ok": True, "message": call.daemon.exchange.answer(node, message)}
+async def exchange_health(call: ClientCall, node: str, message: str) -> Answer:
+    return {"ok": True, "message": call.daemon.exchange.handle_message(node, message)}
 
 
-HANDLERS = {"monitor-alive": monitor_alive, "health-exchange": health_exchange}
+HANDLERS = {"monitor-alive": receive_liveness, "health-exchange": exchange_health}

@@ -14,20 +14,20 @@ from sundog.core.ledger.check_result import GOOD
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.changes import preview
-from sundog.daemon.groups.findings import needing
+from sundog.daemon.groups.findings import with_dependents
 from sundog.daemon.groups.track import ACTIVE
 from sundog.daemon.loop import Daemon
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import NotPermitted
 
 #: The time that the owner's reply may take in addition to the requested wait.
-_FORWARDING_S = 25.0
-_STOPPED = ("disabled", "offline", "maintenance")
+_FORWARDING_MARGIN_S = 25.0
+_STOPPED_STATES = ("disabled", "offline", "maintenance")
 
 
-async def resources(call: Call, group: str) -> Answer:
+async def list_resources(call: ClientCall, group: str) -> Answer:
     daemon = call.daemon
-    groups = [_group(daemon, group)] if group else list(daemon.settlement.cluster.groups.values())
+    groups = [_require_group(daemon, group)] if group else list(daemon.rollout.cluster.groups.values())
     local = daemon.status()["groups"]
     owners = {
         configured.name: local[configured.name]["owner"]
@@ -44,11 +44,11 @@ async def resources(call: Call, group: str) -> Answer:
         group_status = (
             reported.get(owner, {}).get(configured.name, {}) if owner and owner in others else local[configured.name]
         )
-        rows += _rows(daemon, configured, owner, group_status)
+        rows += _resource_rows(daemon, configured, owner, group_status)
     return {"ok": True, "resources": rows, "unreached": unreached}
 
 
-def _rows(daemon: Daemon, group: Group, owner: Optional[str], group_status: Mapping[str, Any]) -> list[Answer]:
+def _resource_rows(daemon: Daemon, group: Group, owner: Optional[str], group_status: Mapping[str, Any]) -> list[Answer]:
     """Return a row for each resource of the group, from its owner's status.
 
     That is empty if the owner did not respond.
@@ -60,7 +60,7 @@ def _rows(daemon: Daemon, group: Group, owner: Optional[str], group_status: Mapp
     for resource in group.resources:
         check = group_status.get("watch", {}).get(resource.name, {}) if owner else {}
         state = group_status.get("resources", {}).get(resource.name, "unknown")
-        if state in _STOPPED and check.get("state") == GOOD:
+        if state in _STOPPED_STATES and check.get("state") == GOOD:
             check = {}  # That result is from before the stop.
         rows.append(
             {
@@ -78,7 +78,7 @@ def _rows(daemon: Daemon, group: Group, owner: Optional[str], group_status: Mapp
     return rows
 
 
-async def restart(call: Call, group: str, resource: str, wait_s: int, here: bool, by: str) -> Answer:
+async def restart_resource(call: ClientCall, group: str, resource: str, wait_s: int, here: bool, by: str) -> Answer:
     daemon = call.daemon
     if not 0 <= wait_s <= MAX_RESTART_WAIT_S:
         raise BadRequest(f"wait_s must be from 0 to {MAX_RESTART_WAIT_S}")
@@ -89,18 +89,18 @@ async def restart(call: Call, group: str, resource: str, wait_s: int, here: bool
             owner,
             {"op": "resource-restart", "group": group, "resource": resource, "wait_s": wait_s, "here": True, "by": by},
         )
-    _must_be_idle_here(daemon, group, resource)
-    affected = _affected(_group(daemon, group), resource)
-    blockers = await preview.obstacles(daemon, affected)
+    _require_idle_here(daemon, group, resource)
+    affected = _affected_part(_require_group(daemon, group), resource)
+    blockers = await preview.local_blockers(daemon, affected)
     if blockers:
         raise NotPermitted(
             f"{group}.{resource} is in use, and was not restarted: {'; '.join(blockers)}",
             "end the blocking processes, then repeat the command",
         )
-    _must_be_idle_here(daemon, group, resource)  # The search for blocking processes has taken time.
-    call.asked(by, f"restart resource {group}.{resource}", group)
+    _require_idle_here(daemon, group, resource)  # The search for blocking processes has taken time.
+    call.log_request(by, f"restart resource {group}.{resource}", group)
     epoch = daemon.node.ledger.groups[group].epoch
-    ended = daemon.asked_restarts.begin(group, epoch, resource, "requested by an operator")
+    ended = daemon.requested_restarts.begin(group, epoch, resource, "requested by an operator")
     if wait_s:
         await asyncio.wait([ended], timeout=wait_s)
     failure = ended.result() if ended.done() else ""
@@ -119,22 +119,22 @@ async def restart(call: Call, group: str, resource: str, wait_s: int, here: bool
     }
 
 
-def _group(daemon: Daemon, name: str) -> Group:
-    group = daemon.settlement.cluster.groups.get(name)
+def _require_group(daemon: Daemon, name: str) -> Group:
+    group = daemon.rollout.cluster.groups.get(name)
     if group is None:
         raise UnknownGroup(f"there is no group {quoted(name)}", "see 'sundog group list'")
     return group
 
 
-def _affected(group: Group, resource: str) -> Group:
+def _affected_part(group: Group, resource: str) -> Group:
     """Return the group with only this resource and its dependents."""
-    names = needing(group, resource)
+    names = with_dependents(group, resource)
     return replace(group, resources=tuple(member for member in group.resources if member.name in names))
 
 
 def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
     """Return the node that runs the resource. Raises SundogError if the ledger forbids a restart."""
-    configured = _group(daemon, group)
+    configured = _require_group(daemon, group)
     ledger = daemon.node.ledger
     if all(member.name != resource for member in configured.resources):
         raise BadRequest(f"group {group} has no resource {quoted(resource)}", f"see 'sundog resource list {group}'")
@@ -147,7 +147,9 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
         raise NotPermitted(f"group {group} is {entry.state}, not online", f"see 'sundog explain {group}'")
     if upkeep.find_suspension(ledger.maintenance, group) is not None:
         raise NotPermitted(f"group {group} is suspended", f"see 'sundog status {group}', and resume it first")
-    suspended = sorted(needing(configured, resource).intersection(upkeep.suspended_parts(ledger.maintenance, group)))
+    suspended = sorted(
+        with_dependents(configured, resource).intersection(upkeep.suspended_parts(ledger.maintenance, group))
+    )
     if suspended:
         raise NotPermitted(
             f"the restart would stop {group}.{suspended[0]}, which is suspended",
@@ -156,19 +158,19 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
     return entry.owner
 
 
-def _must_be_idle_here(daemon: Daemon, group: str, resource: str) -> None:
+def _require_idle_here(daemon: Daemon, group: str, resource: str) -> None:
     """Raise SundogError unless the group is online on this node, with no start or stop in progress."""
     remedy = f"see 'sundog status {group}', then repeat the command"
-    if _owner_for_restart(daemon, group, resource) != daemon.name or daemon.leaving:
+    if _owner_for_restart(daemon, group, resource) != daemon.name or daemon.is_shutting_down:
         raise NotPermitted(f"group {group} is leaving {daemon.name}", remedy)
     track = daemon.execution.tracks.get(group)
-    if track is None or track.phase != ACTIVE or daemon.asked_restarts.is_restarting(group):
+    if track is None or track.phase != ACTIVE or daemon.requested_restarts.is_restarting(group):
         raise NotPermitted(f"a resource of group {group} is starting or stopping", remedy)
 
 
 async def _forward(daemon: Daemon, owner: str, request: Answer) -> Answer:
     try:
-        return await daemon.peers.ask(owner, request, within_s=request["wait_s"] + _FORWARDING_S)
+        return await daemon.peers.ask(owner, request, within_s=request["wait_s"] + _FORWARDING_MARGIN_S)
     except Refused as refused:
         if legacy.refusal_code(refused.code, refused.what) != codes.UNKNOWN_OP:
             raise
@@ -178,4 +180,4 @@ async def _forward(daemon: Daemon, owner: str, request: Answer) -> Answer:
         ) from refused
 
 
-HANDLERS = {"resources": resources, "resource-restart": restart}
+HANDLERS = {"resources": list_resources, "resource-restart": restart_resource}

@@ -5,7 +5,7 @@ import time
 from typing import Any, Optional
 
 from sundog.control.operations import BadRequest
-from sundog.daemon.operations import Answer, Call, one_line
+from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.secret import named, values
 from sundog.secret.store import MISSING, REMOVED, Version, parse_updates, parse_versions
 
@@ -16,26 +16,28 @@ UNKNOWN = "unknown"
 States = dict[str, tuple[Version, str]]
 
 
-async def set_secret(call: Call, name: str, value: str, dry_run: bool, by: str) -> Answer:
+async def set_secret(call: ClientCall, name: str, value: str, dry_run: bool, by: str) -> Answer:
     text = values.normalise(value.encode(errors="surrogatepass"), "the value")
-    return await _change(call, name, text, False, dry_run, by)
+    return await _change_secret(call, name, text, False, dry_run, by)
 
 
-async def remove_secret(call: Call, name: str, force: bool, dry_run: bool, by: str) -> Answer:
-    return await _change(call, name, None, force, dry_run, by)
+async def remove_secret(call: ClientCall, name: str, force: bool, dry_run: bool, by: str) -> Answer:
+    return await _change_secret(call, name, None, force, dry_run, by)
 
 
-async def _change(call: Call, name: str, value: Optional[str], force: bool, dry_run: bool, by: str) -> Answer:
+async def _change_secret(
+    call: ClientCall, name: str, value: Optional[str], force: bool, dry_run: bool, by: str
+) -> Answer:
     daemon = call.daemon
     secrets = call.daemon.secrets
     name = values.parse_name(name)
-    named.check_against(daemon.settlement.cluster, name, value is None, force)
+    named.check_against(daemon.rollout.cluster, name, value is None, force)
     await secrets.call(secrets.store.check_change, name, value)
-    states, unreached = await _states_of_all(call)
+    states, unreached = await _gather_states(call)
     errors = {node: unreached.get(node, "") for node in daemon.peers.others()}
     changed = False
     if not dry_run:
-        call.asked(by, f"{'remove' if value is None else 'set'} secret {name}")
+        call.log_request(by, f"{'remove' if value is None else 'set'} secret {name}")
         newest = max((node_states[name][0] for node_states in states.values() if name in node_states), default=None)
         changed = await secrets.call(secrets.store.change, name, value, one_line(by) or "a program", newest)
         errors = await secrets.send_to_all()
@@ -51,7 +53,7 @@ async def _change(call: Call, name: str, value: Optional[str], force: bool, dry_
     }
 
 
-async def _states_of_all(call: Call) -> tuple[dict[str, States], dict[str, str]]:
+async def _gather_states(call: ClientCall) -> tuple[dict[str, States], dict[str, str]]:
     """Return the secrets of each node that responds, and the error of each other node."""
     daemon = call.daemon
     states = {daemon.name: await daemon.secrets.call(daemon.secrets.store.states)}
@@ -65,9 +67,9 @@ async def _states_of_all(call: Call) -> tuple[dict[str, States], dict[str, str]]
     return states, unreached
 
 
-async def list_secrets(call: Call) -> Answer:
-    states, unreached = await _states_of_all(call)
-    cluster = call.daemon.settlement.cluster
+async def list_secrets(call: ClientCall) -> Answer:
+    states, unreached = await _gather_states(call)
+    cluster = call.daemon.rollout.cluster
     store = call.daemon.secrets.store
     in_use = named.credential_files(cluster)
     rows = []
@@ -81,13 +83,13 @@ async def list_secrets(call: Call) -> Answer:
                     "in_use": store.path(name) in in_use,
                     "by": newest.author,
                     "time": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(newest.stamp // 1_000_000)),
-                    "hosts": {node: _state(states.get(node), name, newest) for node in cluster.nodes},
+                    "hosts": {node: _state_on_node(states.get(node), name, newest) for node in cluster.nodes},
                 }
             )
     return {"ok": True, "secrets": rows, "unreached": unreached}
 
 
-def _state(node_states: Optional[States], name: str, newest: Version) -> str:
+def _state_on_node(node_states: Optional[States], name: str, newest: Version) -> str:
     if node_states is None:
         return UNKNOWN
     version, state = node_states.get(name, (newest, MISSING))
@@ -96,21 +98,21 @@ def _state(node_states: Optional[States], name: str, newest: Version) -> str:
     return state if version == newest else OUTDATED
 
 
-async def offer(call: Call, versions: str) -> Answer:
+async def compare_versions(call: ClientCall, versions: str) -> Answer:
     secrets = call.daemon.secrets
     return {
         "ok": True,
-        "wanted": await secrets.call(secrets.store.wanted, parse_versions(_json(versions))),
+        "wanted": await secrets.call(secrets.store.wanted, parse_versions(_parse_json(versions))),
         "states": await secrets.call(secrets.store.states),
     }
 
 
-async def store(call: Call, updates: str, node: str) -> Answer:
-    await call.daemon.secrets.receive(parse_updates(_json(updates)), one_line(node))
+async def store_updates(call: ClientCall, updates: str, node: str) -> Answer:
+    await call.daemon.secrets.receive(parse_updates(_parse_json(updates)), one_line(node))
     return {"ok": True}
 
 
-def _json(text: str) -> Any:
+def _parse_json(text: str) -> Any:
     try:
         return json.loads(text)
     except (ValueError, RecursionError):
@@ -121,6 +123,6 @@ HANDLERS = {
     "secret-set": set_secret,
     "secret-remove": remove_secret,
     "secrets": list_secrets,
-    "secret-offer": offer,
-    "secret-store": store,
+    "secret-offer": compare_versions,
+    "secret-store": store_updates,
 }

@@ -1,14 +1,14 @@
 """Operations by which coordinators ask each other about strays (daemon/strays/)."""
 
-from sundog.daemon.operations import Answer, Call
+from sundog.daemon.operations import Answer, ClientCall
 
 
-async def check_strays(call: Call, group: str) -> Answer:
+async def check_strays(call: ClientCall, group: str) -> Answer:
     return await call.daemon.survey.check_here(group)
 
 
-async def probe_facts(call: Call, group: str, probe: str, facts: list[str], run: bool) -> Answer:
+async def exchange_probe_facts(call: ClientCall, group: str, probe: str, facts: list[str], run: bool) -> Answer:
     return {"ok": True, **await call.daemon.strays.probes.answer_standby(group, probe, facts, run)}
 
 
-HANDLERS = {"check-strays": check_strays, "probe-facts": probe_facts}
+HANDLERS = {"check-strays": check_strays, "probe-facts": exchange_probe_facts}

@@ -6,9 +6,9 @@ from sundog.core.ledger import upkeep
 from sundog.daemon.loop import Daemon
 
 #: An owner receives a new ledger at the latest with the reply to its next heartbeat.
-_BEATS = 3
-_ANSWER_WITHIN_S = 3.0
-_PAUSE_S = 0.05
+_MAX_HEARTBEATS = 3
+_REPLY_TIMEOUT_S = 3.0
+_POLL_S = 0.05
 
 
 async def await_owners(daemon: Daemon, group: str) -> None:
@@ -18,13 +18,13 @@ async def await_owners(daemon: Daemon, group: str) -> None:
     """
     key = upkeep.record_key(group)
     name = group.partition(".")[0]
-    deadline = daemon.loop.time() + _BEATS * daemon.cluster.timing.beat_s
+    deadline = daemon.loop.time() + _MAX_HEARTBEATS * daemon.cluster.timing.beat_s
     while key not in daemon.node.ledger.maintenance and daemon.loop.time() < deadline:
-        await asyncio.sleep(_PAUSE_S)
+        await asyncio.sleep(_POLL_S)
     owners = {entry.owner for item, entry in daemon.node.ledger.groups.items() if not group or item == name}
     waiting = [node for node in daemon.peers.up() if node in owners]
     while waiting and daemon.loop.time() < deadline:
-        replies = await daemon.peers.ask_all({"op": "status"}, waiting, _ANSWER_WITHIN_S)
+        replies = await daemon.peers.ask_all({"op": "status"}, waiting, _REPLY_TIMEOUT_S)
         waiting = [
             node
             for node, reply in replies.items()
@@ -32,4 +32,4 @@ async def await_owners(daemon: Daemon, group: str) -> None:
             and all(item["what"] != upkeep.describe_subject(key) for item in reply["status"].get("maintenance", ()))
         ]
         if waiting:
-            await asyncio.sleep(_PAUSE_S)
+            await asyncio.sleep(_POLL_S)

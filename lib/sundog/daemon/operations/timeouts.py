@@ -8,23 +8,25 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.requests import ResetTimeouts, StretchTimeouts
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER, TimeoutMultiplier
 from sundog.daemon.answers.status import UnknownGroup
-from sundog.daemon.operations import Answer, Call, one_line
+from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.errors import NotPermitted
 
-_LONGEST_S = 366 * 86400
+_MAX_DURATION_S = 366 * 86400
 
 
-async def stretch(call: Call, factor: float, for_s: int, group: str, reason: str, by: str) -> Answer:
+async def set_timeout_multiplier(
+    call: ClientCall, factor: float, for_s: int, group: str, reason: str, by: str
+) -> Answer:
     if not 1 <= factor <= MAX_MULTIPLIER:
         raise BadRequest(f"factor must be from 1 to {MAX_MULTIPLIER}")
-    if factor > 1 and not 1 <= for_s <= _LONGEST_S:
+    if factor > 1 and not 1 <= for_s <= _MAX_DURATION_S:
         raise BadRequest("for_s must be from one second to one year")
     if group and group not in call.daemon.cluster.groups:
         raise UnknownGroup(f"there is no group {one_line(group)}", "see 'sundog group list'")
     if call.daemon.node.ledger.format < formats.SECOND:
         raise NotPermitted(*VERSION_REFUSAL)
     subject = f"timeouts of {group}" if group else "timeouts"
-    call.asked(by, f"reset {subject}" if factor == 1 else f"stretch {subject} {factor:g} times", group)
+    call.log_request(by, f"reset {subject}" if factor == 1 else f"stretch {subject} {factor:g} times", group)
     if factor == 1:
         return await call.daemon.request(ResetTimeouts(group))
     now = int(time.time())
@@ -34,4 +36,4 @@ async def stretch(call: Call, factor: float, for_s: int, group: str, reason: str
     return await call.daemon.request(StretchTimeouts(multiplier, group))
 
 
-HANDLERS = {"stretch": stretch}
+HANDLERS = {"stretch": set_timeout_multiplier}

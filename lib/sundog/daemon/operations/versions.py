@@ -1,30 +1,30 @@
 """Operations on the list of configuration versions."""
 
 from sundog.daemon.changes import past, versions
-from sundog.daemon.operations import Answer, Call
-from sundog.daemon.settings.history import Summary
+from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.settings.history import VersionSummary
 
 
-async def list_versions(call: Call, here: bool, previous: bool) -> Answer:
+async def list_versions(call: ClientCall, here: bool, previous: bool) -> Answer:
     daemon = call.daemon
     newest = call.daemon.node.ledger.config_version
-    await daemon.settlement.remember()
+    await daemon.rollout.save_to_history()
     target = {"previous": await past.rollback_target(daemon, 0, newest)} if previous and newest > 1 else {}
     return {
         "ok": True,
         "version": newest,
-        "here": daemon.settlement.version,
+        "here": daemon.rollout.version,
         **target,
-        "versions": await versions.listing(daemon, newest, here),
+        "versions": await versions.list_versions(daemon, newest, here),
     }
 
 
-async def take_summary(
-    call: Call, version: int, time: int, change: str, author: str, comment: str, digest: str, undoes: int
+async def receive_summary(
+    call: ClientCall, version: int, time: int, change: str, author: str, comment: str, digest: str, undoes: int
 ) -> Answer:
-    summary = Summary(version, time, change, author, comment, digest, original=True, undoes=undoes)
-    await versions.store(call.daemon, summary)
+    summary = VersionSummary(version, time, change, author, comment, digest, original=True, undoes=undoes)
+    await versions.store_summary(call.daemon, summary)
     return {"ok": True}
 
 
-HANDLERS = {"versions": list_versions, "version-summary": take_summary}
+HANDLERS = {"versions": list_versions, "version-summary": receive_summary}

@@ -13,10 +13,10 @@ from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
 from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.answers.quorum import missed
+from sundog.daemon.answers.quorum import explain_no_leader
 from sundog.daemon.coordinator import Coordinator
-from sundog.daemon.reports.defects import HEALTH, Defects
-from sundog.daemon.reports.own import OwnReport
+from sundog.daemon.reports.defects import HEALTH, InternalErrors
+from sundog.daemon.reports.own import LocalReportBuilder
 from sundog.daemon.reports.standbys import StandbySearch
 from sundog.health import model, observe, wire
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
@@ -27,12 +27,12 @@ from sundog.json_types import Plain
 
 #: An unchanged report is repeated at this interval, and counts as missing after three were lost.
 REFRESH_S = 10.0
-EXPIRES_S = 3.5 * REFRESH_S
+REPORT_LIFETIME_S = 3.5 * REFRESH_S
 #: The leader's view is the most expensive part, so status requests in quick succession share it.
-_VIEW_LASTS_S = 0.2
+_VIEW_CACHE_S = 0.2
 
 
-class Received(NamedTuple):
+class ReceivedReport(NamedTuple):
     """A node's report. `run` is the incarnation of its coordinator, and `daemons` has the ages of its
     daemons at `at`.
     """
@@ -46,7 +46,7 @@ class Received(NamedTuple):
         return {"report": self.report._asdict(), "run": self.run, "age_s": now - self.at, "daemons": self.daemons}
 
     @classmethod
-    def read(cls, plain: Mapping[str, Any], now: float) -> "Received":
+    def read(cls, plain: Mapping[str, Any], now: float) -> "ReceivedReport":
         daemons = {str(name): None if age_s is None else float(age_s) for name, age_s in plain["daemons"].items()}
         return cls(wire.read_report(plain["report"]), int(plain["run"]), now - float(plain["age_s"]), daemons)
 
@@ -57,22 +57,22 @@ class ReceivedView(NamedTuple):
     at: float
 
 
-class Board:
+class HealthAggregator:
     """The evidence that this node has.
 
     `older` names the nodes that have refused an exchange because of their version.
     """
 
-    def __init__(self, daemon: Coordinator, own: OwnReport, defects: Defects) -> None:
+    def __init__(self, daemon: Coordinator, own: LocalReportBuilder, defects: InternalErrors) -> None:
         self._daemon = daemon
         self._own = own
         self._name = daemon.name
         self._clock = daemon.loop.time
         self._defects = defects
         self.older: set[str] = set()
-        self._reports: dict[str, Received] = {}
+        self._reports: dict[str, ReceivedReport] = {}
         self._view: Optional[ReceivedView] = None
-        self._view_made_of: tuple[object, ...] = ()
+        self._view_inputs: tuple[object, ...] = ()
         self._newest: dict[str, tuple[int, float]] = {}  # node -> incarnation and clock of its last message
         self._onsets = Onsets()
         self._standbys = StandbySearch(self._clock)
@@ -96,7 +96,7 @@ class Board:
         has_quorum = observe.has_quorum(node, now)
         reports = {name: item.report for name, item in self._reports.items() if self._is_current(name, item, now)}
         evidence = Evidence(
-            daemon.settlement.cluster,
+            daemon.rollout.cluster,
             node.ledger,
             node.leader,
             has_quorum,
@@ -104,14 +104,14 @@ class Board:
             reports,
             older=tuple(sorted(self.older)),
         )
-        with self._defects.caught(HEALTH):
+        with self._defects.suppress(HEALTH):
             evidence = evidence._replace(
                 view=self._current_view(now, has_quorum),
-                waits=missed(daemon),
+                waits=explain_no_leader(daemon),
                 layout_failures=daemon.layouts.failures(),
             )
         problems: list[Problem] = []
-        with self._defects.caught(HEALTH):
+        with self._defects.suppress(HEALTH):
             problems = model.assess(evidence)
         defects = self._defects.problems()
         if defects:
@@ -121,20 +121,20 @@ class Board:
         self._latest = Assessment(evidence, problems)
         return self._latest
 
-    def _own_report(self, now: float) -> Received:
+    def _own_report(self, now: float) -> ReceivedReport:
         report = NodeReport()
         ages: Mapping[str, Optional[float]] = {}
-        with self._defects.caught(HEALTH):
-            report = self._own.make()
-            ages = self._own.ages()
+        with self._defects.suppress(HEALTH):
+            report = self._own.build()
+            ages = self._own.daemon_ages()
         report = report._replace(problems=(*report.problems, *self._defects.problems()))
-        return Received(report, self._daemon.boot.incarnation, now, ages)
+        return ReceivedReport(report, self._daemon.boot.incarnation, now, ages)
 
-    def _is_current(self, name: str, received: Received, now: float) -> bool:
+    def _is_current(self, name: str, received: ReceivedReport, now: float) -> bool:
         """Return whether a report is still valid: it has not expired, and its coordinator has not restarted."""
         member = self._daemon.node.ledger.members.get(name)
         is_replaced = member is not None and received.run < member.incarnation
-        return name == self._name or (now - received.at < EXPIRES_S and not is_replaced)
+        return name == self._name or (now - received.at < REPORT_LIFETIME_S and not is_replaced)
 
     def _current_view(self, now: float, has_quorum: bool) -> Optional[ClusterView]:
         """Return the view of the cluster.
@@ -143,21 +143,21 @@ class Board:
         """
         node = self._daemon.node
         view = self._view
-        if view is not None and (view.is_of_leader != has_quorum or now - view.at >= EXPIRES_S):
+        if view is not None and (view.is_of_leader != has_quorum or now - view.at >= REPORT_LIFETIME_S):
             view = None
         is_collector = node.leader == self._name or (not has_quorum and self.collector() == self._name)
         if is_collector:
             inputs = (node.ledger.version, node.cluster.digest, node.leader)
-            if view is None or inputs != self._view_made_of or now - view.at > _VIEW_LASTS_S:
+            if view is None or inputs != self._view_inputs or now - view.at > _VIEW_CACHE_S:
                 self._view = None  # If no new view can be made, the old one must not be sent as current.
-                view = ReceivedView(observe.cluster_view(node, now, self._without_standby), has_quorum, now)
+                view = ReceivedView(observe.cluster_view(node, now, self._groups_without_standby), has_quorum, now)
                 self._view = view
-                self._view_made_of = inputs
+                self._view_inputs = inputs
         elif view is None and not has_quorum:
             return observe.cluster_view(node, now)
         return None if view is None else view.view
 
-    def _without_standby(self, cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Mapping[str, str]:
+    def _groups_without_standby(self, cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Mapping[str, str]:
         """Return the groups without a standby.
 
         A node whose failfast hangs starts no group, though its heartbeats do not show that.
@@ -217,23 +217,25 @@ class Board:
             }
         return message
 
-    def take(self, sender: str, message: Mapping[str, Any]) -> None:
+    def receive(self, sender: str, message: Mapping[str, Any]) -> None:
         """Store another node's message, unless a later one has overtaken it. Raises one of wire.MALFORMED."""
         now = self._clock()
-        own = Received.read(message["own"], now)
+        own = ReceivedReport.read(message["own"], now)
         stamp = (own.run, float(message["clock"]))
         newest = self._newest.get(sender)
         if newest is not None and newest[0] == own.run and stamp < newest:
             return
         if "collected" in message and sender == self.collector():
-            self._take_collected(message["collected"], now)
+            self._receive_collected(message["collected"], now)
         self._newest[sender] = stamp
         self._reports[sender] = own
         self.older.discard(sender)
 
-    def _take_collected(self, collected: Mapping[str, Any], now: float) -> None:
+    def _receive_collected(self, collected: Mapping[str, Any], now: float) -> None:
         reports = {
-            str(name): Received.read(item, now) for name, item in collected["reports"].items() if name != self._name
+            str(name): ReceivedReport.read(item, now)
+            for name, item in collected["reports"].items()
+            if name != self._name
         }
         view = ReceivedView(wire.read_view(collected["view"]), bool(collected["is_of_leader"]), now)
         older = set(map(str, collected["older"]))

@@ -14,8 +14,8 @@ from sundog.health.problem import Problem
 HEALTH = "health"
 HISTORY = "history"
 #: A problem lasts this long after the last exception: longer than the pause before its part is tried again.
-_LASTS_S = {HEALTH: 15.0, HISTORY: 90.0}
-_LOG_EACH_S = 60.0
+_PROBLEM_LIFETIME_S = {HEALTH: 15.0, HISTORY: 90.0}
+_LOG_INTERVAL_S = 60.0
 
 
 class InternalError(SundogError):
@@ -24,21 +24,21 @@ class InternalError(SundogError):
     code = "internal-error"
 
 
-class Defect(NamedTuple):
+class RecordedException(NamedTuple):
     at: float
     exception: str  # the name of its class; its text may change each time, or hold a secret
 
 
-class Defects:
+class InternalErrors:
     def __init__(self, node: str, clock: Callable[[], float], log: Callable[[str], None]) -> None:
         self._node = node
         self._clock = clock
         self._log = log
-        self._latest: dict[str, Defect] = {}
+        self._latest: dict[str, RecordedException] = {}
         self._logged_at: dict[str, float] = {}
 
     @contextlib.contextmanager
-    def caught(self, part: str) -> Iterator[None]:
+    def suppress(self, part: str) -> Iterator[None]:
         """Record any exception in the block, and continue after the block."""
         try:
             yield
@@ -46,7 +46,7 @@ class Defects:
             self._record(part, error)
 
     @contextlib.contextmanager
-    def refused(self, part: str) -> Iterator[None]:
+    def convert(self, part: str) -> Iterator[None]:
         """Record an unexpected exception of the block, and raise InternalError in its place."""
         try:
             yield
@@ -60,8 +60,8 @@ class Defects:
 
     def _record(self, part: str, error: Exception) -> None:
         now = self._clock()
-        self._latest[part] = Defect(now, type(error).__name__)
-        if now >= self._logged_at.get(part, float("-inf")) + _LOG_EACH_S:
+        self._latest[part] = RecordedException(now, type(error).__name__)
+        if now >= self._logged_at.get(part, float("-inf")) + _LOG_INTERVAL_S:
             self._logged_at[part] = now
             self._log(f"internal error ({part}); the coordinator goes on\n{traceback.format_exc()}")
 
@@ -70,7 +70,9 @@ class Defects:
         node = self._node
         now = self._clock()
         recent = {
-            part: recorded.exception for part, recorded in self._latest.items() if now - recorded.at < _LASTS_S[part]
+            part: recorded.exception
+            for part, recorded in self._latest.items()
+            if now - recorded.at < _PROBLEM_LIFETIME_S[part]
         }
         problems = []
         if HEALTH in recent:

@@ -14,21 +14,21 @@ from sundog.health.problem import Problem, worst_first
 from sundog.text import clean
 
 #: The coordinator asks failfast for its state every 2 s.
-FAILFAST_SILENT_S = 10.0
+FAILFAST_TIMEOUT_S = 10.0
 #: The reports of all nodes travel in one message. Each node gets an equal share of this many problems.
-MOST_PROBLEMS = 1000
-_LONGEST_MESSAGE = 400
-_LONGEST_ERROR = 200
+MAX_PROBLEMS = 1000
+_MAX_MESSAGE_CHARS = 400
+_MAX_ERROR_CHARS = 200
 
 
-class OwnReport:
-    def __init__(self, daemon: Coordinator, space_watch: space.SpaceWatch) -> None:
+class LocalReportBuilder:
+    def __init__(self, daemon: Coordinator, space_watch: space.DiskSpaceMonitor) -> None:
         self._daemon = daemon
         self._space = space_watch
         self._name = daemon.name
         self._started_at = daemon.loop.time()
 
-    def make(self) -> NodeReport:
+    def build(self) -> NodeReport:
         daemon = self._daemon
         report = observe.core_report(daemon.node, daemon.loop.time())
         resources: dict[str, dict[str, str]] = {}
@@ -38,7 +38,9 @@ class OwnReport:
             *self._daemon_problems(),
             *self._alert_problems(),
         ]
-        report = report._replace(problems=self._bounded(problems), resources=resources, fence_tests=self._fence_tests())
+        report = report._replace(
+            problems=self._limit_problems(problems), resources=resources, fence_tests=self._fence_tests()
+        )
         arbiter = daemon.pinger.state()
         if arbiter and arbiter["reached"]:
             return report._replace(reached=(*report.reached, voters.ARBITER))
@@ -46,19 +48,19 @@ class OwnReport:
             return report._replace(unreached=(*report.unreached, voters.ARBITER))
         return report
 
-    def ages(self) -> dict[str, Optional[float]]:
+    def daemon_ages(self) -> dict[str, Optional[float]]:
         """Return the time since each daemon last responded, or None for one that has not responded yet."""
         daemon = self._daemon
-        failfast_at = daemon.orders.heard_at
+        failfast_at = daemon.failfast_settings.replied_at
         return {
-            "monitord": daemon.watched.liveness.age_s,
+            "monitord": daemon.health_tracker.liveness.age_s,
             "failfast": None if failfast_at is None else daemon.loop.time() - failfast_at,
             **({"alertd": daemon.alerting.summary()["age_s"]} if daemon.cluster.alerts else {}),
         }
 
-    def _bounded(self, problems: list[Problem]) -> tuple[Problem, ...]:
+    def _limit_problems(self, problems: list[Problem]) -> tuple[Problem, ...]:
         """Keep the worst problems, as many as this node's share, and make their texts safe."""
-        share = MOST_PROBLEMS // len(self._daemon.cluster.nodes)
+        share = MAX_PROBLEMS // len(self._daemon.cluster.nodes)
         kept = worst_first(problems)
         if len(kept) > share:
             kept[share:] = [
@@ -70,7 +72,7 @@ class OwnReport:
                     f"see 'sundog status --all' on {self._name}",
                 )
             ]
-        return tuple(problem._replace(message=clean(problem.message, _LONGEST_MESSAGE)) for problem in kept)
+        return tuple(problem._replace(message=clean(problem.message, _MAX_MESSAGE_CHARS)) for problem in kept)
 
     def _group_problems(self, resources: dict[str, dict[str, str]]) -> Iterator[Problem]:
         """Yield the problems of the groups that are online here, and add their resources that are not online to
@@ -79,7 +81,7 @@ class OwnReport:
         daemon = self._daemon
         ledger = self._daemon.node.ledger
         now = self._daemon.loop.time()
-        groups = daemon.settlement.cluster.groups
+        groups = daemon.rollout.cluster.groups
         is_checked = self._is_checking()
         for name, track in daemon.execution.tracks.items():
             entry = ledger.groups.get(name)
@@ -91,20 +93,24 @@ class OwnReport:
             if not_online:
                 resources[name] = not_online
             if track.phase != ACTIVE:
-                yield self._interruption(name, track.phase)
+                yield self._interruption_problem(name, track.phase)
                 continue
-            rows = {**daemon.watched.told(group), **daemon.watched.answers(group)} if is_checked else {}
-            online_s = daemon.since.told(now, name)["since_s"] or 0.0
+            rows = (
+                {**daemon.health_tracker.resource_rows(group), **daemon.health_tracker.monitor_rows(group)}
+                if is_checked
+                else {}
+            )
+            online_s = daemon.group_timestamps.status_fields(now, name)["since_s"] or 0.0
             yield from checks.of_group(group, self._name, ledger, states, rows, online_s)
 
-    def _interruption(self, group: str, phase: str) -> Problem:
+    def _interruption_problem(self, group: str, phase: str) -> Problem:
         """Return the problem of a group whose owner restarts a resource or pauses it for a change.
 
         The ledger shows it as online.
         """
         name = self._name
         remedy = f"if this lasts, see 'sundog explain {group}'"
-        if phase == RESTARTING and not self._daemon.asked_restarts.is_restarting(group):
+        if phase == RESTARTING and not self._daemon.requested_restarts.is_restarting(group):
             return Problem(
                 "group-unhealthy",
                 group,
@@ -128,21 +134,23 @@ class OwnReport:
 
         If not, all checks are unknown, and only the problem of monitord is reported.
         """
-        liveness = self._daemon.watched.liveness
+        liveness = self._daemon.health_tracker.liveness
         return liveness.is_connected and not liveness.is_hung
 
     def _host_problems(self) -> Iterator[Problem]:
         daemon = self._daemon
         name = self._name
         if self._is_checking():
-            yield from checks.of_host(daemon.settlement.cluster, name, daemon.node.ledger, daemon.watched.of_host())
+            yield from checks.of_host(
+                daemon.rollout.cluster, name, daemon.node.ledger, daemon.health_tracker.host_rows()
+            )
         reasons = [
-            *(problem.text for problem in daemon.health.troubles.values()),
-            daemon.identity,
-            daemon.pending,
-            *daemon.reservations.obstacles(),
+            *(problem.text for problem in daemon.host_health.problems.values()),
+            daemon.identity_problem,
+            daemon.shutdown_wait_reason,
+            *daemon.reservations.start_problems(),
         ]
-        if daemon.orders.state.get("watchdog") == "failing":
+        if daemon.failfast_settings.state.get("watchdog") == "failing":
             reasons.append("the watchdog of its management controller does not accept commands")
         if any(reasons):
             yield Problem(
@@ -152,7 +160,7 @@ class OwnReport:
                 f"{name} is unhealthy: {'; '.join(filter(None, reasons))}",
                 f"see 'sundog log --local' on {name}",
             )
-        directory = self._space.folder
+        directory = self._space.directory
         if self._space.state == space.FULL:
             yield Problem(
                 "state-disk-full",
@@ -173,10 +181,14 @@ class OwnReport:
     def _daemon_problems(self) -> Iterator[Problem]:
         daemon = self._daemon
         name = self._name
-        liveness = self._daemon.watched.liveness
+        liveness = self._daemon.health_tracker.liveness
         if not liveness.is_connected:
             yield Problem(
-                "monitord-down", "monitord", name, f"health checks are not running on {name}", self._enable_monitor()
+                "monitord-down",
+                "monitord",
+                name,
+                f"health checks are not running on {name}",
+                self._enable_monitor_remedy(),
             )
         elif liveness.is_hung:
             yield Problem(
@@ -186,7 +198,7 @@ class OwnReport:
                 f"monitord on {name} does not respond, so the health of its resources is unknown",
                 f"run 'svcadm restart system/sundog/monitor' on {name}",
             )
-        if daemon.loop.time() - (daemon.orders.heard_at or self._started_at) > FAILFAST_SILENT_S:
+        if daemon.loop.time() - (daemon.failfast_settings.replied_at or self._started_at) > FAILFAST_TIMEOUT_S:
             yield Problem(
                 "failfast-down",
                 "failfast",
@@ -196,7 +208,7 @@ class OwnReport:
                 "'kill -9' of those processes makes SMF restart it",
             )
 
-    def _enable_monitor(self) -> str:
+    def _enable_monitor_remedy(self) -> str:
         return f"run 'svcadm enable system/sundog/monitor' on {self._name}; see 'svcs -x system/sundog/monitor'"
 
     def _alert_problems(self) -> Iterator[Problem]:
@@ -209,8 +221,8 @@ class OwnReport:
             # alertd is a process of monitord's service, and a restart does nothing while that is disabled.
             remedy = (
                 f"see the log of system/sundog/monitor on {name}, and restart that service"
-                if self._daemon.watched.liveness.is_connected
-                else self._enable_monitor()
+                if self._daemon.health_tracker.liveness.is_connected
+                else self._enable_monitor_remedy()
             )
             yield Problem("alertd-down", "alertd", name, f"alertd on {name} {condition}", remedy)
             return
@@ -225,8 +237,8 @@ class OwnReport:
 
     def _fence_tests(self) -> tuple[FenceTest, ...]:
         return tuple(
-            FenceTest(target, level["device"], clean(level["error"], _LONGEST_ERROR), bool(level["tested"]))
-            for target, levels in self._daemon.fencer.told().items()
+            FenceTest(target, level["device"], clean(level["error"], _MAX_ERROR_CHARS), bool(level["tested"]))
+            for target, levels in self._daemon.fencer.device_states().items()
             if target != self._name
             for level in levels
             if level["state"] != "operator"

@@ -15,7 +15,7 @@ from sundog.health.observe import groups_without_standby
 #: A search that takes more CPU time than this is followed by a pause of so many times its duration, up to a limit.
 _SLOW_S = 0.05
 _PAUSE_FACTOR = 20
-_LONGEST_PAUSE_S = 10.0
+_MAX_PAUSE_S = 10.0
 
 
 class StandbySearch:
@@ -25,7 +25,7 @@ class StandbySearch:
         self._clock = clock
         self._cpu_clock = cpu_clock
         self._inputs: tuple[object, ...] = ()
-        self._found: Mapping[str, str] = {}
+        self._result: Mapping[str, str] = {}
         self._paused_until = float("-inf")
 
     def find(self, cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Mapping[str, str]:
@@ -34,9 +34,9 @@ class StandbySearch:
         inputs = cluster, ledger, nodes.down, unfit, nodes.awaited, nodes.blocked_groups
         if self._clock() >= self._paused_until and inputs != self._inputs:
             began = self._cpu_clock()
-            self._found = groups_without_standby(cluster, nodes, ledger)
+            self._result = groups_without_standby(cluster, nodes, ledger)
             self._inputs = inputs
             took_s = self._cpu_clock() - began
             if took_s > _SLOW_S:
-                self._paused_until = self._clock() + min(took_s * _PAUSE_FACTOR, _LONGEST_PAUSE_S)
-        return self._found
+                self._paused_until = self._clock() + min(took_s * _PAUSE_FACTOR, _MAX_PAUSE_S)
+        return self._result

@@ -19,36 +19,36 @@ from typing import Awaitable, Callable, Collection, Mapping, Optional, Union
 from sundog.config.install import PRIVATE_MODE, install, path_inside, write_atomically
 from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.config.model import Cluster
-from sundog.daemon.tasks import Tasks, in_thread
+from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.link.tcp import sealed
 from sundog.link.tcp.certificate import Certificate, certificate
 from sundog.link.tcp.connections import Door, caller
 from sundog.peers import REQUEST
 
-_LARGEST = MAX_MESSAGE_BYTES
-_PATIENCE_S = 5.0
+_MAX_BUNDLE_BYTES = MAX_MESSAGE_BYTES
+_TIMEOUT_S = 5.0
 #: The timeout of a transfer grows by the time that a link of this speed needs for the bundle.
-_SLOWEST = 256 << 10
-_LARGE = 256 << 10  # characters
-_BIND_AGAIN_S = 1.0
+_MIN_BYTES_PER_S = 256 << 10
+_LARGE_BUNDLE_CHARS = 256 << 10  # characters
+_BIND_RETRY_S = 1.0
 
-Tell = Callable[..., None]  # code, severity, text
-Write = Callable[[bytes], Awaitable[None]]
+LogFunction = Callable[..., None]  # code, severity, text
+WriteFunction = Callable[[bytes], Awaitable[None]]
 
 
 class FetchFailed(SundogError):
     """The configuration could not be fetched from another node."""
 
 
-class NotKept(SundogError):
+class ConfigStoreError(SundogError):
     """This node cannot store the configuration."""
 
 
-def not_kept(error: OSError, subject: str) -> NotKept:
-    """Convert an OSError into `NotKept`. The message names `subject` if the error has no file name."""
+def store_error(error: OSError, subject: str) -> ConfigStoreError:
+    """Convert an OSError into `ConfigStoreError`. The message names `subject` if the error has no file name."""
     out_of_descriptors = error.errno in (errno.EMFILE, errno.ENFILE)
-    return NotKept(
+    return ConfigStoreError(
         f"{error.filename or subject}: {error.strerror or error}",
         f"run 'pfiles {os.getpid()}' to list the open files"
         if out_of_descriptors
@@ -69,7 +69,7 @@ class Bundle:
 
     @property
     def is_large(self) -> bool:
-        return len(self.source) + sum(map(len, self.files.values())) > _LARGE
+        return len(self.source) + sum(map(len, self.files.values())) > _LARGE_BUNDLE_CHARS
 
     def packed(self) -> bytes:
         """Return the compressed form that is stored and sent."""
@@ -80,11 +80,11 @@ class Bundle:
         return zlib.compress(json.dumps({"source": self.source, "files": dict(self.files)}).encode())
 
 
-def unpacked(packed: bytes, digest: str) -> Bundle:
+def unpack_bundle(packed: bytes, digest: str) -> Bundle:
     """Decompress a bundle and check it against `digest`. Raises FetchFailed."""
     decompressor = zlib.decompressobj()
     try:
-        content = json.loads(decompressor.decompress(packed, _LARGEST))
+        content = json.loads(decompressor.decompress(packed, _MAX_BUNDLE_BYTES))
         bundle = Bundle(str(content["source"]), {str(name): str(text) for name, text in content["files"].items()})
     except (zlib.error, ValueError, KeyError, TypeError, AttributeError) as error:
         raise FetchFailed(f"the data received is not a configuration: {error}") from None
@@ -93,26 +93,26 @@ def unpacked(packed: bytes, digest: str) -> Bundle:
     return bundle
 
 
-class Shelf:
+class BundleStore:
     """Stores bundles by digest in one directory, and installs the active one in /etc/sundog (`etc`)."""
 
     def __init__(self, kept: str, etc: str) -> None:
-        self.kept = kept
+        self.directory = kept
         self.etc = etc
 
     def put(self, bundle: Bundle) -> None:
-        """Store a bundle, so that it is available when the ledger names it. Raises NotKept."""
+        """Store a bundle, so that it is available when the ledger names it. Raises ConfigStoreError."""
         try:
-            os.makedirs(self.kept, 0o700, exist_ok=True)
-            write_atomically(os.path.join(self.kept, bundle.digest), bundle.packed(), 0o600)
+            os.makedirs(self.directory, 0o700, exist_ok=True)
+            write_atomically(os.path.join(self.directory, bundle.digest), bundle.packed(), 0o600)
         except OSError as error:
-            raise not_kept(error, self.kept) from error
+            raise store_error(error, self.directory) from error
 
     def get(self, digest: str) -> Optional[Bundle]:
         """Return the bundle with this digest, or None if it is missing or damaged."""
         try:
-            with open(os.path.join(self.kept, digest), "rb") as file:
-                return unpacked(file.read(), digest)
+            with open(os.path.join(self.directory, digest), "rb") as file:
+                return unpack_bundle(file.read(), digest)
         except (FileNotFoundError, FetchFailed):
             return None
 
@@ -120,16 +120,16 @@ class Shelf:
         """Install a bundle as this node's configuration, writing cluster.yaml last. Raises SundogError."""
         install(bundle.source, bundle.files, self.etc)
 
-    def clear(self, keep: Collection[str]) -> None:
+    def prune(self, keep: Collection[str]) -> None:
         """Delete all bundles except those in `keep`. A file that cannot be deleted is left for the next call.
 
         Call this only from the thread that calls `put`, or a bundle that was just stored could be deleted.
         """
         with contextlib.suppress(OSError):
-            for other in set(os.listdir(self.kept)) - set(keep):
-                os.unlink(os.path.join(self.kept, other))
+            for other in set(os.listdir(self.directory)) - set(keep):
+                os.unlink(os.path.join(self.directory, other))
 
-    def lay_out(self, files: Mapping[str, str]) -> None:
+    def write_resource_files(self, files: Mapping[str, str]) -> None:
         """Write the files that resources read to files/NAME. Raises ConfigProblem."""
         for name, text in files.items():
             path = path_inside(os.path.join(self.etc, "files"), name)
@@ -140,17 +140,19 @@ class Shelf:
 class BundleServer:
     """Serves bundles to other nodes over TCP, and passes their control requests to `requests`."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, shelf: Shelf, key: bytes, current: Bundle, tell: Tell) -> None:
+    def __init__(
+        self, loop: asyncio.AbstractEventLoop, shelf: BundleStore, key: bytes, current: Bundle, tell: LogFunction
+    ) -> None:
         self.loop = loop
         self.shelf = shelf
         self.key = key
         self.current = current
-        self.tell = tell
+        self.log = tell
         self._certificate: "Optional[asyncio.Future[Optional[Certificate]]]" = None  # created for the first client
         self._servers: dict[tuple[str, int], asyncio.AbstractServer] = {}
         self._addresses: list[tuple[str, int]] = []
-        self._absent = Tasks(loop, "listening for configuration requests")
-        self._door = Door()
+        self._bind_retries = TaskSet(loop, "listening for configuration requests")
+        self._limiter = Door()
         self.requests: Optional[Callable[[sealed.Ciphered], Awaitable[None]]] = None  # serves sundog/peers.py
 
     async def open(self, addresses: list[tuple[str, int]]) -> None:
@@ -160,38 +162,38 @@ class BundleServer:
         for obsolete in self._servers.keys() - addresses:
             self._servers.pop(obsolete).close()
         for address, port in addresses:
-            if (address, port) not in previous and not await self._listens(address, port):
-                self._absent.begin(self._wait_for(address, port))
+            if (address, port) not in previous and not await self._try_listen(address, port):
+                self._bind_retries.start_task(self._retry_listen(address, port))
 
-    async def _listens(self, address: str, port: int) -> bool:
+    async def _try_listen(self, address: str, port: int) -> bool:
         try:
-            self._servers[address, port] = await asyncio.start_server(self._client, address, port)
+            self._servers[address, port] = await asyncio.start_server(self._serve_client, address, port)
         except OSError:
             # The heartbeat link reports the missing address, and peers can use another link.
             return False
         return True
 
-    async def _wait_for(self, address: str, port: int) -> None:
-        while (address, port) in self._addresses and not await self._listens(address, port):
-            await asyncio.sleep(_BIND_AGAIN_S)
+    async def _retry_listen(self, address: str, port: int) -> None:
+        while (address, port) in self._addresses and not await self._try_listen(address, port):
+            await asyncio.sleep(_BIND_RETRY_S)
 
     async def close(self) -> None:
-        self._absent.cancel()
+        self._bind_retries.cancel()
         if self._certificate is not None:
             self._certificate.cancel()
         for server in self._servers.values():
             server.close()
 
-    async def _client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        if self._door.full(caller(writer)):
+    async def _serve_client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        if self._limiter.full(caller(writer)):
             writer.transport.abort()
             return
         try:
-            digest, stream = await self._door.proven(caller(writer), self._asked(reader, writer))
+            digest, stream = await self._limiter.proven(caller(writer), self._read_request(reader, writer))
             if digest == REQUEST and stream is not None and self.requests is not None:
                 await self.requests(stream)
             else:
-                await self._give(digest, stream.write if stream else _writing(writer))
+                await self._send_bundle(digest, stream.write if stream else _cleartext_writer(writer))
         except asyncio.CancelledError:
             pass  # The daemon is exiting. Some Python versions would report a cancelled client as an error.
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, SundogError):
@@ -200,47 +202,47 @@ class BundleServer:
         finally:
             writer.close()
 
-    async def _asked(
+    async def _read_request(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> tuple[bytes, Optional[sealed.Ciphered]]:
         """Authenticate a client. Return the requested digest and the TLS stream, which is None without TLS.
 
         Raises FetchFailed.
         """
-        certificate = await asyncio.shield(self._certified())
+        certificate = await asyncio.shield(self._certificate_future())
         challenge = os.urandom(sealed.SIZE) if certificate is None else sealed.challenge(self.key)
         writer.write(challenge)
-        digest = await self._proven(reader, challenge)
+        digest = await self._read_signed_digest(reader, challenge)
         if certificate is None or digest != sealed.WISH:
             return digest, None  # a node of an earlier version
         stream = await sealed.served(reader, writer, certificate, self.key, challenge)
-        return await self._proven(stream, b"client", challenge, certificate.der), stream
+        return await self._read_signed_digest(stream, b"client", challenge, certificate.der), stream
 
-    async def _proven(self, reader: Union[asyncio.StreamReader, sealed.Ciphered], *context: bytes) -> bytes:
+    async def _read_signed_digest(self, reader: Union[asyncio.StreamReader, sealed.Ciphered], *context: bytes) -> bytes:
         digest = await reader.readexactly(sealed.SIZE)
         proof = await reader.readexactly(sealed.SIZE)
         if not sealed.holds(proof, self.key, *context, digest):
             raise FetchFailed("the client has a different cluster key")
         return digest
 
-    def _certified(self) -> "asyncio.Future[Optional[Certificate]]":
+    def _certificate_future(self) -> "asyncio.Future[Optional[Certificate]]":
         if self._certificate is None:
-            self._certificate = asyncio.ensure_future(self._certify())
+            self._certificate = asyncio.ensure_future(self._create_certificate())
         return self._certificate
 
-    async def _certify(self) -> Optional[Certificate]:
+    async def _create_certificate(self) -> Optional[Certificate]:
         try:
             created: Certificate = await in_thread(self.loop, certificate)
             return created
         except (SundogError, OSError) as error:
-            self.tell(
+            self.log(
                 "CONFIG-IN-CLEAR",
                 "warning",
                 f"this node sends the configuration to other nodes unencrypted until its coordinator restarts: {error}",
             )
             return None
 
-    async def _give(self, digest: bytes, write: Write) -> None:
+    async def _send_bundle(self, digest: bytes, write: WriteFunction) -> None:
         bundle = self.current if self.current.digest == digest.hex() else self.shelf.get(digest.hex())
         if bundle is None:
             packed = b""
@@ -248,14 +250,14 @@ class BundleServer:
             packed = await in_thread(self.loop, bundle.packed)
         else:
             packed = bundle.packed()
-        await asyncio.wait_for(write(len(packed).to_bytes(4, "big") + packed), _transfer_s(len(packed)))
+        await asyncio.wait_for(write(len(packed).to_bytes(4, "big") + packed), _transfer_timeout_s(len(packed)))
 
 
-def _transfer_s(size: int) -> float:
-    return _PATIENCE_S + size / _SLOWEST
+def _transfer_timeout_s(size: int) -> float:
+    return _TIMEOUT_S + size / _MIN_BYTES_PER_S
 
 
-def _writing(writer: asyncio.StreamWriter) -> Write:
+def _cleartext_writer(writer: asyncio.StreamWriter) -> WriteFunction:
     async def write(text: bytes) -> None:
         writer.write(text)
         await writer.drain()
@@ -263,13 +265,13 @@ def _writing(writer: asyncio.StreamWriter) -> Write:
     return write
 
 
-async def fetch(addresses: list[tuple[str, int]], key: bytes, digest: str) -> Bundle:
+async def fetch_bundle(addresses: list[tuple[str, int]], key: bytes, digest: str) -> Bundle:
     """Fetch the bundle with this digest from the first address that has it. Raises FetchFailed."""
     reason = "the node has no address on a shared heartbeat link"
     for address, port in addresses:
         try:
-            packed = await _fetch(address, port, key, bytes.fromhex(digest))
-            return unpacked(packed, digest)
+            packed = await _fetch_from(address, port, key, bytes.fromhex(digest))
+            return unpack_bundle(packed, digest)
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError) as error:
             reason = f"{address}: {error or 'no answer'}"
         except FetchFailed as error:
@@ -277,16 +279,16 @@ async def fetch(addresses: list[tuple[str, int]], key: bytes, digest: str) -> Bu
     raise FetchFailed(f"configuration {digest[:12]} could not be fetched", said=reason)
 
 
-async def _fetch(address: str, port: int, key: bytes, digest: bytes) -> bytes:
-    reader, writer = await asyncio.wait_for(asyncio.open_connection(address, port), _PATIENCE_S)
+async def _fetch_from(address: str, port: int, key: bytes, digest: bytes) -> bytes:
+    reader, writer = await asyncio.wait_for(asyncio.open_connection(address, port), _TIMEOUT_S)
     try:
-        stream, size = await asyncio.wait_for(_request(reader, writer, key, digest), _PATIENCE_S)
-        return await asyncio.wait_for(stream.readexactly(size), _transfer_s(size))
+        stream, size = await asyncio.wait_for(_request_bundle(reader, writer, key, digest), _TIMEOUT_S)
+        return await asyncio.wait_for(stream.readexactly(size), _transfer_timeout_s(size))
     finally:
         writer.close()
 
 
-async def _request(
+async def _request_bundle(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, digest: bytes
 ) -> tuple[Union[asyncio.StreamReader, sealed.Ciphered], int]:
     """Request a bundle. Return the stream to read it from, and its size in bytes."""
@@ -299,6 +301,6 @@ async def _request(
     if stream is None:
         raise FetchFailed("the server has a different cluster key")
     size = int.from_bytes(await stream.readexactly(4), "big")
-    if not 0 < size <= _LARGEST:
+    if not 0 < size <= _MAX_BUNDLE_BYTES:
         raise FetchFailed("the node does not have this configuration")
     return stream, size

@@ -14,10 +14,12 @@ from sundog.config.install import EDITED_SUBDIR, FILE, install, resolve_file
 from sundog.config.load import load, parse
 from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
-from sundog.daemon.settings.bundle import Bundle, Shelf
+from sundog.daemon.settings.bundle import Bundle, BundleStore
 
 
-def in_force(shelf: Shelf, laid_out: str, types: Mapping[str, type], runs: Callable[[], bool]) -> tuple[Cluster, str]:
+def load_active_config(
+    shelf: BundleStore, laid_out: str, types: Mapping[str, type], runs: Callable[[], bool]
+) -> tuple[Cluster, str]:
     """Return the configuration to run with, and the path to which an edited file was moved, or "" if none was.
 
     `laid_out` is the digest of the configuration from which the SMF instances were created in this boot. `runs` returns
@@ -28,14 +30,14 @@ def in_force(shelf: Shelf, laid_out: str, types: Mapping[str, type], runs: Calla
     try:
         loaded = load(path, types)
     except ConfigError:
-        previous = _before(shelf, laid_out, types, runs)
+        previous = _running_config(shelf, laid_out, types, runs)
         if previous is None:
             raise
-        source = _text(path)
-        files = {name: _text(resolve_file(shelf.etc, name)) for name in previous.files}
+        source = _read_text(path)
+        files = {name: _read_text(resolve_file(shelf.etc, name)) for name in previous.files}
     else:
-        previous = None if loaded.digest == laid_out else _before(shelf, laid_out, types, runs)
-        if previous is None or _works_alike(previous, loaded):
+        previous = None if loaded.digest == laid_out else _running_config(shelf, laid_out, types, runs)
+        if previous is None or _has_same_resources(previous, loaded):
             return loaded, ""
         source = loaded.source
         files = dict(loaded.files)
@@ -56,7 +58,9 @@ def has_digest(path: str, digest: str, types: Mapping[str, type]) -> bool:
         return False
 
 
-def _before(shelf: Shelf, laid_out: str, types: Mapping[str, type], runs: Callable[[], bool]) -> Optional[Cluster]:
+def _running_config(
+    shelf: BundleStore, laid_out: str, types: Mapping[str, type], runs: Callable[[], bool]
+) -> Optional[Cluster]:
     """Return the configuration that the running groups were started with; None if none runs or it is unavailable."""
     bundle = shelf.get(laid_out) if laid_out else None
     if bundle is None or not runs():
@@ -67,13 +71,13 @@ def _before(shelf: Shelf, laid_out: str, types: Mapping[str, type], runs: Callab
         return None  # a different version of Sundog accepted it
 
 
-def _works_alike(previous: Cluster, loaded: Cluster) -> bool:
+def _has_same_resources(previous: Cluster, loaded: Cluster) -> bool:
     """Return whether both configurations stop the running resources in the same way."""
     change = diff(previous, loaded)
     return not change.removed + change.changed
 
 
-def _text(path: str) -> str:
+def _read_text(path: str) -> str:
     """Return the file's text in whatever encoding it has, or "" if it cannot be read."""
     with contextlib.suppress(OSError), open(path, "rb") as file:
         raw = file.read()

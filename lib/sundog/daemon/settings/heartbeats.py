@@ -18,7 +18,7 @@ from sundog.errors import ConfigProblem
 LinkStates = Callable[[str], Mapping[str, str]]  # peer -> link -> state of the link, as seen from this node
 
 
-def must_stay_in_touch(old: Cluster, new: Cluster, change: ConfigDiff, ledger: Ledger, states: LinkStates) -> None:
+def check_heartbeat_change(old: Cluster, new: Cluster, change: ConfigDiff, ledger: Ledger, states: LinkStates) -> None:
     """Raise ConfigProblem if a node with the new configuration might lose contact with a node that has the old."""
     sections = ", ".join(change.heartbeat_sections)
     if sections and ledger.format < formats.SECOND:
@@ -33,9 +33,9 @@ def must_stay_in_touch(old: Cluster, new: Cluster, change: ConfigDiff, ledger: L
     if change.heartbeat_sections in ((), ("timing",)):
         return
     staying = [node for node in old.nodes if node in new.nodes]
-    failed = {node: _silent(states(node)) for node in staying}
+    failed = {node: _failed_links(states(node)) for node in staying}
     for first, second in combinations(staying, 2):
-        links = kept(old, new, first, second)
+        links = unchanged_links(old, new, first, second)
         if not links and paths.links_between(old, first, second):
             raise ConfigProblem(
                 f"{sections}: no heartbeat link between {first} and {second} stays unchanged",
@@ -49,12 +49,12 @@ def must_stay_in_touch(old: Cluster, new: Cluster, change: ConfigDiff, ledger: L
             )
 
 
-def _silent(states: Mapping[str, str]) -> list[str]:
+def _failed_links(states: Mapping[str, str]) -> list[str]:
     """Return the links to a peer that are not up, provided that at least one other link to it is up."""
     return [link for link, state in states.items() if state != UP] if UP in states.values() else []
 
 
-def kept(old: Cluster, new: Cluster, *pair: str) -> list[str]:
+def unchanged_links(old: Cluster, new: Cluster, *pair: str) -> list[str]:
     """Return the links that carry frames between two nodes, whichever of the two configurations each node has."""
 
     def is_unchanged(link: str) -> bool:

@@ -15,15 +15,15 @@ from typing import Any, Callable, Mapping, NamedTuple, Optional
 from sundog.config.install import PRIVATE_MODE, sync_directory, write_atomically
 from sundog.config.model import Cluster
 
-KEPT = 20
+MAX_VERSIONS = 20
 _SUMMARY = ".summary"
 # followed by a generation, it names the directory of the versions from before that generation
 _SUPERSEDED = "superseded"
 
-Record = dict[str, Any]
+VersionRecord = dict[str, Any]
 
 
-class Summary(NamedTuple):
+class VersionSummary(NamedTuple):
     """One line of the listing. `original` is true if the coordinator that applied the version wrote it."""
 
     version: int
@@ -35,14 +35,14 @@ class Summary(NamedTuple):
     original: bool = False
     undoes: int = 0  # the failed version, if this one is its automatic rollback
 
-    def supersedes(self, other: "Summary") -> bool:
+    def supersedes(self, other: "VersionSummary") -> bool:
         """Return whether this summary replaces `other`.
 
         An original wins. Without one, all nodes choose the summary of the node that had the configuration first.
         """
         return (not self.original, self.time, self.change) < (not other.original, other.time, other.change)
 
-    def is_about(self, digest: str) -> bool:
+    def matches_digest(self, digest: str) -> bool:
         """Return whether this summary can describe the configuration with `digest`.
 
         A version number can be used twice, for example by an earlier cluster on this host.
@@ -50,116 +50,116 @@ class Summary(NamedTuple):
         return not self.digest or not digest or self.digest == digest
 
 
-def summary_of(data: Any) -> Optional[Summary]:
+def parse_summary(data: Any) -> Optional[VersionSummary]:
     """Read a summary from a file or from another node. Return None if it is damaged."""
     if not isinstance(data, Mapping):
         return None
-    fields = {**Summary._field_defaults, **data}
-    if any(type(fields.get(name)) is not kind for name, kind in Summary.__annotations__.items()):
+    fields = {**VersionSummary._field_defaults, **data}
+    if any(type(fields.get(name)) is not kind for name, kind in VersionSummary.__annotations__.items()):
         return None
-    return Summary(*(fields[name] for name in Summary._fields))
+    return VersionSummary(*(fields[name] for name in VersionSummary._fields))
 
 
-class History:
+class ConfigHistory:
     """Keeps one JSON file for each version (version, time, change, source, files), and a second with its summary.
 
     `superseded_by` returns the ledger's generation if quorum was forced without this node, and otherwise 0.
     """
 
     def __init__(self, folder: str, superseded_by: Callable[[], int] = lambda: 0) -> None:
-        self._folder = folder
+        self._directory = folder
         self._lock = threading.RLock()
         self._superseded_by = superseded_by
 
-    def keep(self, version: int, cluster: Cluster, change: str = "") -> None:
+    def save(self, version: int, cluster: Cluster, change: str = "") -> None:
         """Store a version, and delete the versions that are too old. Raises OSError."""
         texts = {"source": cluster.source, "files": dict(cluster.files)}
         with self._lock:
-            self._set_aside_superseded()
+            self._archive_superseded()
             stored = self.get(version)
             if stored is not None and all(stored[key] == text for key, text in texts.items()):
                 return
-            os.makedirs(self._folder, 0o700, exist_ok=True)
+            os.makedirs(self._directory, 0o700, exist_ok=True)
             now = int(time.time())
             record = {"version": version, "time": now, "change": change, **texts}
             write_atomically(self._path(version), json.dumps(record).encode(), PRIVATE_MODE)
-            summary = self._summary(version)
-            if summary is None or not summary.is_about(cluster.digest):
-                self._write_summary(Summary(version, now, change, digest=cluster.digest))
-            for number in self._numbers():
-                for suffix in ("", _SUMMARY) if number <= version - KEPT else ():
+            summary = self._read_summary(version)
+            if summary is None or not summary.matches_digest(cluster.digest):
+                self._write_summary(VersionSummary(version, now, change, digest=cluster.digest))
+            for number in self._version_numbers():
+                for suffix in ("", _SUMMARY) if number <= version - MAX_VERSIONS else ():
                     with contextlib.suppress(FileNotFoundError):
                         os.unlink(self._path(number) + suffix)
 
-    def annotate(self, summary: Summary) -> None:
+    def save_summary(self, summary: VersionSummary) -> None:
         """Store a summary, unless this node has a better one. Raises OSError."""
         with self._lock:
-            self._set_aside_superseded()
-            stored = self._summary(summary.version)
-            if stored is None or not stored.is_about(summary.digest) or summary.supersedes(stored):
-                os.makedirs(self._folder, 0o700, exist_ok=True)
+            self._archive_superseded()
+            stored = self._read_summary(summary.version)
+            if stored is None or not stored.matches_digest(summary.digest) or summary.supersedes(stored):
+                os.makedirs(self._directory, 0o700, exist_ok=True)
                 self._write_summary(summary)
 
-    def get(self, version: int) -> Optional[Record]:
+    def get(self, version: int) -> Optional[VersionRecord]:
         """Return the record of a version, or None if it is missing or damaged. Another node may have a good copy."""
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
-            self._set_aside_superseded()
+            self._archive_superseded()
             with open(self._path(version), "rb") as file:
                 record = json.load(file)
             return {key: record[key] for key in ("version", "time", "change", "source", "files")}
         return None
 
-    def versions(self, newest: int) -> list[Record]:
+    def versions(self, newest: int) -> list[VersionRecord]:
         """Return the summaries, oldest first.
 
         Versions above `newest` belong to an earlier cluster, and are left out.
         """
         try:
-            self._set_aside_superseded()
+            self._archive_superseded()
         except OSError:
             return []
         summaries = (
-            self._summary(number) or summary_of(self.get(number))
-            for number in self._numbers()
-            if newest - KEPT < number <= newest
+            self._read_summary(number) or parse_summary(self.get(number))
+            for number in self._version_numbers()
+            if newest - MAX_VERSIONS < number <= newest
         )
         return [summary._asdict() for summary in summaries if summary is not None]
 
-    def _set_aside_superseded(self) -> None:
+    def _archive_superseded(self) -> None:
         """Move this node's versions to a subdirectory after quorum was forced without it. Raises OSError.
 
         The survivors may have given the same version numbers to other configurations. The subdirectory gets its final
         name last, so an interrupted move is resumed.
         """
         generation = self._superseded_by()
-        archive = os.path.join(self._folder, f"{_SUPERSEDED}.{generation}")
+        archive = os.path.join(self._directory, f"{_SUPERSEDED}.{generation}")
         if not generation or os.path.isdir(archive):
             return
         with self._lock:
             if os.path.isdir(archive):
                 return
-            unfinished = os.path.join(self._folder, _SUPERSEDED)
-            for directory in (self._folder, unfinished):
+            unfinished = os.path.join(self._directory, _SUPERSEDED)
+            for directory in (self._directory, unfinished):
                 os.makedirs(directory, 0o700, exist_ok=True)
-            for name in (f"{number}{suffix}" for number in self._numbers() for suffix in ("", _SUMMARY)):
+            for name in (f"{number}{suffix}" for number in self._version_numbers() for suffix in ("", _SUMMARY)):
                 with contextlib.suppress(FileNotFoundError):
-                    os.rename(os.path.join(self._folder, name), os.path.join(unfinished, name))
+                    os.rename(os.path.join(self._directory, name), os.path.join(unfinished, name))
             os.rename(unfinished, archive)
-            sync_directory(self._folder)
+            sync_directory(self._directory)
 
-    def _summary(self, version: int) -> Optional[Summary]:
+    def _read_summary(self, version: int) -> Optional[VersionSummary]:
         with contextlib.suppress(OSError, ValueError), open(self._path(version) + _SUMMARY, "rb") as file:
-            return summary_of(json.load(file))
+            return parse_summary(json.load(file))
         return None
 
-    def _write_summary(self, summary: Summary) -> None:
+    def _write_summary(self, summary: VersionSummary) -> None:
         write_atomically(self._path(summary.version) + _SUMMARY, json.dumps(summary._asdict()).encode(), PRIVATE_MODE)
 
-    def _numbers(self) -> list[int]:
+    def _version_numbers(self) -> list[int]:
         with contextlib.suppress(OSError):
-            names = (name.removesuffix(_SUMMARY) for name in os.listdir(self._folder))
+            names = (name.removesuffix(_SUMMARY) for name in os.listdir(self._directory))
             return sorted({int(name) for name in names if name.isdecimal()})
         return []
 
     def _path(self, version: int) -> str:
-        return os.path.join(self._folder, str(version))
+        return os.path.join(self._directory, str(version))

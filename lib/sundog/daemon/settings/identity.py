@@ -14,12 +14,12 @@ from sundog.config.model import Cluster
 from sundog.errors import ConfigProblem
 from sundog.link.key import Key, accepted, load_key, must_be_ours, written
 
-Found = TypeVar("Found")
+Value = TypeVar("Value")
 
-RESTART = "svcadm restart sundog/coordinator"
+RESTART_COMMAND = "svcadm restart sundog/coordinator"
 
 
-def own_name(cluster: Cluster) -> str:
+def local_node_name(cluster: Cluster) -> str:
     """Return the node whose name is this host's name. Raises ConfigProblem."""
     if cluster.single:
         return cluster.name
@@ -33,7 +33,7 @@ def own_name(cluster: Cluster) -> str:
     )
 
 
-class Identity:
+class NodeIdentity:
     """The node name and the cluster key that this coordinator uses.
 
     `runs` returns whether any group is active here; such a group would not survive a different name or key. `name`
@@ -42,31 +42,34 @@ class Identity:
     """
 
     def __init__(self, folder: str, cluster: Cluster, runs: Callable[[], bool], name: Optional[str] = None) -> None:
-        self._given = name
+        self._name_override = name
         name_path = os.path.join(folder, "name")
         key_path = os.path.join(folder, "key")
-        self.name = _decided(lambda: self._name(cluster), _name_in(name_path, cluster), runs)
+        self.name = _choose_value(lambda: self._current_name(cluster), _read_saved_name(name_path, cluster), runs)
         if cluster.single and not os.path.lexists(cluster.key_file):
             write_atomically(cluster.key_file, written(os.urandom(32)), 0o600)  # no other host has to share it
         # A new key that also accepts the saved one is the next step of a cluster-wide key change.
-        self.key = _decided(
-            lambda: load_key(cluster.key_file), _key_in(key_path), runs, lambda kept, found: kept in accepted(found)
+        self.key = _choose_value(
+            lambda: load_key(cluster.key_file),
+            _read_saved_key(key_path),
+            runs,
+            lambda kept, found: kept in accepted(found),
         )
         write_atomically(name_path, self.name.encode(), 0o600)
         write_atomically(key_path, written(self.key), 0o600)
 
-    def _name(self, cluster: Cluster) -> str:
-        return self._given or own_name(cluster)
+    def _current_name(self, cluster: Cluster) -> str:
+        return self._name_override or local_node_name(cluster)
 
-    def troubles(self, cluster: Cluster) -> list[str]:
+    def problems(self, cluster: Cluster) -> list[str]:
         """Return the problems that would keep this node out of the cluster after its next boot, each with
         its remedy.
         """
-        return [text for text in (self._trouble_of_name(cluster), self._trouble_of_key(cluster.key_file)) if text]
+        return [text for text in (self._name_problem(cluster), self._key_problem(cluster.key_file)) if text]
 
-    def _trouble_of_name(self, cluster: Cluster) -> str:
+    def _name_problem(self, cluster: Cluster) -> str:
         try:
-            name = self._name(cluster)
+            name = self._current_name(cluster)
         except ConfigProblem as error:
             return f"{error.what}; it continues as {self.name} until the next boot: {error.remedy}"
         return (
@@ -75,12 +78,12 @@ class Identity:
             else f"this host is now called {name}, and continues as {self.name} until the next boot: correct its name"
         )
 
-    def _trouble_of_key(self, path: str) -> str:
+    def _key_problem(self, path: str) -> str:
         consequence = "the current key stays in use, but the coordinator will not start after the next boot"
         try:
             key = load_key(path)
             if accepted(key) != accepted(self.key) and (self.key in accepted(key)):
-                return f"key file {path} has changed, and takes effect when the coordinator restarts: {RESTART}"
+                return f"key file {path} has changed, and takes effect when the coordinator restarts: {RESTART_COMMAND}"
             if key != self.key:
                 return (
                     f"key file {path}: contains a different key; the current key stays in use until the next boot: "
@@ -95,12 +98,12 @@ class Identity:
         return ""
 
 
-def _decided(
-    find: Callable[[], Found],
-    saved: Optional[Found],
+def _choose_value(
+    find: Callable[[], Value],
+    saved: Optional[Value],
     runs: Callable[[], bool],
-    is_successor: Callable[[Found, Found], bool] = lambda saved, current: saved == current,
-) -> Found:
+    is_successor: Callable[[Value, Value], bool] = lambda saved, current: saved == current,
+) -> Value:
     """Return the current value from `find`, or the value that was saved earlier in this boot.
 
     The saved value wins if `find` fails, or if groups are active here and the current value is not a valid successor.
@@ -114,14 +117,14 @@ def _decided(
     return saved if saved is not None and not is_successor(saved, current) and runs() else current
 
 
-def _name_in(path: str, cluster: Cluster) -> Optional[str]:
+def _read_saved_name(path: str, cluster: Cluster) -> Optional[str]:
     with contextlib.suppress(OSError, UnicodeDecodeError), open(path, encoding="utf-8") as file:
         name = file.read()
         return name if name in cluster.nodes else None
     return None
 
 
-def _key_in(path: str) -> Optional[Key]:
+def _read_saved_key(path: str) -> Optional[Key]:
     with contextlib.suppress(ConfigProblem):
         return load_key(path)
     return None

@@ -11,10 +11,10 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import ALERTS, MONITORS, Family
 from sundog.resource import by_hook
 
-_EARLIER_SHUTDOWN_S = 29 * 60
+_LEGACY_MAX_SHUTDOWN_S = 29 * 60
 
 
-def must_be_readable_by_all(new: Cluster, ledger: Ledger) -> None:
+def check_readable_by_all_nodes(new: Cluster, ledger: Ledger) -> None:
     """Raise ConfigProblem if a member may run an earlier version, which would refuse the configuration."""
     key = next(_new_keys(new), "") if ledger.format < formats.THIRD else ""
     if key:
@@ -31,7 +31,7 @@ def _new_type_keys(family: Family, section: str, items: Iterable[Union[Monitor, 
 
 
 def _new_keys(cluster: Cluster) -> Iterator[str]:
-    if cluster.protection.shutdown_s > _EARLIER_SHUTDOWN_S:
+    if cluster.protection.shutdown_s > _LEGACY_MAX_SHUTDOWN_S:
         yield "protection.shutdown above 29m"
     yield from _new_type_keys(MONITORS, "monitors", cluster.monitors)
     yield from alerts.keys_needing_format_3(cluster.alerts)

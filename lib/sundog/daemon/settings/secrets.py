@@ -15,17 +15,17 @@ from sundog.errors import SundogError
 from sundog.peers import PeerClient
 from sundog.secret.store import SecretStore, Update
 
-_LOOK_S = 0.5
+_POLL_S = 0.5
 _RETRY_S = 5.0
 #: Multiplied by the number of other nodes, so that a large cluster costs each node no more than a small one.
-_REPEAT_S = 30.0
-_WITHIN_S = 20.0
-_AT_ONCE = 8
+_OFFER_INTERVAL_S = 30.0
+_TIMEOUT_S = 20.0
+_MAX_CONCURRENT = 8
 
 Result = TypeVar("Result")
 
 
-class Offer(NamedTuple):
+class SecretOffer(NamedTuple):
     """A peer's ledger entry at the time of the last offer, and when the next offer is due."""
 
     member: Optional[Member]
@@ -47,11 +47,11 @@ class SecretReplicator:
         self._loop = loop
         self._peers = peers
         self._members = members
-        self._tell = tell
-        self._offers: dict[str, Offer] = {}
+        self._log = tell
+        self._offers: dict[str, SecretOffer] = {}
         self._has_secrets = asyncio.Event()
-        self._turns = asyncio.Semaphore(_AT_ONCE)
-        self._trouble = ""
+        self._semaphore = asyncio.Semaphore(_MAX_CONCURRENT)
+        self._last_error = ""
 
     async def call(self, method: Callable[..., Result], *arguments: Any) -> Result:
         """Run a blocking method of the store in a thread."""
@@ -64,11 +64,11 @@ class SecretReplicator:
             if await self.call(self.store.versions):
                 self._has_secrets.set()
         except SundogError as error:
-            self._report(error)
+            self._log_error(error)
         await self._has_secrets.wait()
         while True:
             await asyncio.gather(*(self.send(node) for node in self._peers.others() if self._is_due(node)))
-            await asyncio.sleep(_LOOK_S)
+            await asyncio.sleep(_POLL_S)
 
     def _is_due(self, node: str) -> bool:
         offer = self._offers.get(node)
@@ -89,38 +89,38 @@ class SecretReplicator:
         member = self._members().get(node)
         failure = ""
         try:
-            async with self._turns:
+            async with self._semaphore:
                 await self._exchange(node)
         except SundogError as error:
             failure = error.what
         retry_soon = failure and member is not None and member.joined
-        pause_s = _RETRY_S if retry_soon else _REPEAT_S * len(self._peers.others())
-        self._offers[node] = Offer(member, self._loop.time() + pause_s)
+        pause_s = _RETRY_S if retry_soon else _OFFER_INTERVAL_S * len(self._peers.others())
+        self._offers[node] = SecretOffer(member, self._loop.time() + pause_s)
         return failure
 
     async def _exchange(self, node: str) -> None:
         updates = await self.call(self.store.updates)
         versions = {name: update.version for name, update in updates.items()}
-        answer = await self._peers.ask(node, {"op": "secret-offer", "versions": json.dumps(versions)}, _WITHIN_S)
+        answer = await self._peers.ask(node, {"op": "secret-offer", "versions": json.dumps(versions)}, _TIMEOUT_S)
         wanted = {name: update for name, update in updates.items() if name in answer["wanted"]}
         if wanted:
             request = {"op": "secret-store", "updates": json.dumps(wanted), "node": self._peers.name}
-            await self._peers.ask(node, request, _WITHIN_S)
+            await self._peers.ask(node, request, _TIMEOUT_S)
 
     async def receive(self, updates: Mapping[str, Update], sender: str) -> None:
         """Store the secrets that another node has sent. Raises SundogError."""
         try:
             names = await self.call(self.store.apply, updates)
         except SundogError as error:
-            self._report(error)
+            self._log_error(error)
             raise
-        self._trouble = ""
+        self._last_error = ""
         self._has_secrets.set()
         for name in names:
             action = "removed" if updates[name].value is None else "stored"
-            self._tell("SECRET-CHANGED", "notice", f"secret {name} was {action} on this node, as sent by {sender}")
+            self._log("SECRET-CHANGED", "notice", f"secret {name} was {action} on this node, as sent by {sender}")
 
-    def _report(self, error: SundogError) -> None:
-        if str(error) != self._trouble:
-            self._trouble = str(error)
-            self._tell("SECRET-FAILED", "error", f"this node cannot store secrets: {error}")
+    def _log_error(self, error: SundogError) -> None:
+        if str(error) != self._last_error:
+            self._last_error = str(error)
+            self._log("SECRET-FAILED", "error", f"this node cannot store secrets: {error}")

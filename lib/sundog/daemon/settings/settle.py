@@ -38,38 +38,38 @@ from sundog.core.ledger.events import Configured, Event
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.requests import ApplyConfiguration, LeaderRequest, VacateNodes
 from sundog.core.vote import voters
-from sundog.daemon.groups.execute import Execution, Tell
-from sundog.daemon.groups.pausing import Pauses
-from sundog.daemon.settings.bundle import Bundle, BundleServer, FetchFailed, Shelf, fetch, not_kept
-from sundog.daemon.settings.heartbeats import LinkStates, must_stay_in_touch
-from sundog.daemon.settings.history import History
-from sundog.daemon.settings.resource_keys import must_be_readable_by_all
-from sundog.daemon.tasks import Tasks, in_thread
+from sundog.daemon.groups.execute import GroupExecutor, LogFunction
+from sundog.daemon.groups.pausing import ResourcePauser
+from sundog.daemon.settings.bundle import Bundle, BundleServer, BundleStore, FetchFailed, fetch_bundle, store_error
+from sundog.daemon.settings.heartbeats import LinkStates, check_heartbeat_change
+from sundog.daemon.settings.history import ConfigHistory
+from sundog.daemon.settings.resource_keys import check_readable_by_all_nodes
+from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.json_types import Answer
 from sundog.resource.parts.layout import LayoutFailed
 from sundog.text import shorten_message
 
-_AGAIN_S = 1.0
-_LARGE = 4096  # characters
-_HELD_FOR_S = 10.0  # after this time, starts that wait for instances are left to other nodes
-_AGREED_WITHIN_S = 8.0
-_SLOWEST_RETRY_S = 30.0  # for instances that SMF has refused
-_LASTS_S = 3.0  # a shorter error, such as a fetch that succeeds on retry, is not reported as a failure
-_LOOK_S = 0.05
+_RETRY_S = 1.0
+_LARGE_SOURCE_CHARS = 4096  # characters
+_MAX_START_DELAY_S = 10.0  # after this time, starts that wait for instances are left to other nodes
+_COMMIT_TIMEOUT_S = 8.0
+_MAX_RETRY_S = 30.0  # for instances that SMF has refused
+_ERROR_GRACE_S = 3.0  # a shorter error, such as a fetch that succeeds on retry, is not reported as a failure
+_POLL_S = 0.05
 MAX_REASON = 300  # characters of a cause that go into a heartbeat
-LAID_OUT_WITHIN_S = 330.0  # longer than the timeout of svccfg
+LAYOUT_TIMEOUT_S = 330.0  # longer than the timeout of svccfg
 
 Result = TypeVar("Result")
-Taken = tuple[Bundle, Cluster, ConfigDiff, Mapping[str, str]]
-Ask = Callable[[LeaderRequest], Coroutine[Any, Any, Answer]]
+InstalledConfig = tuple[Bundle, Cluster, ConfigDiff, Mapping[str, str]]
+RequestFunction = Callable[[LeaderRequest], Coroutine[Any, Any, Answer]]
 
 
-class Outdated(SundogError):
+class OutdatedChange(SundogError):
     """A change is based on a configuration that is no longer active."""
 
 
-class Settlement:
+class ConfigRollout:
     """Keeps this node on the configuration that the ledger names.
 
     `cluster` is the active configuration. `apply_to_smf` blocks, and `ask` sends a request to the leader.
@@ -82,56 +82,64 @@ class Settlement:
         cluster: Cluster,
         name: str,
         key: bytes,
-        shelf: Shelf,
+        shelf: BundleStore,
         types: Mapping[str, type],
-        execution: Execution,
+        execution: GroupExecutor,
         ledger: Callable[[], Ledger],
-        ask: Ask,
+        ask: RequestFunction,
         apply_to_smf: Callable[[Cluster], None],
         happen: Callable[[Event], None],
-        tell: Tell,
+        tell: LogFunction,
     ) -> None:
         self.loop = loop
         self.pool = pool
         self.cluster = cluster
         self.name = name
         self.key = key
-        self.shelf = shelf
+        self.bundles = shelf
         self.types = types
         self.execution = execution
         self.ledger = ledger
-        self.ask = ask
+        self.request_leader = ask
         self.apply_to_smf = apply_to_smf
-        self.happen = happen
-        self.tell = tell
+        self.submit = happen
+        self.log = tell
         self.server = BundleServer(loop, shelf, key, Bundle(cluster.source, cluster.files), tell)
         self.link_states: LinkStates = lambda peer: {}
         # A manual edit of links or timing is a repair, so the configuration that it replaces must not come back.
         named = ledger().config_digest
-        self._replaced = ledger().config_version if named not in ("", cluster.digest) and shelf.get(named) else 0
-        self.history = History(os.path.join(os.path.dirname(shelf.kept), "configurations"), self._superseded_by)
-        self._read = cluster  # cached, because a configuration is first checked and then applied
-        self._compared: Optional[tuple[Cluster, Cluster, ConfigDiff]] = None
-        self._tasks = Tasks(loop, "a new configuration")
+        self._replaced_version = (
+            ledger().config_version if named not in ("", cluster.digest) and shelf.get(named) else 0
+        )
+        self.history = ConfigHistory(
+            os.path.join(os.path.dirname(shelf.directory), "configurations"), self._superseded_by
+        )
+        self._last_parsed = cluster  # cached, because a configuration is first checked and then applied
+        self._last_diff: Optional[tuple[Cluster, Cluster, ConfigDiff]] = None
+        self._tasks = TaskSet(loop, "a new configuration")
         # digests that this coordinator has proposed, and that the leader may still accept
-        self._asked: set[str] = set()
+        self._proposed: set[str] = set()
         self._order: Optional[FetchConfig] = None
         self._task: "Optional[asyncio.Task[None]]" = None
-        self._settled = asyncio.Event()
-        self.outside = ""  # why this node is no longer, or not yet, in the cluster
-        self._late: "Optional[asyncio.Task[None]]" = None  # sets up the missing instances of the active configuration
-        self._unmade: tuple[str, ...] = ()  # groups whose instances are missing or out of date
-        self._files = threading.Lock()
-        self._over = False
-        self._written: "Optional[asyncio.Future[None]]" = None  # the latest job of `_write`, which may still be running
+        self._activated = asyncio.Event()
+        self.exclusion_reason = ""  # why this node is no longer, or not yet, in the cluster
+        self._catch_up_task: "Optional[asyncio.Task[None]]" = (
+            None  # sets up the missing instances of the active configuration
+        )
+        self._pending_groups: tuple[str, ...] = ()  # groups whose instances are missing or out of date
+        self._files_lock = threading.Lock()
+        self._closed = False
+        self._last_write: "Optional[asyncio.Future[None]]" = (
+            None  # the latest job of `_run_exclusive`, which may still be running
+        )
         #: Group -> why its instances could not be set up. Such a group does not start on this node.
-        self.refused: Mapping[str, str] = {}
-        self._trouble = ""  # why this node cannot activate the configuration at all
-        self.failures_changed: Callable[[], None] = lambda: None
-        self.groups_changed: Callable[[set[str]], None] = lambda groups: None
+        self.layout_errors: Mapping[str, str] = {}
+        self._rollout_error = ""  # why this node cannot activate the configuration at all
+        self.on_failures_changed: Callable[[], None] = lambda: None
+        self.on_groups_changed: Callable[[set[str]], None] = lambda groups: None
         self._attempts = 0
         self._retry_now = False
-        self._pauses = Pauses(execution)
+        self._pauses = ResourcePauser(execution)
 
     async def open(self) -> None:
         """Serve bundles on this node's addresses."""
@@ -140,122 +148,124 @@ class Settlement:
     async def close(self) -> None:
         self._tasks.cancel()
         await self.server.close()
-        with self._files:  # let a running installation finish, so that all files belong to one configuration
-            self._over = True
+        with self._files_lock:  # let a running installation finish, so that all files belong to one configuration
+            self._closed = True
 
     # ---- SMF instances that are not set up yet, or cannot be
 
     @property
     def failures(self) -> dict[str, str]:
         """The layout errors by group, and under the key "" why this node cannot activate the configuration at all."""
-        return {**({"": self._trouble} if self._trouble else {}), **self.refused}
+        return {**({"": self._rollout_error} if self._rollout_error else {}), **self.layout_errors}
 
     def catch_up(self, lay_out: Callable[[], None], groups: Iterable[str], refused: Mapping[str, str] = {}) -> None:
         """Set up the instances of the initial configuration in the background. Starts of `groups` wait for that.
 
         `refused` has the layout errors of an attempt that was already made.
         """
-        self._unmade = tuple(groups)
-        self.execution.hold(self._unmade)
+        self._pending_groups = tuple(groups)
+        self.execution.hold(self._pending_groups)
         if refused:
-            self._made(refused)
-        self._late = self._tasks.begin(self._catch_up(lay_out))
+            self._record_layout_errors(refused)
+        self._catch_up_task = self._tasks.start_task(self._catch_up(lay_out))
 
     async def _catch_up(self, lay_out: Callable[[], None]) -> None:
-        until = self.loop.time() + _HELD_FOR_S
-        pause_s = _AGAIN_S
+        until = self.loop.time() + _MAX_START_DELAY_S
+        pause_s = _RETRY_S
 
         def on_error(error: str) -> None:
             if self.loop.time() >= until:
                 self.execution.refuse_held(f"its SMF instances cannot be created on this node: {error}")
 
         while True:
-            if self.refused:
-                await self._pause(pause_s)
-                pause_s = min(2 * pause_s, _SLOWEST_RETRY_S)
-            refused = await self._insist("the configuration of this node", lambda: self._lay_out(lay_out), on_error)
-            if self.refused and not refused:
-                self.tell("CONFIGURED", "notice", f"the SMF instances of {', '.join(self.refused)} are set up now")
-            self._made(refused)
+            if self.layout_errors:
+                await self._wait_for_retry(pause_s)
+                pause_s = min(2 * pause_s, _MAX_RETRY_S)
+            refused = await self._retry_until_done(
+                "the configuration of this node", lambda: self._run_layout(lay_out), on_error
+            )
+            if self.layout_errors and not refused:
+                self.log("CONFIGURED", "notice", f"the SMF instances of {', '.join(self.layout_errors)} are set up now")
+            self._record_layout_errors(refused)
             self._attempts += 1
             if not refused:
                 return
 
-    async def _pause(self, seconds: float) -> None:
+    async def _wait_for_retry(self, seconds: float) -> None:
         """Wait before the next attempt. A start that the leader orders before it learns of the failure is refused."""
         until = self.loop.time() + seconds
         while self.loop.time() < until and not self._retry_now:
-            self.execution.refuse_held(shorten_message(LayoutFailed(self.refused).what, MAX_REASON))
-            await asyncio.sleep(min(_AGAIN_S, 4 * _LOOK_S))
+            self.execution.refuse_held(shorten_message(LayoutFailed(self.layout_errors).what, MAX_REASON))
+            await asyncio.sleep(min(_RETRY_S, 4 * _POLL_S))
         self._retry_now = False
 
-    async def _lay_out(self, call: Callable[..., None], *args: Any) -> Mapping[str, str]:
+    async def _run_layout(self, call: Callable[..., None], *args: Any) -> Mapping[str, str]:
         """Run a job that sets up SMF instances, and return the layout errors by group. Raises SundogError, OSError."""
         try:
-            await self._write(call, *args)
+            await self._run_exclusive(call, *args)
         except LayoutFailed as error:
             return error.causes
         return {}
 
-    def _made(self, refused: Mapping[str, str]) -> None:
-        before = self.refused
-        self.refused = refused
-        self._unmade = tuple(name for name in refused if name in self.cluster.groups)
-        self.execution.hold(self._unmade)
+    def _record_layout_errors(self, refused: Mapping[str, str]) -> None:
+        before = self.layout_errors
+        self.layout_errors = refused
+        self._pending_groups = tuple(name for name in refused if name in self.cluster.groups)
+        self.execution.hold(self._pending_groups)
         if refused != before:
             if refused:
-                self.tell("CONFIG-NOT-TAKEN", "error", LayoutFailed(refused).what)
-            self.failures_changed()
+                self.log("CONFIG-NOT-TAKEN", "error", LayoutFailed(refused).what)
+            self.on_failures_changed()
 
-    def _set_trouble(self, error: str) -> None:
-        if error != self._trouble:
-            self._trouble = error
-            self.failures_changed()
+    def _set_rollout_error(self, error: str) -> None:
+        if error != self._rollout_error:
+            self._rollout_error = error
+            self.on_failures_changed()
 
-    async def outcome(self, version: int) -> dict[str, str]:
+    async def wait_for_layout(self, version: int) -> dict[str, str]:
         """Wait until this node has processed configuration `version`, and return `failures`.
 
         Instances that SMF has refused are retried first.
         """
         began_at = self.loop.time()
         attempts = self._attempts
-        self._retry_now = self._retry_now or bool(self._trouble)
-        while self.loop.time() < began_at + LAID_OUT_WITHIN_S:
+        self._retry_now = self._retry_now or bool(self._rollout_error)
+        while self.loop.time() < began_at + LAYOUT_TIMEOUT_S:
             waited_s = self.loop.time() - began_at
-            if self._trouble:
-                if waited_s >= _LASTS_S:
+            if self._rollout_error:
+                if waited_s >= _ERROR_GRACE_S:
                     return self.failures
             elif self._task is None and (self.version or 0) >= version:
-                if self._late is None or self._late.done() or self._attempts > attempts:
+                if self._catch_up_task is None or self._catch_up_task.done() or self._attempts > attempts:
                     return self.failures
-                self._retry_now = bool(self.refused)
-            elif self._task is None and waited_s >= _AGREED_WITHIN_S:
+                self._retry_now = bool(self.layout_errors)
+            elif self._task is None and waited_s >= _COMMIT_TIMEOUT_S:
                 return {}  # this node has not received the version, so it is treated like a node that is down
-            await asyncio.sleep(_LOOK_S)
-        return {"": f"its SMF instances were not set up within {LAID_OUT_WITHIN_S:g} s"}
+            await asyncio.sleep(_POLL_S)
+        return {"": f"its SMF instances were not set up within {LAYOUT_TIMEOUT_S:g} s"}
 
     # ---- proposing an operator's change
 
-    async def read(self, source: str, files: Mapping[str, str]) -> Cluster:
+    async def parse_config(self, source: str, files: Mapping[str, str]) -> Cluster:
         """Parse a configuration. Raises ConfigProblem.
 
         A large file is parsed in a thread, so that it does not delay heartbeats.
         """
-        if (source, files) != (self._read.source, self._read.files):
+        if (source, files) != (self._last_parsed.source, self._last_parsed.files):
             parse_source = partial(parse, source, name="cluster.yaml", types=self.types, files=files)
-            parsed = parse_source() if len(source) < _LARGE else await in_thread(self.loop, parse_source)
-            self._read = parsed.with_separator(self.cluster.separator)
-        return self._read
+            parsed = parse_source() if len(source) < _LARGE_SOURCE_CHARS else await in_thread(self.loop, parse_source)
+            self._last_parsed = parsed.with_separator(self.cluster.separator)
+        return self._last_parsed
 
     def difference(self, old: Cluster, new: Cluster) -> ConfigDiff:
         """Compare two configurations.
 
         The last result is kept, because the preview, the apply and this node's own update all need the same one.
         """
-        compared = self._compared  # read once: the thread that updates SMF calls this too
+        compared = self._last_diff  # read once: the thread that updates SMF calls this too
         if compared is None or compared[0] is not old or compared[1] is not new:
             compared = (old, new, diff(old, new))
-            self._compared = compared
+            self._last_diff = compared
         return compared[2]
 
     @property
@@ -268,22 +278,22 @@ class Settlement:
         forced = self.ledger().forced
         return forced.generation if forced is not None and self.name not in forced.survivors else 0
 
-    async def remember(self) -> None:
+    async def save_to_history(self) -> None:
         """Add the active configuration to the history, which lacks the one that the node started with.
 
-        Raises NotKept.
+        Raises ConfigStoreError.
         """
         if self.version is not None:
             try:
-                await in_thread(self.loop, partial(self.history.keep, self.version, self.cluster))
+                await in_thread(self.loop, partial(self.history.save, self.version, self.cluster))
             except OSError as error:
-                raise not_kept(error, "the active configuration") from error
+                raise store_error(error, "the active configuration") from error
 
-    def extensible(self, change: ConfigDiff, new: Cluster) -> dict[str, tuple[str, ...]]:
+    def live_groups(self, change: ConfigDiff, new: Cluster) -> dict[str, tuple[str, ...]]:
         """Return the groups that stay online while their resources change, for `ApplyConfiguration.live_groups`."""
         return holdings.live_groups(change, new, self.ledger())
 
-    def must_be_based_on(self, version: Optional[int], new: Cluster) -> None:
+    def check_base_version(self, version: Optional[int], new: Cluster) -> None:
         """Raise Outdated unless `version` is the active version, or None.
 
         Another change can still come first. The leader detects that by the digest that this node has when it sends the
@@ -291,18 +301,18 @@ class Settlement:
         """
         ledger = self.ledger()
         if version not in (None, ledger.config_version) and new.digest != ledger.config_digest:
-            raise Outdated(
+            raise OutdatedChange(
                 f"the change is based on configuration {version}, but {ledger.config_version} is active",
                 "'sundog rollback --list' shows what has changed; make your change again in a new 'sundog export', or "
                 f"overwrite the other changes with --base {ledger.config_version}",
             )
 
     async def prepare(self, new: Cluster) -> Bundle:
-        """Pack `new` for `propose`, and save the active configuration in the history. Raises NotKept."""
+        """Pack `new` for `propose`, and save the active configuration in the history. Raises ConfigStoreError."""
         bundle = Bundle(new.source, new.files)
         if bundle.is_large:
             await in_thread(self.loop, bundle.packed)  # on the event loop it would delay heartbeats
-        await self.remember()
+        await self.save_to_history()
         return bundle
 
     async def propose_removal_step(self, leaving: Sequence[str]) -> Answer:
@@ -311,42 +321,45 @@ class Settlement:
         for name in leaving:
             text = with_node_retired(text, name)
         intermediate = parse(text, name="cluster.yaml", types=self.types, files=self.cluster.files)
-        _must_keep_size_limits(intermediate, self.cluster, self.ledger())
+        _check_size_limits(intermediate, self.cluster, self.ledger())
         change = diff(self.cluster, intermediate)
         answer = await self.propose(
-            intermediate, change, Bundle(intermediate.source, intermediate.files), self.extensible(change, intermediate)
+            intermediate,
+            change,
+            Bundle(intermediate.source, intermediate.files),
+            self.live_groups(change, intermediate),
         )
         with suppress(NotPermitted):  # a leader of the first release moves the groups without a request
-            await self.ask(VacateNodes(tuple(leaving)))
+            await self.request_leader(VacateNodes(tuple(leaving)))
         return answer
 
     async def propose(
         self, new: Cluster, change: ConfigDiff, bundle: Bundle, extends: Mapping[str, tuple[str, ...]]
     ) -> Answer:
-        """Store a validated configuration, and ask the leader to activate it. `extends` is from `extensible`."""
+        """Store a validated configuration, and ask the leader to activate it. `extends` is from `live_groups`."""
         ledger = self.ledger()
         if bundle.digest == ledger.config_digest:
             return {"ok": True, "text": "this configuration is already active", "version": ledger.config_version}
-        self._asked.add(bundle.digest)
-        self.shelf.put(bundle)
+        self._proposed.add(bundle.digest)
+        self.bundles.put(bundle)
         voter_names = voters.configured_names(new)
         request = ApplyConfiguration(bundle.digest, change.removed + change.changed, live_groups=extends)
         if change.coming or change.going:
-            reply = await self._ask_for_nodes(
+            reply = await self._request_membership_change(
                 replace(request, nodes=tuple(new.nodes), voters=voter_names, changes_members=True)
             )
         else:
-            reply = await self.ask(
+            reply = await self.request_leader(
                 replace(request, voters=voter_names if voter_names != voters.configured_names(self.cluster) else ())
             )
-        version = await self.agreed(bundle.digest)
+        version = await self.wait_until_active(bundle.digest)
         if self.ledger().config_digest != bundle.digest:
             version = ledger.config_version + 1  # do not report the version of a later change
         return {"ok": True, "text": f"{reply['text']}; {change}", "version": version}
 
-    async def _ask_for_nodes(self, request: ApplyConfiguration) -> Answer:
+    async def _request_membership_change(self, request: ApplyConfiguration) -> Answer:
         try:
-            return await self.ask(request)
+            return await self.request_leader(request)
         except NotPermitted as error:
             if self.ledger().format >= formats.SECOND or error.code != codes.UNKNOWN_GROUP:
                 raise
@@ -355,7 +368,7 @@ class Settlement:
                 "upgrade the other nodes first",
             ) from error
 
-    def must_be_possible(self, change: ConfigDiff, new: Cluster) -> None:
+    def validate_change(self, change: ConfigDiff, new: Cluster) -> None:
         """Raise ConfigProblem if the running cluster cannot change to `new`."""
         if new.name != self.cluster.name:
             raise ConfigProblem(
@@ -385,10 +398,10 @@ class Settlement:
                 f"{', '.join(change.fixed)}: cannot change while the cluster runs",
                 "disable the coordinator on every node, install the file, then enable the coordinator again",
             )
-        _must_fit_into_smf(new, self.cluster)
-        _must_keep_size_limits(new, self.cluster, self.ledger())
-        must_be_readable_by_all(new, self.ledger())
-        must_stay_in_touch(self.cluster, new, change, self.ledger(), self.link_states)
+        _check_smf_value_lengths(new, self.cluster)
+        _check_size_limits(new, self.cluster, self.ledger())
+        check_readable_by_all_nodes(new, self.ledger())
+        check_heartbeat_change(self.cluster, new, change, self.ledger(), self.link_states)
         feature = _second_format_feature(new)
         if feature and self.ledger().format < formats.SECOND:
             raise ConfigProblem(
@@ -417,48 +430,48 @@ class Settlement:
                     f"'sundog quorum status' no longer shows {old.name}",
                 )
 
-    async def agreed(self, digest: str) -> int:
+    async def wait_until_active(self, digest: str) -> int:
         """Wait a limited time until the configuration with `digest` is active on this node.
 
         Return the ledger's version.
         """
-        until = self.loop.time() + _AGREED_WITHIN_S
+        until = self.loop.time() + _COMMIT_TIMEOUT_S
         while self.cluster.digest != digest and self.loop.time() < until:
-            self._settled.clear()
+            self._activated.clear()
             try:
-                await asyncio.wait_for(self._settled.wait(), until - self.loop.time())
+                await asyncio.wait_for(self._activated.wait(), until - self.loop.time())
             except asyncio.TimeoutError:
                 break
         return self.ledger().config_version
 
     # ---- activating the configuration that the ledger names
 
-    def wanted(self, order: FetchConfig) -> None:
+    def start_rollout(self, order: FetchConfig) -> None:
         """Start fetching and activating the configuration in `order`. A repeated order has no effect."""
         if self._order == order and self._task is not None:
             return
         self._order = order
-        self._set_trouble("")
+        self._set_rollout_error("")
         if self._task is not None:
             self._task.cancel()
-        self._task = self._tasks.begin(self._settle(order))
+        self._task = self._tasks.start_task(self._roll_out(order))
 
-    async def _settle(self, order: FetchConfig) -> None:
+    async def _roll_out(self, order: FetchConfig) -> None:
         while True:
-            order, installed = await self._insist(
-                f"configuration {order.version} from {order.source}", partial(self._take_current, order)
+            order, installed = await self._retry_until_done(
+                f"configuration {order.version} from {order.source}", partial(self._install_current, order)
             )
-            if self._current(order) is order:
+            if self._current_order(order) is order:
                 break
             # The cluster rolled back during the installation. The changed groups must not start with the instances that
             # SMF has now.
             change = installed[2]
-            self._unmade = tuple({*self._unmade, *change.removed, *change.changed})
-        self._follow(order, *installed)
+            self._pending_groups = tuple({*self._pending_groups, *change.removed, *change.changed})
+        self._activate(order, *installed)
         self._task = None
-        self._settled.set()
+        self._activated.set()
 
-    def _current(self, order: FetchConfig) -> FetchConfig:
+    def _current_order(self, order: FetchConfig) -> FetchConfig:
         """Return `order`, or an order for this node's active configuration if the cluster has rolled back to that.
 
         The core sends no order in that case, but an attempt at the abandoned configuration may have changed files and
@@ -469,11 +482,11 @@ class Settlement:
             return FetchConfig(ledger.config_version, ledger.config_digest, order.source)
         return order
 
-    async def _take_current(self, order: FetchConfig) -> tuple[FetchConfig, Taken]:
-        order = self._current(order)
-        return order, await self._taken(order)
+    async def _install_current(self, order: FetchConfig) -> tuple[FetchConfig, InstalledConfig]:
+        order = self._current_order(order)
+        return order, await self._fetch_and_install(order)
 
-    async def _insist(
+    async def _retry_until_done(
         self,
         subject: str,
         attempt: Callable[[], Coroutine[Any, Any, Result]],
@@ -485,70 +498,70 @@ class Settlement:
         """
         last_error = ""
         began_at = self.loop.time()
-        pause_s = _AGAIN_S
+        pause_s = _RETRY_S
         while True:
             version = self.ledger().config_version
             is_layout_error = False
             try:
                 result = await attempt()
-                self._set_trouble("")
+                self._set_rollout_error("")
                 return result
             except SundogError as error:
                 message = str(error)
                 is_layout_error = isinstance(error, LayoutFailed)
             except OSError as error:
-                message = str(not_kept(error, "a file on this node"))
+                message = str(store_error(error, "a file on this node"))
             if message != last_error:
                 last_error = message
-                self.tell("CONFIG-NOT-TAKEN", "error", f"{subject}: {last_error}")
-            if self.loop.time() >= began_at + _LASTS_S and not self.outside:
-                self._set_trouble(last_error)
+                self.log("CONFIG-NOT-TAKEN", "error", f"{subject}: {last_error}")
+            if self.loop.time() >= began_at + _ERROR_GRACE_S and not self.exclusion_reason:
+                self._set_rollout_error(last_error)
             failed(message)
             if is_layout_error:
                 await self._back_off(pause_s, version)
-                pause_s = min(2 * pause_s, _SLOWEST_RETRY_S)
+                pause_s = min(2 * pause_s, _MAX_RETRY_S)
             else:
-                await asyncio.sleep(_AGAIN_S)
+                await asyncio.sleep(_RETRY_S)
 
     async def _back_off(self, seconds: float, version: int) -> None:
         """Wait before SMF is tried again. Return early if an operator asks, or if the ledger names another version."""
         until = self.loop.time() + seconds
         while self.loop.time() < until and not self._retry_now and self.ledger().config_version == version:
-            await asyncio.sleep(4 * _LOOK_S)
+            await asyncio.sleep(4 * _POLL_S)
         self._retry_now = False
 
-    async def _write(self, call: Callable[..., None], *args: Any) -> None:
+    async def _run_exclusive(self, call: Callable[..., None], *args: Any) -> None:
         """Run a blocking job in a thread, after the previous job has ended.
 
         A job continues even if its order is cancelled, and an older configuration must not be written last.
         """
-        if self._written is not None:
-            await asyncio.wait([self._written])
-        job = self._written = self.loop.run_in_executor(self.pool, call, *args)
+        if self._last_write is not None:
+            await asyncio.wait([self._last_write])
+        job = self._last_write = self.loop.run_in_executor(self.pool, call, *args)
         # After a cancellation nothing else retrieves the job's exception, and the event loop would report that as an
         # error.
         job.add_done_callback(lambda future: future.cancelled() or future.exception())
         await asyncio.wait([job])
         job.result()
 
-    async def _taken(self, order: FetchConfig) -> Taken:
+    async def _fetch_and_install(self, order: FetchConfig) -> InstalledConfig:
         """Fetch the configuration in `order`, and install its files and SMF instances. Raises SundogError, OSError.
 
         Return the bundle, the configuration, its difference from the active one, and the layout errors by group.
         """
-        bundle = await self._bundle(order)
-        new = await self.read(bundle.source, bundle.files)
+        bundle = await self._get_bundle(order)
+        new = await self.parse_config(bundle.source, bundle.files)
         if self.name not in new.nodes:
-            self.shelf.put(bundle)  # the attempt is repeated every second, so avoid another fetch
+            self.bundles.put(bundle)  # the attempt is repeated every second, so avoid another fetch
             error = ConfigProblem(
                 f"{self.name} is not among its nodes: this host was removed from the cluster, or has not been "
                 "added yet",
                 f"to add it, run 'sundog node add {self.name}' on a member; otherwise run here: {STOP_COMMAND}",
             )
-            self.outside = f"configuration {order.version}: {error}"
+            self.exclusion_reason = f"configuration {order.version}: {error}"
             raise error
         change = self.difference(self.cluster, new)
-        heartbeats_may_change = self.ledger().timeouts is not None and order.version != self._replaced
+        heartbeats_may_change = self.ledger().timeouts is not None and order.version != self._replaced_version
         fixed = change.fixed if heartbeats_may_change else change.fixed + change.heartbeat_sections
         if fixed:
             raise ConfigProblem(
@@ -569,65 +582,67 @@ class Settlement:
             )
         paused = {name: resources_to_stop(self.cluster, new, name) for name in extended.difference(change.extended)}
         await self._pauses.stop(order.version, paused)
-        if self._late is not None:
-            self._late.cancel()  # the instances of the new configuration are set up instead
-        self.execution.hold({*self._unmade, *replaced, *paused})
+        if self._catch_up_task is not None:
+            self._catch_up_task.cancel()  # the instances of the new configuration are set up instead
+        self.execution.hold({*self._pending_groups, *replaced, *paused})
         try:
-            refused = await self._lay_out(self._put_in_force, bundle, new, order.version, change)
+            refused = await self._run_layout(self._install, bundle, new, order.version, change)
             if extended & refused.keys():
                 # The group runs, and its next stop would wait for instances that do not exist.
                 raise LayoutFailed(refused)
-            await self._pauses.stops_ended(paused)
+            await self._pauses.wait_for_stops(paused)
         except BaseException:
-            self.execution.hold(self._unmade)
+            self.execution.hold(self._pending_groups)
             raise
         return bundle, new, change, refused
 
-    def _follow(
+    def _activate(
         self, order: FetchConfig, bundle: Bundle, new: Cluster, change: ConfigDiff, refused: Mapping[str, str]
     ) -> None:
         self.cluster = new
-        self.outside = ""
+        self.exclusion_reason = ""
         self.server.current = bundle
         if change.heartbeat_sections:
-            self._tasks.begin(self.open())
-        self._asked.discard(bundle.digest)
-        self.shelf.clear(keep={bundle.digest, *self._asked})
+            self._tasks.start_task(self.open())
+        self._proposed.discard(bundle.digest)
+        self.bundles.prune(keep={bundle.digest, *self._proposed})
         self.execution.reconfigure(new)
-        self.tell("CONFIGURED", "notice", f"configuration {order.version} is active on this node: {change}")
-        self._made(refused)  # before the leader learns that this host has the configuration
-        self._late = self._tasks.begin(self._catch_up(partial(self.apply_to_smf, new))) if refused else None
-        self.happen(Configured(new, order.version))
-        self.groups_changed(set(change.changed))
+        self.log("CONFIGURED", "notice", f"configuration {order.version} is active on this node: {change}")
+        self._record_layout_errors(refused)  # before the leader learns that this host has the configuration
+        self._catch_up_task = (
+            self._tasks.start_task(self._catch_up(partial(self.apply_to_smf, new))) if refused else None
+        )
+        self.submit(Configured(new, order.version))
+        self.on_groups_changed(set(change.changed))
 
-    def _put_in_force(self, bundle: Bundle, new: Cluster, version: int, change: ConfigDiff) -> None:
-        with self._files:
-            if self._over:
+    def _install(self, bundle: Bundle, new: Cluster, version: int, change: ConfigDiff) -> None:
+        with self._files_lock:
+            if self._closed:
                 return
             # Back up the previous configuration: it may have been edited by hand, and exist nowhere else.
-            install(self.cluster.source, self.cluster.files, os.path.join(self.shelf.etc, PREVIOUS_SUBDIR))
-            self.shelf.put(bundle)  # edited.py needs it, even if another node applied it
-            self.history.keep(version, new, str(change))
-            self.shelf.install(bundle)
+            install(self.cluster.source, self.cluster.files, os.path.join(self.bundles.etc, PREVIOUS_SUBDIR))
+            self.bundles.put(bundle)  # edited.py needs it, even if another node applied it
+            self.history.save(version, new, str(change))
+            self.bundles.install(bundle)
         self.apply_to_smf(new)
 
-    async def _bundle(self, order: FetchConfig) -> Bundle:
-        for config in (self.cluster, self._read):
+    async def _get_bundle(self, order: FetchConfig) -> Bundle:
+        for config in (self.cluster, self._last_parsed):
             if config.digest == order.digest:
                 return Bundle(config.source, config.files)
-        stored = self.shelf.get(order.digest)
+        stored = self.bundles.get(order.digest)
         if stored is not None:
             return stored
         sources = [order.source] + [name for name in self.cluster.nodes if name not in (order.source, self.name)]
         last_error = FetchFailed(f"no node has configuration {order.digest[:12]}")
         for node in sources:
             try:
-                return await fetch(self._addresses(node), self.key, order.digest)
+                return await fetch_bundle(self._peer_addresses(node), self.key, order.digest)
             except FetchFailed as error:
                 last_error = error
         raise last_error
 
-    def _addresses(self, peer: str) -> list[tuple[str, int]]:
+    def _peer_addresses(self, peer: str) -> list[tuple[str, int]]:
         if peer not in self.cluster.nodes or peer == self.name:
             return []
         endpoints = paths.lan_endpoints(self.cluster, peer)
@@ -648,7 +663,7 @@ def _second_format_feature(cluster: Cluster) -> str:
     return "there are placement rules" if uses_placement_rules(cluster) else ""
 
 
-def _must_keep_size_limits(new: Cluster, old: Cluster, ledger: Ledger) -> None:
+def _check_size_limits(new: Cluster, old: Cluster, ledger: Ledger) -> None:
     """Enforce the size limits that `parse` cannot apply, because they depend on the running cluster."""
     after, before = (limits.all_texts(config.source, config.files) for config in (new, old))
     limits.require_total_fits(after, before)
@@ -657,7 +672,7 @@ def _must_keep_size_limits(new: Cluster, old: Cluster, ledger: Ledger) -> None:
         raise refusal
 
 
-def _must_fit_into_smf(new: Cluster, old: Cluster) -> None:
+def _check_smf_value_lengths(new: Cluster, old: Cluster) -> None:
     """Refuse a new or changed resource with a value that is too long for SMF.
 
     `parse` only warns of such a value, because the active configuration may have one.

@@ -21,8 +21,8 @@ from sundog.resource.parts.activity import probe_command
 #: A server may still respond for a moment after its stop command has returned.
 GRACE_S = 3.0
 #: How long a stop waits for a negative probe, if a failed stop would not reset the host and `stop_timeout` is not set.
-PATIENCE_S = 15.0
-_AGAIN_S = 0.5
+DEFAULT_WAIT_S = 15.0
+_RETRY_S = 0.5
 #: A start method waits 15 s for its permit.
 _BEFORE_START_S = 8.0
 _CHECK_S = 5.0
@@ -45,7 +45,7 @@ class StopConfirmer:
         missed = [
             one for _, one in self._scanner.targets([group.name]) if not gentle and trait(one.type, "STOP_MAY_MISS")
         ]
-        if self._daemon.leaving or not (probed or missed):
+        if self._daemon.is_shutting_down or not (probed or missed):
             return None
         for one in probed if gentle else ():
             self._probes.trust.record_graceful_stop(probe_key(group.name, one))
@@ -53,13 +53,13 @@ class StopConfirmer:
 
     async def before_start(self, group: str, name: str) -> None:
         """Raise NotPermitted if a resource of an online group is about to be restarted although it still runs."""
-        configured = self._daemon.settlement.cluster.groups.get(group)
+        configured = self._daemon.rollout.cluster.groups.get(group)
         one = next((one for one in configured.resources if one.name == name), None) if configured else None
         runs = False
         if one is not None and self._is_online_here(group) and self._probes.is_trusted(group, one):
             try:
-                is_positive = await asyncio.wait_for(self._outlasts_grace(one), _BEFORE_START_S)
-                runs = self._probes.judge_after_end(group, one, is_positive)
+                is_positive = await asyncio.wait_for(self._stays_positive(one), _BEFORE_START_S)
+                runs = self._probes.evaluate_after_stop(group, one, is_positive)
             except asyncio.TimeoutError:
                 runs = (group, name) in self._scanner.refused
             self._scanner.record_probe(group, one, runs)
@@ -83,11 +83,11 @@ class StopConfirmer:
         The stray reports reach the leader before the stop does, so that no other node starts the group in between.
         """
         checked = self._scanner.check([(group, one) for one in missed], _CHECK_S)
-        confirmed = asyncio.gather(*(self._await_no(group, one, gentle) for one in probed))
+        confirmed = asyncio.gather(*(self._await_negative_probe(group, one, gentle) for one in probed))
         _, failures = await asyncio.gather(checked, confirmed)
         return "; ".join(failure for failure in failures if failure)
 
-    async def _await_no(self, group: str, one: Resource, gentle: bool) -> str:
+    async def _await_negative_probe(self, group: str, one: Resource, gentle: bool) -> str:
         """Wait until the probe is negative, and return an error text if it stays positive.
 
         An unknown result does not fail the stop, unless the probe was positive before.
@@ -98,8 +98,8 @@ class StopConfirmer:
         try:
             # A probe of the floating address may hang now that the address is gone, so only a proven one is awaited.
             within_s = None if self._probes.is_proven(group, one) else GRACE_S + _UNPROVEN_S
-            is_positive = await asyncio.wait_for(self._outlasts_grace(one), within_s)
-            runs = self._probes.judge_after_end(group, one, is_positive, gentle)
+            is_positive = await asyncio.wait_for(self._stays_positive(one), within_s)
+            runs = self._probes.evaluate_after_stop(group, one, is_positive, gentle)
         except asyncio.TimeoutError:
             runs = False
         self._scanner.record_probe(group, one, runs)
@@ -107,7 +107,7 @@ class StopConfirmer:
         while key in self._scanner.register.sightings:  # the scanner keeps probing
             if loop.time() >= began_at + self._limit_s(group, one, gentle):
                 return f"{one.name}: its probe reports that it still runs after its stop; end its processes by hand"
-            await asyncio.sleep(_AGAIN_S)
+            await asyncio.sleep(_RETRY_S)
         return ""
 
     def _limit_s(self, group: str, one: Resource, gentle: bool) -> float:
@@ -118,18 +118,18 @@ class StopConfirmer:
         daemon = self._daemon
         resets = not gentle and moves.should_self_fence(daemon.cluster.recovery.on_stop_failed)
         is_set = getattr(one.params, "stop_timeout", None) is not None
-        if daemon.execution.goes_down.is_set() or not (resets or is_set):
-            return min(PATIENCE_S, doing.killed_after_s(one))
+        if daemon.execution.shutting_down.is_set() or not (resets or is_set):
+            return min(DEFAULT_WAIT_S, doing.kill_timeout_s(one))
         track = daemon.execution.tracks.get(group)
-        return doing.killed_after_s(one) * (track.stretch if track else 1.0)
+        return doing.kill_timeout_s(one) * (track.timeout_multiplier if track else 1.0)
 
-    async def _outlasts_grace(self, one: Resource) -> Optional[bool]:
+    async def _stays_positive(self, one: Resource) -> Optional[bool]:
         """Return whether the probe stays positive for the grace period, or None if its result is unknown."""
         until = self._daemon.loop.time() + GRACE_S
         while is_positive := await self._probes.run(one):
             if self._daemon.loop.time() >= until:
                 return True
-            await asyncio.sleep(_AGAIN_S)
+            await asyncio.sleep(_RETRY_S)
         return is_positive
 
     def _is_online_here(self, group: str) -> bool:

@@ -11,23 +11,23 @@ from typing import Any, Iterable, Optional
 from sundog.config.model import Group, Resource
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
 from sundog.daemon.coordinator import Coordinator
-from sundog.daemon.groups.host import Surroundings
+from sundog.daemon.groups.host import HostOperations
 from sundog.daemon.groups.track import ACTIVE
-from sundog.daemon.strays.trust import LOCAL, ProbeTrust, names_floating_address, only_tests_a_file, probe_key
+from sundog.daemon.strays.trust import LOCAL, ProbeTrust, is_file_test_probe, mentions_floating_address, probe_key
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.peers import PeerClient
 from sundog.resource.parts.activity import probe_command
 
-_AT_ONCE = 8
-_EXCHANGE_AGAIN_S = 60.0
+_MAX_PARALLEL = 8
+_EXCHANGE_INTERVAL_S = 60.0
 _SPARE_S = 5.0
-_SAVED_WITHIN_S = 1.0
-UNTRUSTED = (
+_SAVE_TIMEOUT_S = 1.0
+UNTRUSTED_WARNING = (
     "its probe succeeds on a node where it is stopped, so Sundog cannot use the probe to find a second copy or "
     "to confirm a stop; make the probe check only its own host, or set 'watch: {standby: off}'"
 )
-LINGERS = (
+LINGERING_WARNING = (
     "its probe still succeeds on this node after the resource has stopped, perhaps because of a leftover file, "
     "so Sundog ignores the probe here until it fails; make sure that the server has exited, and make the probe query "
     "the server itself"
@@ -35,12 +35,12 @@ LINGERS = (
 
 
 class StandbyProbes:
-    def __init__(self, daemon: Coordinator, host: Surroundings, peers: PeerClient, path: str) -> None:
+    def __init__(self, daemon: Coordinator, host: HostOperations, peers: PeerClient, path: str) -> None:
         self._daemon = daemon
         self._host = host
         self._peers = peers
         self.trust = ProbeTrust(path)
-        self._running = asyncio.Semaphore(_AT_ONCE)
+        self._running = asyncio.Semaphore(_MAX_PARALLEL)
         self._exchanging = asyncio.Lock()
         self._comparing: set[str] = set()
         self._exchanged: dict[str, tuple[int, frozenset[str], float]] = {}  # epoch, facts, when
@@ -69,7 +69,7 @@ class StandbyProbes:
         key = probe_key(group, one)
         return LOCAL in self.trust.facts(key) or self.trust.is_suspect(key)
 
-    def untrusted(self, group: Group) -> list[str]:
+    def untrusted_resources(self, group: Group) -> list[str]:
         """Return the resources whose probes need a warning to the operator."""
         return [one.name for one in group.resources if self.is_suspect(group.name, one)]
 
@@ -80,12 +80,12 @@ class StandbyProbes:
             return is_positive
         return None
 
-    async def run_in_turn(self, one: Resource) -> Optional[bool]:
+    async def run_limited(self, one: Resource) -> Optional[bool]:
         """Run the probe as soon as the limit on parallel probes allows."""
         async with self._running:
             return await self.run(one)
 
-    def judge(self, group: str, one: Resource, is_positive: bool) -> Optional[bool]:
+    def evaluate(self, group: str, one: Resource, is_positive: bool) -> Optional[bool]:
         """Evaluate a result from this host, where the resource is stopped.
 
         Return whether it runs, or None if that is unknown.
@@ -95,23 +95,23 @@ class StandbyProbes:
         if is_positive and daemon.node.leader is None and not self.trust.is_trusted(key, False):
             return None  # without a leader the ledger may be too old to show where the group runs
         has_failed = any(failure.node == daemon.name for failure in self._entry(group).failures)
-        runs = self.trust.record_answer(key, is_positive, self._is_alone(group), has_failed)
+        runs = self.trust.record_result(key, is_positive, self._is_alone(group), has_failed)
         if is_positive and not runs:
             self._warn(group, one)
         if key not in self._comparing and self._entry(group).state == ONLINE and not self._is_alone(group):
             self._comparing.add(key)
-            daemon.begin(self._compare_with_owner(group, one, is_positive))
+            daemon.start_task(self._compare_with_owner(group, one, is_positive))
         return runs
 
-    def judge_after_end(self, group: str, one: Resource, is_positive: Optional[bool], gentle: bool = False) -> bool:
+    def evaluate_after_stop(self, group: str, one: Resource, is_positive: Optional[bool], gentle: bool = False) -> bool:
         """Evaluate a trusted probe's result after the cluster's own copy has ended.
 
         Return whether another copy runs.
         """
         key = probe_key(group, one)
         if is_positive is False:
-            self.trust.record_no(key, gentle)
-        runs = bool(is_positive) and self.trust.record_yes(key)
+            self.trust.record_negative(key, gentle)
+        runs = bool(is_positive) and self.trust.record_positive(key)
         if is_positive and not runs:
             self._warn(group, one)
         return runs
@@ -123,7 +123,7 @@ class StandbyProbes:
         key = probe_key(group, one)
         self._ended_suspended.discard(key)
         self.trust.record_start(key)
-        await asyncio.wait([self._daemon.loop.create_task(self.save())], timeout=_SAVED_WITHIN_S)
+        await asyncio.wait([self._daemon.loop.create_task(self.save())], timeout=_SAVE_TIMEOUT_S)
 
     def notice_suspended_ends(self) -> None:
         """Find the resources that have stopped during a suspension, and probe each once."""
@@ -132,8 +132,8 @@ class StandbyProbes:
                 key = probe_key(group, one)
                 if probe_command(one) and key not in self._ended_suspended and track.is_down_suspended(one.name):
                     self._ended_suspended.add(key)
-                    self.trust.record_suspended_end(key, only_tests_a_file(one))
-                    self._daemon.begin(self._probe_suspended(key, one))
+                    self.trust.record_suspended_end(key, is_file_test_probe(one))
+                    self._daemon.start_task(self._probe_suspended(key, one))
 
     async def save(self) -> None:
         async with self._saving:
@@ -144,18 +144,18 @@ class StandbyProbes:
 
     async def _probe_suspended(self, key: str, one: Resource) -> None:
         if await self.run(one) is False and key in self._ended_suspended:
-            self.trust.record_no(key)
+            self.trust.record_negative(key)
 
     def _warn(self, group: str, one: Resource) -> None:
         key = probe_key(group, one)
         if key not in self._warned:
             self._warned.add(key)
-            text = LINGERS if self.trust.lingers(key) else UNTRUSTED
-            self._daemon.tell("PROBE-UNTRUSTED", "warning", f"{one.name} of group {group}: {text}", group)
+            text = LINGERING_WARNING if self.trust.lingers(key) else UNTRUSTED_WARNING
+            self._daemon.log("PROBE-UNTRUSTED", "warning", f"{one.name} of group {group}: {text}", group)
 
     async def answer_standby(self, group: str, key: str, facts: Iterable[str], run: bool) -> dict[str, Any]:
         """Exchange facts with a standby and, on request, run the probe here on the owner."""
-        configured = self._daemon.settlement.cluster.groups.get(group)
+        configured = self._daemon.rollout.cluster.groups.get(group)
         one = (
             next((one for one in configured.resources if probe_command(one) and probe_key(group, one) == key), None)
             if configured
@@ -173,10 +173,14 @@ class StandbyProbes:
         now = self._daemon.loop.time()
         try:
             async with self._exchanging:
-                if not was_positive and LOCAL not in self.trust.facts(key) and await self._differs(group, one, entry):
+                if (
+                    not was_positive
+                    and LOCAL not in self.trust.facts(key)
+                    and await self._differs_from_owner(group, one, entry)
+                ):
                     self.trust.learn(key, {LOCAL})
                 epoch, facts, at = self._exchanged.get(key, (0, frozenset(), now))
-                is_due = now >= at + _EXCHANGE_AGAIN_S and not self.trust.is_trusted(key, False)
+                is_due = now >= at + _EXCHANGE_INTERVAL_S and not self.trust.is_trusted(key, False)
                 if is_due or (epoch, facts) != (entry.epoch, self.trust.facts(key)):
                     await self._ask_owner(group, one, entry, run=False)
         except SundogError:
@@ -184,13 +188,13 @@ class StandbyProbes:
         finally:
             self._comparing.discard(key)
 
-    async def _differs(self, group: str, one: Resource, entry: GroupEntry) -> bool:
+    async def _differs_from_owner(self, group: str, one: Resource, entry: GroupEntry) -> bool:
         """Return whether the probe is negative here between two positive results on the owner, with no other
         explanation.
         """
         daemon = self._daemon
         links = daemon.node.link_states(daemon.loop.time(), entry.owner or "")
-        if {"lost", "down"} & set(links.values()) or names_floating_address(daemon.settlement.cluster, one):
+        if {"lost", "down"} & set(links.values()) or mentions_floating_address(daemon.rollout.cluster, one):
             return False
         return (
             await self._ask_owner(group, one, entry, run=True)

@@ -19,7 +19,7 @@ from sundog.kinds import Activity
 #: whose disks hang cannot be checked, and writes again when they are back.
 UNCONFIRMED_S = 120.0
 #: Limits on the size of a heartbeat.
-_TEXTS = 16
+_MAX_TEXTS = 16
 _LONGEST_TEXT = 220
 
 Key = tuple[str, str]  # group, resource
@@ -128,7 +128,7 @@ class StrayRegister:
             ]
             sightings.sort(key=lambda one: (not one.overlapped, one.adoptable))
             if sightings:
-                text = truncate_reason(str(sightings[0]), _LONGEST_TEXT) if count < _TEXTS else ""
+                text = truncate_reason(str(sightings[0]), _LONGEST_TEXT) if count < _MAX_TEXTS else ""
                 reports.append(StrayReport(group, all(one.adoptable for one in sightings), text))
         return tuple(reports)
 

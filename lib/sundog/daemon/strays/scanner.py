@@ -17,7 +17,7 @@ from sundog.core.ledger.events import StraysFound
 from sundog.core.ledger.frames import StrayReport
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.daemon.coordinator import Coordinator
-from sundog.daemon.groups.host import Surroundings
+from sundog.daemon.groups.host import HostOperations
 from sundog.daemon.groups.track import IDLE
 from sundog.daemon.strays.probes import StandbyProbes
 from sundog.daemon.strays.register import Key, StrayRegister
@@ -30,8 +30,8 @@ from sundog.resource.parts.activity import has_check, probe_command
 
 TICK_S = 1.0
 # Intervals, in ticks.
-_ALL_EACH = 10
-_STRAYS_EACH = 2
+_FULL_SCAN_TICKS = 10
+_STRAY_SCAN_TICKS = 2
 #: Ticks after a start elsewhere at which an unsettled probe runs. The server may need some time before it responds.
 _LEARNING_AT = (0, 1, 3, 6)
 
@@ -41,11 +41,11 @@ Target = tuple[str, Resource]  # with the name of its group
 class StrayScanner:
     """`changed` is called when the reports change."""
 
-    def __init__(self, daemon: Coordinator, host: Surroundings, probes: StandbyProbes, path: str) -> None:
+    def __init__(self, daemon: Coordinator, host: HostOperations, probes: StandbyProbes, path: str) -> None:
         self._daemon = daemon
         self._host = host
         self.probes = probes
-        self.register = StrayRegister(daemon.name, path, daemon.tell)
+        self.register = StrayRegister(daemon.name, path, daemon.log)
         self.changed: Callable[[], None] = lambda: None
         #: Resources of groups that are active here, whose restart was refused because they run already.
         self.refused: set[Key] = set()
@@ -75,7 +75,7 @@ class StrayScanner:
 
     def targets(self, groups: Iterable[str]) -> list[Target]:
         """Return the resources of these groups that can be checked on this host now."""
-        configured = self._daemon.settlement.cluster.groups
+        configured = self._daemon.rollout.cluster.groups
         targets = []
         for group in (configured[name] for name in groups if name in configured):
             targets += [
@@ -87,7 +87,7 @@ class StrayScanner:
 
     def report(self) -> None:
         """Drop the strays that the cluster has adopted or no longer checks, and submit any change to the core."""
-        groups = self._daemon.settlement.cluster.groups
+        groups = self._daemon.rollout.cluster.groups
         for key in list(self.register.sightings):
             group = groups.get(key[0])
             if group is None or not any(one.name == key[1] and self._is_checked(group, one) for one in group.resources):
@@ -100,7 +100,7 @@ class StrayScanner:
         before = self._reported
         if self._is_started and reports != before:
             self._reported = reports
-            self._daemon.happen(StraysFound(reports))
+            self._daemon.submit(StraysFound(reports))
             if reports or before:
                 self.changed()
 
@@ -111,9 +111,9 @@ class StrayScanner:
     # ---- what is due
 
     def _due_groups(self, tick: int) -> set[str]:
-        groups = self._daemon.settlement.cluster.groups
+        groups = self._daemon.rollout.cluster.groups
         entries = self._daemon.node.ledger.groups
-        due = self.register.groups() if tick % _STRAYS_EACH == 0 else set()
+        due = self.register.groups() if tick % _STRAY_SCAN_TICKS == 0 else set()
         for name, group in groups.items():
             entry = entries.get(name, NEW_ENTRY)
             if self._states.get(name, ())[:2] != (entry.state, entry.epoch):
@@ -129,7 +129,7 @@ class StrayScanner:
             )
             if is_learning or (entry.state == OFFLINE and age == 0):
                 due.add(name)
-        if tick % _ALL_EACH:
+        if tick % _FULL_SCAN_TICKS:
             return due
         self.probes.trust.keep_only(
             probe_key(name, one) for name, group in groups.items() for one in group.resources if probe_command(one)
@@ -186,21 +186,21 @@ class StrayScanner:
             self.report()
             ended.set_result(None)
 
-        self._daemon.begin(check(self._check_batch(batch, began_at)))
+        self._daemon.start_task(check(self._check_batch(batch, began_at)))
         return ended
 
     async def _check_batch(self, batch: list[Target], began_at: float) -> Collection[int]:
         """Run the checks, and return the positions of those that gave a result."""
         daemon = self._daemon
         entries = [daemon.node.ledger.groups.get(group, NEW_ENTRY) for group, _ in batch]
-        starts = [self._starts(group) for group, _ in batch]
+        starts = [self._start_marker(group) for group, _ in batch]
         group, one = batch[0]
         if probe_command(one):
-            is_positive = await self.probes.run_in_turn(one)
+            is_positive = await self.probes.run_limited(one)
             if is_positive is not None and self._accepts(batch[0], starts[0], began_at):
                 if (group, one.name) in self.register.sightings:  # possibly recorded by an earlier coordinator
                     self.probes.trust.believe(probe_key(group, one))
-                runs = self.probes.judge(group, one, is_positive)
+                runs = self.probes.evaluate(group, one, is_positive)
                 if runs is not None:
                     self.record_probe(group, one, runs)
             return () if is_positive is None else (0,)
@@ -212,7 +212,7 @@ class StrayScanner:
                 self.register.record(daemon.loop.time(), (group, one.name), activity, self._is_contested(group))
         return list(results)
 
-    def _starts(self, group: str) -> tuple[int, int]:
+    def _start_marker(self, group: str) -> tuple[int, int]:
         """Return a value that changes whenever the group is assigned to a node, or is started here."""
         track = self._daemon.execution.tracks.get(group)
         return self._daemon.node.ledger.groups.get(group, NEW_ENTRY).epoch, track.epoch if track else 0
@@ -224,11 +224,11 @@ class StrayScanner:
         """
         group, one = target
         key = (group, one.name)
-        configured = self._daemon.settlement.cluster.groups.get(group)
+        configured = self._daemon.rollout.cluster.groups.get(group)
         if (
             configured is None
             or one not in configured.resources
-            or starts != self._starts(group)
+            or starts != self._start_marker(group)
             or not self._is_stopped(key)
             or began_at < self._answered_at.get(key, began_at)
         ):

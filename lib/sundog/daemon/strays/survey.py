@@ -11,10 +11,10 @@ from sundog.peers import PeerClient
 
 #: Including the leader's reply, this stays within the 30 s that a client waits.
 CHECK_S = 6.0
-_ANSWER_S = 8.0
-_RECORDED_S = 3.0
-_AGAIN_S = 0.05
-_NAMED = 3
+_REPLY_TIMEOUT_S = 8.0
+_RECORD_TIMEOUT_S = 3.0
+_POLL_S = 0.05
+_MAX_LISTED = 3
 
 
 class StraySurvey:
@@ -25,7 +25,7 @@ class StraySurvey:
 
     async def check_here(self, group: str) -> dict[str, Any]:
         """Check one group on this host, or all groups for ""."""
-        names = [group] if group else list(self._daemon.settlement.cluster.groups)
+        names = [group] if group else list(self._daemon.rollout.cluster.groups)
         targets = [target for target in self._scanner.targets(names) if not self._scanner.probes.is_suspect(*target)]
         complete = await self._scanner.check(targets, CHECK_S)
         failed = sorted(f"{name}.{one.name}" for name, one in targets if (name, one.name) in self._scanner.failed)
@@ -36,7 +36,7 @@ class StraySurvey:
             "failed": failed,
         }
 
-    async def before(self, request: str, group: str) -> str:
+    async def check_before_request(self, request: str, group: str) -> str:
         """Run `check_all` if the request lets groups start. `group` may be GROUP.RESOURCE."""
         is_offline = self._daemon.node.ledger.groups.get(group, NEW_ENTRY).state == OFFLINE
         if request in ("resume", "start-cluster") or (request == "online" and is_offline):
@@ -50,12 +50,12 @@ class StraySurvey:
             return ""
         own, others = await asyncio.gather(
             self.check_here(group),
-            self._peers.ask_all({"op": "check-strays", "group": group}, self._peers.up(), _ANSWER_S),
+            self._peers.ask_all({"op": "check-strays", "group": group}, self._peers.up(), _REPLY_TIMEOUT_S),
         )
         replies = {daemon.name: own, **others}
-        until = daemon.loop.time() + _RECORDED_S
+        until = daemon.loop.time() + _RECORD_TIMEOUT_S
         while not self._is_recorded(replies) and daemon.loop.time() < until:
-            await asyncio.sleep(_AGAIN_S)
+            await asyncio.sleep(_POLL_S)
         return "".join(f"; {note}" for note in self._notes(replies))
 
     def _is_recorded(self, replies: Mapping[str, Mapping[str, Any]]) -> bool:
@@ -79,9 +79,9 @@ class StraySurvey:
         for node, reply in sorted(replies.items()):
             failed = reply.get("failed", ())
             if failed:
-                more = f" and {len(failed) - _NAMED} more" if len(failed) > _NAMED else ""
+                more = f" and {len(failed) - _MAX_LISTED} more" if len(failed) > _MAX_LISTED else ""
                 notes.append(
-                    f"the check of {', '.join(failed[:_NAMED])}{more} failed on {node}, so a copy that was "
+                    f"the check of {', '.join(failed[:_MAX_LISTED])}{more} failed on {node}, so a copy that was "
                     "started there by hand may go unnoticed"
                 )
         return notes

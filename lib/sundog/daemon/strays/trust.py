@@ -50,7 +50,7 @@ def probe_key(group: str, resource: Resource) -> str:
     return f"{group}.{resource.name}/{hashlib.sha256(json.dumps(commands).encode()).hexdigest()[:16]}"
 
 
-def names_floating_address(cluster: Cluster, resource: Resource) -> bool:
+def mentions_floating_address(cluster: Cluster, resource: Resource) -> bool:
     """Return whether the probe command contains a floating address. It may then fail on a standby that has no route."""
     addresses = set(re.findall(r"\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]*:[0-9a-f]*", probe_command(resource).lower()))
     return bool(addresses) and any(
@@ -61,7 +61,7 @@ def names_floating_address(cluster: Cluster, resource: Resource) -> bool:
     )
 
 
-def only_tests_a_file(resource: Resource) -> bool:
+def is_file_test_probe(resource: Resource) -> bool:
     """Return whether the probe command is only `test -f PATH` or similar."""
     return _FILE_TEST.fullmatch(probe_command(resource)) is not None
 
@@ -120,11 +120,11 @@ class ProbeTrust:
         if not is_file_test:
             self.believe(key)
 
-    def record_no(self, key: str, after_graceful_stop: bool = False) -> None:
+    def record_negative(self, key: str, after_graceful_stop: bool = False) -> None:
         self._add(key, {_CLEARED, _STOP_CLEARS} if after_graceful_stop else {_CLEARED})
         self._remove(key, _LINGERS)
 
-    def record_yes(self, key: str) -> bool:
+    def record_positive(self, key: str) -> bool:
         """Record a positive result of a trusted probe.
 
         Return False if leftovers of the cluster's own copy may explain it.
@@ -134,18 +134,18 @@ class ProbeTrust:
         self._add(key, {_LINGERS})
         return False
 
-    def record_answer(self, key: str, is_positive: bool, is_alone: bool, has_failed: bool) -> bool:
+    def record_result(self, key: str, is_positive: bool, is_alone: bool, has_failed: bool) -> bool:
         """Record a result from this node, where the resource is stopped. Return True for a positive result that counts.
 
         `has_failed` is true if the group has failed here. A negative result may then only mean that something is still
         wrong.
         """
         if is_positive and self.is_trusted(key, is_alone):
-            return self.record_yes(key)
+            return self.record_positive(key)
         if is_positive:
             self._add(key, {_ANSWERED, IDLE_YES})
             return False
-        self.record_no(key)
+        self.record_negative(key)
         if not has_failed and _ANSWERED not in self._facts.get(key, ()):
             self._add(key, {_ANSWERED, FIRST_NO})
         return False

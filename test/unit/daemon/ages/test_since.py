@@ -6,7 +6,7 @@ import pytest
 
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.daemon.ages import since
-from sundog.daemon.ages.since import Since
+from sundog.daemon.ages.since import GroupTimestamps
 from sundog.terminal.show import group_rows
 
 ONLINE = GroupEntry("online", "n1", 4, reason="chosen")
@@ -15,46 +15,46 @@ ONLINE = GroupEntry("online", "n1", 4, reason="chosen")
 def test_a_state_and_its_reason_age_apart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     clock = iter(["one", "two", "three"])
     monkeypatch.setattr(since.time, "strftime", lambda *_: next(clock))
-    timestamps = Since(str(tmp_path / "since"))
-    assert timestamps.told(0, "web")["since"] is None
-    timestamps.follow(10, {"web": ONLINE})
-    timestamps.follow(20, {"web": GroupEntry("online", "n1", 4, reason="db does not answer")})
-    assert timestamps.told(25, "web") == {"since_s": 15, "since": "one", "why_since": "two"}
-    timestamps.follow(30, {"web": GroupEntry("stopping", "n1", 4, reason="db does not answer")})
-    assert timestamps.told(31, "web") == {"since_s": 1, "since": "three", "why_since": "three"}
+    timestamps = GroupTimestamps(str(tmp_path / "since"))
+    assert timestamps.status_fields(0, "web")["since"] is None
+    timestamps.update(10, {"web": ONLINE})
+    timestamps.update(20, {"web": GroupEntry("online", "n1", 4, reason="db does not answer")})
+    assert timestamps.status_fields(25, "web") == {"since_s": 15, "since": "one", "why_since": "two"}
+    timestamps.update(30, {"web": GroupEntry("stopping", "n1", 4, reason="db does not answer")})
+    assert timestamps.status_fields(31, "web") == {"since_s": 1, "since": "three", "why_since": "three"}
 
 
 def test_the_next_run_of_the_daemon_goes_on_with_it(tmp_path: Path) -> None:
-    Since(str(tmp_path / "since")).follow(10, {"web": ONLINE})
-    later = Since(str(tmp_path / "since"))
-    later.follow(100, {"web": ONLINE})
-    assert later.told(110, "web")["since_s"] == 100
+    GroupTimestamps(str(tmp_path / "since")).update(10, {"web": ONLINE})
+    later = GroupTimestamps(str(tmp_path / "since"))
+    later.update(100, {"web": ONLINE})
+    assert later.status_fields(110, "web")["since_s"] == 100
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{", '{"web": 5}', '{"web": ["a", "b", "c", "d", "e"]}', "\x00"])
 def test_a_file_that_is_none_of_ours_is_as_none(text: str, tmp_path: Path) -> None:
     (tmp_path / "since").write_text(text)
-    timestamps = Since(str(tmp_path / "since"))
-    timestamps.follow(10, {"web": ONLINE})
-    assert timestamps.told(11, "web")["since_s"] == 1
+    timestamps = GroupTimestamps(str(tmp_path / "since"))
+    timestamps.update(10, {"web": ONLINE})
+    assert timestamps.status_fields(11, "web")["since_s"] == 1
 
 
 def test_a_file_that_cannot_be_written_costs_nothing_else(tmp_path: Path) -> None:
-    timestamps = Since(str(tmp_path / "nowhere" / "since"))
-    timestamps.follow(10, {"web": ONLINE})
-    assert timestamps.told(11, "web")["since_s"] == 1
+    timestamps = GroupTimestamps(str(tmp_path / "nowhere" / "since"))
+    timestamps.update(10, {"web": ONLINE})
+    assert timestamps.status_fields(11, "web")["since_s"] == 1
 
 
 def test_what_was_so_before_this_host_joined_is_not_given_the_time_of_that(tmp_path: Path) -> None:
-    Since(str(tmp_path / "since")).follow(10, {"web": ONLINE}, late=True)
-    timestamps = Since(str(tmp_path / "since"))
+    GroupTimestamps(str(tmp_path / "since")).update(10, {"web": ONLINE}, late=True)
+    timestamps = GroupTimestamps(str(tmp_path / "since"))
 
     def shown() -> str:
-        entry = {"state": "online", "owner": "n1", "why": "chosen", **timestamps.told(94, "web")}
+        entry = {"state": "online", "owner": "n1", "why": "chosen", **timestamps.status_fields(94, "web")}
         return " ".join(group_rows({"groups": {"web": entry}})[0])
 
     assert ">84 s" in shown() and shown().endswith("chosen")
-    timestamps.follow(20, {"web": GroupEntry("online", "n1", 4, reason="db does not answer")})
+    timestamps.update(20, {"web": GroupEntry("online", "n1", 4, reason="db does not answer")})
     assert ">84 s" in shown() and "chosen (" in shown()
-    timestamps.follow(30, {"web": GroupEntry("online", "n2", 5)})
+    timestamps.update(30, {"web": GroupEntry("online", "n2", 5)})
     assert " 64 s" in shown()

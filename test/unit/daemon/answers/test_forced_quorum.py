@@ -111,7 +111,7 @@ def test_it_is_typed_once_for_several_survivors_and_a_lost_node_can_be_removed(p
 )
 def test_a_survivor_of_another_version_is_a_reason_to_refuse(answer):
     with pytest.raises(NotPermitted, match="n2 responds, but cannot take part"):
-        forcing._unpacked("n2", answer)
+        forcing._unpack_report("n2", answer)
 
 
 def test_it_takes_the_right_to_configure():

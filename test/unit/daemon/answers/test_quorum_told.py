@@ -8,7 +8,7 @@ import pytest
 
 from sundog.config.model import Cluster, DiskHolder, NodeSpec, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.answers.quorum import quorum
+from sundog.daemon.answers.quorum import build_quorum_status
 
 HOLDERS = {
     "disk1": DiskHolder("disk1", "/dev/rdsk/c0t5d0s6"),
@@ -41,13 +41,13 @@ def answer(
             last_heard_by_link=lambda name: {} if name == silent else {"private": 99.0},
         ),
         loop=SimpleNamespace(time=lambda: 100.0),
-        settlement=SimpleNamespace(outside=outside),
+        rollout=SimpleNamespace(exclusion_reason=outside),
         cluster=Cluster("shop", "", nodes, {}, {}, holders={"disk1": HOLDERS["disk1"]}),
-        disks=SimpleNamespace(racks=SimpleNamespace(known=HOLDERS)),
-        pinger=SimpleNamespace(state=lambda: {"reached": True}, line=lambda: "10.0.0.254 answers"),
+        quorum_devices=SimpleNamespace(racks=SimpleNamespace(devices=HOLDERS)),
+        pinger=SimpleNamespace(state=lambda: {"reached": True}, describe_targets=lambda: "10.0.0.254 answers"),
     )
     daemon.node.voting.store_ids.by_voter.pop(silent, None)
-    found: dict[str, Any] = asyncio.run(quorum(daemon))
+    found: dict[str, Any] = asyncio.run(build_quorum_status(daemon))
     return found
 
 

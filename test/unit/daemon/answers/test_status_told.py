@@ -16,7 +16,7 @@ def test_a_vote_disk_that_was_removed_is_no_lost_link():
     daemon.cluster.timing.timeout_s = 1
     daemon.cluster.holders = {"kept": None}
     daemon.node.link_states.return_value = {"public": "up", "disk:kept": "lost", "disk:removed": "down"}
-    assert status._node(daemon, "n2", 0)["links"] == {"public": "up", "disk:kept": "lost"}
+    assert status._node_status(daemon, "n2", 0)["links"] == {"public": "up", "disk:kept": "lost"}
 
 
 @pytest.mark.parametrize(
@@ -30,4 +30,4 @@ def test_a_vote_disk_that_was_removed_is_no_lost_link():
 )
 def test_a_group_is_ill_while_it_stays_online_and_not_when_it_has_moved_for_that(state, why, ill):
     load = MagicMock(entries={"web": GroupEntry(state, "n1", reason=why)})
-    assert status._group(MagicMock(), Group("web", ("n1",), ()), load, MagicMock(), [], None)["ill"] == ill
+    assert status._group_status(MagicMock(), Group("web", ("n1",), ()), load, MagicMock(), [], None)["ill"] == ill

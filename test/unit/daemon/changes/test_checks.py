@@ -24,11 +24,11 @@ NO_DATASET = (1, "", "cannot open 'tank/none': dataset does not exist\n")
 
 def verdicts(
     old: str, new: str, running: Mapping[str, dict[str, str]] = {"web": {}}, preflight: Mapping[str, list[str]] = {}
-) -> dict[str, checks.Verdict]:
-    async def asked() -> dict[str, checks.Verdict]:
+) -> dict[str, checks.NodeCheckResult]:
+    async def asked() -> dict[str, checks.NodeCheckResult]:
         daemon = on_n2(cluster(old))
-        daemon.settlement.read = AsyncMock(return_value=cluster(new))
-        daemon.settlement.remember = AsyncMock()
+        daemon.rollout.parse_config = AsyncMock(return_value=cluster(new))
+        daemon.rollout.save_to_history = AsyncMock()
         daemon.execution.active.return_value = tuple(running)
         daemon.execution.smf.dry_start.return_value = preflight
         daemon.execution.smf.precheck = partial(precheck.findings, host(zfs=NO_DATASET)[0])
@@ -37,7 +37,7 @@ def verdicts(
         daemon.peers.ask_all = AsyncMock(
             return_value={"n1": {"check": {"checked": True, "errors": [], "warnings": []}}}
         )
-        return await checks.on_every_host(daemon, cluster(new))
+        return await checks.check_all_nodes(daemon, cluster(new))
 
     return asyncio.run(asked())
 
@@ -47,7 +47,7 @@ def test_a_host_warns_of_the_file_that_an_alert_lacks_there(tmp_path: Path) -> N
     new = OLD + f"alerts:\n  chat: {{type: webhook, url: 'https://chat.example.com/', token_file: {token}}}\n"
     found = verdicts(OLD, new)
     (warning,) = found["n2"]["warnings"]
-    assert warning.startswith(f"alert chat: password file {token}: No such file") and not checks.refusal(found)
+    assert warning.startswith(f"alert chat: password file {token}: No such file") and not checks.format_errors(found)
     token.write_text("secret\n")
     token.chmod(0o600)
     assert verdicts(OLD, new)["n2"]["warnings"] == []
@@ -56,7 +56,7 @@ def test_a_host_warns_of_the_file_that_an_alert_lacks_there(tmp_path: Path) -> N
 def test_a_dataset_that_is_taken_out_is_warned_of_once_with_the_command_that_mounts_it_again() -> None:
     found = verdicts(WITH_DATASET, OLD)
     (warning,) = (text for verdict in found.values() for text in verdict["warnings"])
-    assert "zfs set canmount=on tank/orders" in warning and not checks.refusal(found)
+    assert "zfs set canmount=on tank/orders" in warning and not checks.format_errors(found)
 
 
 @pytest.mark.parametrize(
@@ -70,12 +70,12 @@ def test_a_dataset_that_a_resource_still_names_is_not_warned_of(new: str) -> Non
 
 def test_a_new_group_is_refused_only_if_none_of_its_hosts_could_start_it(tmp_path: Path) -> None:
     group = f"  new: {{nodes: [n2], resources: {{app: {{type: exec, start: {tmp_path}/app}}}}}}\n"
-    assert "none of its nodes: app: this host has no" in checks.refusal(verdicts(OLD, OLD + group))
-    assert not checks.refusal(verdicts(OLD, OLD + group.replace("[n2]", "[n2, n1]")))
+    assert "none of its nodes: app: this host has no" in checks.format_errors(verdicts(OLD, OLD + group))
+    assert not checks.format_errors(verdicts(OLD, OLD + group.replace("[n2]", "[n2, n1]")))
     (tmp_path / "app").write_text("#!/bin/sh\n")
-    assert "is not executable" in checks.refusal(verdicts(OLD, OLD + group))
+    assert "is not executable" in checks.format_errors(verdicts(OLD, OLD + group))
     (tmp_path / "app").chmod(0o755)
-    assert not checks.refusal(verdicts(OLD, OLD + group))
+    assert not checks.format_errors(verdicts(OLD, OLD + group))
 
 
 @pytest.mark.parametrize(
@@ -90,19 +90,19 @@ def test_a_new_group_is_refused_only_if_none_of_its_hosts_could_start_it(tmp_pat
 )
 def test_what_lies_on_the_pool_is_checked_where_that_runs(resource: str, said: str) -> None:
     new = OLD.replace("pool: tank}", f"pool: tank}}, more: {{{resource}, needs: [data]}}")
-    assert said in checks.refusal(verdicts(OLD, new, {"db": {"data": "online"}}))
+    assert said in checks.format_errors(verdicts(OLD, new, {"db": {"data": "online"}}))
     assert not verdicts(OLD, new)["n2"]["warnings"]
 
 
 def test_a_holder_without_which_a_coordinator_would_not_start_is_refused(tmp_path: Path) -> None:
     holder = ZooKeeperHolder("zookeeper", ("10.0.0.5:2181",), user="ann", password_file=str(tmp_path / "none"))
     new = replace(cluster(OLD), holders={holder.name: holder})
-    assert "would not start again" in checks._boot_refusals(cluster(OLD), new)[0]
-    assert checks._boot_refusals(new, new) == []
+    assert "would not start again" in checks._coordinator_start_errors(cluster(OLD), new)[0]
+    assert checks._coordinator_start_errors(new, new) == []
 
 
 def test_a_new_group_whose_pool_was_imported_by_hand_is_not_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     new = OLD + "  new: {nodes: [n2], resources: {data: {type: zpool, pool: made}}}\n"
-    assert checks.refusal(verdicts(OLD, new, preflight={"new": ["data: pool made is on no device"]}))
+    assert checks.format_errors(verdicts(OLD, new, preflight={"new": ["data: pool made is on no device"]}))
     monkeypatch.setattr(zpool, "activity", lambda *_: Activity("pool made is imported", "", adoptable=True))
-    assert not checks.refusal(verdicts(OLD, new, preflight={"new": ["data: pool made is imported here"]}))
+    assert not checks.format_errors(verdicts(OLD, new, preflight={"new": ["data: pool made is imported here"]}))

@@ -9,8 +9,8 @@ from sundog.cli.main import run
 from sundog.control.asker import current_user_label
 from sundog.control.client import Control
 from sundog.daemon.changes import preflight, restart
-from sundog.daemon.groups.findings import Seen
-from sundog.daemon.settings.bundle import NotKept
+from sundog.daemon.groups.findings import InstanceStatus
+from sundog.daemon.settings.bundle import ConfigStoreError
 from sundog.errors import SundogError
 from unit.core.earlier_leader import forget_requests
 from unit.daemon import test_three
@@ -48,7 +48,7 @@ class Operator:
             ledger = run.node.ledger
             return (
                 ledger.format > 1
-                and run.daemon.settlement.version == version
+                and run.daemon.rollout.version == version
                 and len(ledger.members) == 3
                 and [one.state for one in ledger.groups.values()].count("online") == len(run.node.cluster.groups)
             )
@@ -130,7 +130,7 @@ def test_every_node_lists_the_same_versions_with_author_and_comment(play, monkey
         for missed in (cluster.tmp_path / "n2/var/configurations").glob("2*"):
             missed.unlink()
         (cluster.tmp_path / "n2/var/configurations/3.summary").write_text('{"version": "damaged"}')
-        monkeypatch.setattr("sundog.daemon.changes.versions._PEERS_WITHIN_S", 25.0)
+        monkeypatch.setattr("sundog.daemon.changes.versions._PEER_TIMEOUT_S", 25.0)
         await ann.reads("rollback", "--list", on="n1")
         lists = [(await ann.reads("rollback", "--list", on=node))["versions"] for node in ("n1", "n2", "n3")]
         assert lists[0] == lists[1] == lists[2]
@@ -170,7 +170,7 @@ def test_no_change_undoes_another_unasked(play):
 
 def test_a_change_that_fails_leaves_every_group_running(play, monkeypatch):
     def full(bundle):
-        raise NotKept("no space left")
+        raise ConfigStoreError("no space left")
 
     async def scene(cluster, ann):
         file = ann.file(cluster.text("/bin/other").replace("second", "third"))
@@ -179,11 +179,11 @@ def test_a_change_that_fails_leaves_every_group_running(play, monkeypatch):
         told = await ann.reads("apply", file, "--yes")
         assert told["error"] == "n1: group web: app: no such user" and cluster.entry("n3").epoch == 1
         assert told["diff"]["hosts"]["n1"]["warnings"] == ["group web2: app: no such program"]
-        cluster["n3"].run.shelf.put = full
+        cluster["n3"].run.bundle_store.put = full
         assert (await ann.reads("apply", file, "--yes", "--no-check"))["error"] == "no space left"
         assert (cluster.owner(), cluster.owner("web2")) == ("n1", "n2")
         await ann.settled(1)
-        monkeypatch.setattr(restart, "_LASTS", 1)
+        monkeypatch.setattr(restart, "_CONFIRM_TIMEOUTS", 1)
         owner.holders = lambda *_: ["process 312 (sh)"]
         assert "process 312" in (await ann.reads("apply", file, "--yes", "--no-check"))["error"]
         await ann.settled(1)
@@ -196,7 +196,7 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
         raise SundogError("it does not start")
 
     async def scene(cluster, ann):
-        monkeypatch.setattr(restart, "_LASTS", 1000)  # a failure on every node is reported without this wait
+        monkeypatch.setattr(restart, "_CONFIRM_TIMEOUTS", 1000)  # a failure on every node is reported without this wait
         for machine in cluster.machines:
             machine.smf.enable = refuse
             machine.smf.stop_directly = lambda *_: None
@@ -205,7 +205,7 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
         await cluster.until(
             lambda: len(cluster.entry("n3").failures) == 3 and cluster.entry("n3").state == "offline", 30
         )
-        monkeypatch.setattr(restart, "_LASTS", 1)
+        monkeypatch.setattr(restart, "_CONFIRM_TIMEOUTS", 1)
         assert list((await ann.reads("apply", ann.file(cluster.text("/bin/as-bad"))))["failed"]) == ["web"]
         for machine in cluster.machines:
             del machine.smf.enable
@@ -217,8 +217,8 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
 
 
 def test_a_change_that_waits_for_a_slow_stop_admits_no_other_and_can_be_called_off(play, monkeypatch):
-    monkeypatch.setattr(restart, "_LASTS", 0.5)
-    monkeypatch.setattr("sundog.daemon.groups.doing.killed_after_s", lambda resource: 600.0)
+    monkeypatch.setattr(restart, "_CONFIRM_TIMEOUTS", 0.5)
+    monkeypatch.setattr("sundog.daemon.groups.doing.kill_timeout_s", lambda resource: 600.0)
 
     async def scene(cluster, ann):
         slow = cluster["n2"].smf
@@ -226,7 +226,9 @@ def test_a_change_that_waits_for_a_slow_stop_admits_no_other_and_can_be_called_o
         def ledger():
             return cluster["n3"].run.node.ledger
 
-        slow.disable = lambda *_: slow.now.update({fmri: Seen("online", True) for fmri in slow.now if "web2" in fmri})
+        slow.disable = lambda *_: slow.now.update(
+            {fmri: InstanceStatus("online", True) for fmri in slow.now if "web2" in fmri}
+        )
         control = Control(cluster["n1"].smf.control)
         control.answer_s = 100
         first = asyncio.ensure_future(
@@ -271,8 +273,8 @@ def test_several_groups_and_patterns(play):
 
 
 def test_preflight_on_request_and_at_night(play, monkeypatch):
-    monkeypatch.setattr(preflight, "_LOOK_S", 0.05)
-    monkeypatch.setattr(preflight, "night_of", lambda *_: 1)
+    monkeypatch.setattr(preflight, "_POLL_S", 0.05)
+    monkeypatch.setattr(preflight, "night_number", lambda *_: 1)
 
     async def scene(cluster, ann):
         assert "3 of 3 standbys are ready" in (await ann.types("preflight"))[1]
@@ -282,7 +284,7 @@ def test_preflight_on_request_and_at_night(play, monkeypatch):
         assert not told["ok"] and [one["state"] for one in told["preflight"]] == ["active", "unfit", "unfit"]
         journal = cluster["n2"].run.journal
         assert "PREFLIGHT" not in str(journal.last(100))
-        monkeypatch.setattr(preflight, "night_of", lambda *_: 2)
+        monkeypatch.setattr(preflight, "night_number", lambda *_: 2)
         await cluster.until(lambda: "could not fail over to n2: app: no such user" in str(journal.last(100)), 30)
         await cluster["n3"].kill()
         assert (await ann.reads("preflight", "--node", "n3", on="n1"))["preflight"][0]["state"] == "unknown"

@@ -12,7 +12,7 @@ from sundog.config.diff import diff
 from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.core.place.forecast import stable_ledger
 from sundog.daemon.changes import preflight, preview
-from sundog.daemon.changes.impact import impacts
+from sundog.daemon.changes.impact import forecast_impacts
 from sundog.daemon.changes.plan import make_plan
 from sundog.errors import ConfigProblem
 from unit.daemon.changes.test_impact import OLD, cluster
@@ -27,11 +27,11 @@ def in_maintenance(configured, *keys):
 def on_n2(configured):
     daemon = Mock(loop=asyncio.get_running_loop(), forecasting=asyncio.Lock(), identity="")
     daemon.name = "n2"
-    daemon.health.unfit = ""
+    daemon.health.unready_reason = ""
     daemon.journal.path = "journal"
     daemon.settlement.cluster = configured
     daemon.node.ledger = stable_ledger(configured)
-    daemon.settlement.refused = {}
+    daemon.settlement.layout_errors = {}
     daemon.children.call = AsyncMock(return_value={})
     daemon.explain = AsyncMock(return_value={"candidates": []})
     daemon.peers.ask = AsyncMock(side_effect=lambda node, asked, _: {"obstacles": [f"a shell in {asked['group']}"]})
@@ -50,7 +50,9 @@ def on_n2(configured):
 def test_a_preview_names_tied_groups_and_who_uses_them(text, asked, said):
     async def shown():
         configured = cluster(text)
-        return "\n".join(format_preview(await preview.preview(on_n2(configured), configured.groups["db"], asked, "")))
+        return "\n".join(
+            format_preview(await preview.preview_request(on_n2(configured), configured.groups["db"], asked, ""))
+        )
 
     found = asyncio.run(shown())
     assert said in found and "blocked: a shell in web" in found
@@ -70,7 +72,7 @@ def test_a_preview_names_tied_groups_and_who_uses_them(text, asked, said):
 def test_a_diff_says_where_a_restart_ends_and_what_goes_along(old, new, drained, expected):
     before = cluster(old)
     after = cluster(new.replace("tank", "other"))
-    found = impacts(before, after, diff(before, after), in_maintenance(before, *drained), (), {})
+    found = forecast_impacts(before, after, diff(before, after), in_maintenance(before, *drained), (), {})
     assert ", ".join(f"{one.group} {one.action} {one.to}" for one in found) == expected
 
 
@@ -97,7 +99,7 @@ def test_no_change_stops_a_suspended_group_that_runs_after_the_changed_one():
 def test_a_standby_is_unfit_when_no_fence_device_of_the_owner_answers(node, errors, ready):
     async def rows():
         daemon = on_n2(cluster(OLD))
-        db = daemon.settlement.cluster.groups["db"]
+        db = daemon.rollout.cluster.groups["db"]
         daemon.execution.smf.dry_start.return_value = {}
         daemon.strays.register.problems.return_value = []
         daemon.execution.smf.states.return_value = dict.fromkeys(
@@ -106,7 +108,7 @@ def test_a_standby_is_unfit_when_no_fence_device_of_the_owner_answers(node, erro
         daemon.fencer.test = AsyncMock(
             return_value={node: [{"state": state, "error": error} for state, error in errors.items()]}
         )
-        return await preflight.on_this_host(daemon, ["db"])
+        return await preflight.run_local_preflight(daemon, ["db"])
 
     verdict = ("ready",) if ready else ("unfit", ["no fence device of n1 is reachable from this node: no answer"])
-    assert asyncio.run(rows()) == [preflight.row("db", "n2", *verdict)]
+    assert asyncio.run(rows()) == [preflight.make_row("db", "n2", *verdict)]

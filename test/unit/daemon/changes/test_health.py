@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.daemon.changes.health import inconclusive, is_healthy, judge
+from sundog.daemon.changes.health import evaluate_group, is_healthy, unknown_checks
 from unit.daemon.changes.test_impact import OLD, cluster
 
 WEB = cluster(OLD.replace("/bin/app}}", "/bin/app}}, monitors: {port: {type: tcp, host: 10.0.0.9, port: 80}}")).groups[
@@ -37,7 +37,7 @@ def seen(state, said="", app="online", for_s=0.0, **more):
     ],
 )
 def test_a_verdict_waits_for_evidence(status, online_s, has_started, expected):
-    found = judge(WEB, status, online_s, has_started, set())
+    found = evaluate_group(WEB, status, online_s, has_started, set())
     if found.failure:
         outcome = "failed"
     else:
@@ -47,5 +47,5 @@ def test_a_verdict_waits_for_evidence(status, online_s, has_started, expected):
 
 def test_what_was_wrong_before_is_not_blamed_on_the_change():
     unknown = seen("unknown", "it does not answer")
-    assert is_healthy(unknown) and not any(judge(WEB, unknown, 600, True, inconclusive(unknown)))
+    assert is_healthy(unknown) and not any(evaluate_group(WEB, unknown, 600, True, unknown_checks(unknown)))
     assert not is_healthy(seen("bad")) and not is_healthy(seen("good", app="maintenance"))

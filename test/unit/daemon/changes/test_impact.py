@@ -7,9 +7,9 @@ import pytest
 from sundog.config.diff import diff
 from sundog.config.load import parse
 from sundog.core.place.forecast import stable_ledger
-from sundog.daemon.changes.impact import impacts
-from sundog.daemon.changes.preflight import night_of
-from sundog.daemon.settings.history import KEPT, History
+from sundog.daemon.changes.impact import forecast_impacts
+from sundog.daemon.changes.preflight import night_number
+from sundog.daemon.settings.history import MAX_VERSIONS, ConfigHistory
 from sundog.incident.experience import Times, experience
 from sundog.resource import parameters
 from unit.two_nodes import WITNESS
@@ -42,7 +42,9 @@ def test_each_group_that_a_change_concerns_is_named(old, new, expected):
     before = cluster(OLD)
     after = cluster(OLD.replace(old, new))
     change = diff(before, after)
-    found = impacts(before, after, change, stable_ledger(before), change.extended, {"db": Times([3, 90, 2], [2])})
+    found = forecast_impacts(
+        before, after, change, stable_ledger(before), change.extended, {"db": Times([3, 90, 2], [2])}
+    )
     assert [(one.group, one.action, one.to, one.seconds) for one in found] == expected
 
 
@@ -71,12 +73,12 @@ def test_times_come_from_the_chronicle():
 
 
 def test_only_the_last_configurations_are_kept(tmp_path):
-    history = History(str(tmp_path))
-    for version in (1, 2, KEPT + 1):
-        history.keep(version, cluster(OLD))
-    assert [one["version"] for one in history.versions(KEPT + 1)] == [2, KEPT + 1]
+    history = ConfigHistory(str(tmp_path))
+    for version in (1, 2, MAX_VERSIONS + 1):
+        history.save(version, cluster(OLD))
+    assert [one["version"] for one in history.versions(MAX_VERSIONS + 1)] == [2, MAX_VERSIONS + 1]
 
 
 def test_the_night_of_a_host_begins_at_its_minute():
-    nights = [night_of(datetime(2026, 6, 2, *clock).timestamp(), 5) for clock in ((0, 0), (3, 4), (3, 5), (23, 59))]
+    nights = [night_number(datetime(2026, 6, 2, *clock).timestamp(), 5) for clock in ((0, 0), (3, 4), (3, 5), (23, 59))]
     assert [night - nights[0] for night in nights] == [0, 0, 1, 1]

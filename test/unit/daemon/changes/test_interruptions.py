@@ -21,7 +21,7 @@ from sundog.core.ledger.requests import (
     RestartGroup,
     StopCluster,
 )
-from sundog.daemon.changes.preview import drained
+from sundog.daemon.changes.preview import simulate_drain
 from unit.core.core_cell import CLUSTER, of
 from unit.core.test_upkeep import PATCHING, Site
 
@@ -106,7 +106,7 @@ def test_a_group_that_could_not_start_again_is_not_restarted(what):
 
 def test_a_drain_does_what_was_foretold():
     shop = Shop(3, a=ONE, b={**ONE, "together": ["a"]}, c=ONE, d={"nodes": ["n1"]}, e={"nodes": ["n2"], **ONE})
-    targets, stays = drained(shop.cluster, NodeConditions(), shop.nodes["n2"].ledger, "n1")
+    targets, stays = simulate_drain(shop.cluster, NodeConditions(), shop.nodes["n2"].ledger, "n1")
     assert list(targets.items()) == [("c", "n2"), ("a", "n3"), ("b", "n3")] and stays == {"d": "n1: it is drained"}
     shop.ask(BeginMaintenance(PATCHING, node="n1"))
     shop.run(4.0)

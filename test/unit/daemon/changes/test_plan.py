@@ -26,8 +26,8 @@ def diffs(monkeypatch):
 async def plan_for(scene, source, ledger, base=None):
     settlement = scene.settlement
     settlement.ledger = lambda: ledger
-    settlement.must_be_possible = Mock(wraps=settlement.must_be_possible)
-    return make_plan(settlement, settlement.cluster, await settlement.read(source, {}), base)
+    settlement.validate_change = Mock(wraps=settlement.validate_change)
+    return make_plan(settlement, settlement.cluster, await settlement.parse_config(source, {}), base)
 
 
 @pytest.mark.slow
@@ -42,13 +42,13 @@ def test_each_node_computes_one_difference_for_preview_and_apply_together(play, 
 
 
 def test_a_plan_is_validated_once_while_nothing_changes(tmp_path, monkeypatch, diffs):
-    monkeypatch.setattr(settle, "_AGREED_WITHIN_S", 0.0)
+    monkeypatch.setattr(settle, "_COMMIT_TIMEOUT_S", 0.0)
 
     async def scene():
         here = Scene(tmp_path)
         plan = await plan_for(here, NEW, Ledger())
         assert (await submit(here.settlement, plan))["ok"]
-        assert (diffs.call_count, here.settlement.must_be_possible.call_count) == (1, 1)
+        assert (diffs.call_count, here.settlement.validate_change.call_count) == (1, 1)
 
     test_settle.play(scene)
 
@@ -56,7 +56,7 @@ def test_a_plan_is_validated_once_while_nothing_changes(tmp_path, monkeypatch, d
 @pytest.mark.parametrize(
     "meanwhile, error",
     [
-        ({"config_version": 2, "config_digest": "other"}, settle.Outdated),
+        ({"config_version": 2, "config_digest": "other"}, settle.OutdatedChange),
         ({"members": {"n3": Member("b", 1, "h")}}, ConfigProblem),
     ],
 )
@@ -81,7 +81,7 @@ def test_a_change_of_links_is_judged_again_when_the_remaining_link_fails(tmp_pat
         here.settlement.link_states = lambda peer: states
         spare = "  spare: {type: lan, network: 127.0.1.0/24}\n"
         two_links = OLD.replace("0.1]", "0.1, 127.0.1.1]").replace("0.2]", "0.2, 127.0.1.2]") + spare
-        here.settlement.cluster = await here.settlement.read(two_links, {})
+        here.settlement.cluster = await here.settlement.parse_config(two_links, {})
         plan = await plan_for(here, OLD, Ledger(format=2))
         assert plan.refusal is None
         states["private"] = "down"

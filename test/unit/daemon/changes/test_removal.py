@@ -30,10 +30,10 @@ def test_the_coordinator_finishes_a_removal_whose_client_has_gone(play):  # noqa
         )
         await cluster.until(lambda: cluster.owner() != "n1", 30)
         request.cancel()
-        await cluster.until(lambda: cluster["n3"].run.daemon.settlement.version == 2, 60)
+        await cluster.until(lambda: cluster["n3"].run.daemon.rollout.version == 2, 60)
         assert set(ledger(cluster).members) == set(ledger(cluster).voters) == {"n2", "n3"}
         assert {(one.state, one.owner) for one in ledger(cluster).groups.values()} == {("online", "n2")}
-        await cluster.until(lambda: cluster["n3"].run.daemon.settlement.history.versions(2)[-1]["original"], 30)
+        await cluster.until(lambda: cluster["n3"].run.daemon.rollout.history.versions(2)[-1]["original"], 30)
         assert await versions(ann) == [(1, ""), (2, "old")]
         assert (await ann.reads("rollback", "--yes"))["restored"] == 1
 
@@ -73,7 +73,7 @@ def test_under_an_earlier_leader_one_request_removes_a_node_although_its_client_
         request = asyncio.ensure_future(cluster["n3"].ask(op="apply", source=without_node(cluster.text(), "n1")))
         await cluster.until(lambda: ledger(cluster).config_version > 1, 30)
         request.cancel()
-        await cluster.until(lambda: cluster["n3"].run.daemon.settlement.version == 3, 60)
+        await cluster.until(lambda: cluster["n3"].run.daemon.rollout.version == 3, 60)
         assert set(ledger(cluster).members) == set(ledger(cluster).voters) == {"n2", "n3"}
 
     play(218, scene)

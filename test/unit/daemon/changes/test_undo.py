@@ -6,7 +6,7 @@ import pytest
 
 from sundog.core.ledger import formats
 from sundog.daemon.changes import verification
-from sundog.daemon.groups.findings import Seen
+from sundog.daemon.groups.findings import InstanceStatus
 from sundog.errors import SundogError
 from unit.daemon.changes.test_commands import play  # noqa: F401
 
@@ -22,7 +22,7 @@ def fail_to_start(cluster, attempts):
         enable = machine.smf.enable
 
         def enable_unless_broken(fmris):
-            if "broken" not in machine.run.daemon.settlement.cluster.source:
+            if "broken" not in machine.run.daemon.rollout.cluster.source:
                 return enable(fmris)
             attempts.append(machine.name)
             raise SundogError("it does not start")
@@ -79,7 +79,7 @@ def test_a_later_change_of_somebody_else_is_not_undone(play, monkeypatch):  # no
         await ann.settled(2)
         assert (await cluster["n2"].ask(op="apply", source=f"{text}# theirs\n"))["version"] == 3
         await ann.settled(3)
-        owner.now[app] = Seen("maintenance", False)
+        owner.now[app] = InstanceStatus("maintenance", False)
         told = await first
         assert not told["ok"] and told["not_rolled_back"] == "configuration 3 was applied meanwhile"
         assert cluster["n3"].run.node.ledger.config_version == 3
@@ -104,7 +104,7 @@ def test_a_resource_that_is_in_use_or_does_not_stop_leaves_the_configuration_as_
         def refuse(fmris, lasting):
             del owner.disable
             owner._ask({"op": "outcome", "fmri": side, "group": "web", "method": "stop", "ok": False, "error": "busy"})
-            owner.now[side] = Seen("maintenance", False)
+            owner.now[side] = InstanceStatus("maintenance", False)
 
         owner.disable = refuse
         told = await ann.reads("apply", file, "--yes", on="n1")
@@ -125,7 +125,9 @@ def test_without_rollback_a_resource_that_does_not_start_again_fails_the_command
 
             def enable(fmris, smf=machine.smf, enable=machine.smf.enable):
                 enable(tuple(fmri for fmri in fmris if not fmri.endswith(("web,side", "group:web"))))
-                smf.now.update({fmri: Seen("maintenance", False) for fmri in fmris if fmri.endswith("web,side")})
+                smf.now.update(
+                    {fmri: InstanceStatus("maintenance", False) for fmri in fmris if fmri.endswith("web,side")}
+                )
 
             machine.smf.enable = enable
             machine.smf.stop_directly = lambda *_: None

@@ -12,8 +12,8 @@ from sundog.config.model import Cluster, Group, NodeSpec, Resource
 from sundog.core.ledger.effects import Activate, Deactivate, Permit
 from sundog.core.ledger.events import Activated, Deactivated, OperatorDisabled, OperatorEnabled
 from sundog.daemon.groups import execute, stopping
-from sundog.daemon.groups.execute import Execution, Smf
-from sundog.daemon.groups.track import Seen
+from sundog.daemon.groups.execute import GroupExecutor, ServiceManager
+from sundog.daemon.groups.track import InstanceStatus
 from sundog.errors import SundogError
 from sundog.resource.exec import CommandAbsent, CommandRefused, CommandStatus
 from sundog.solaris.run import CommandMissing, CommandNotRun
@@ -32,11 +32,11 @@ SEVERAL = {name: replace(WEB, name=name) for name in ("a", "b", "c", "d")}
 ORDER = Activate("web", Permit("web", "n1", 4, False, "first start"))
 
 
-class Table(Smf):
+class Table(ServiceManager):
     """Keeps the states in memory. If `obeys` is False, enable and disable do not change them."""
 
     def __init__(self) -> None:
-        self.now: dict[str, Seen] = {fmri: Seen("disabled", False) for fmri in (DATA, IP, GROUP)}
+        self.now: dict[str, InstanceStatus] = {fmri: InstanceStatus("disabled", False) for fmri in (DATA, IP, GROUP)}
         self.calls: list[tuple[str, tuple[str, ...]]] = []
         self.refusal = ""
         self.obeys = True
@@ -45,9 +45,9 @@ class Table(Smf):
 
     def set(self, state: str, *fmris: str) -> None:
         for fmri in fmris or self.now:
-            self.now[fmri] = Seen(state.rstrip("*"), state.endswith("*"))
+            self.now[fmri] = InstanceStatus(state.rstrip("*"), state.endswith("*"))
 
-    def states(self) -> Mapping[str, Seen]:
+    def states(self) -> Mapping[str, InstanceStatus]:
         self.calls.append(("svcs", ()))
         return dict(self.now)
 
@@ -61,7 +61,7 @@ class Table(Smf):
     def enable(self, fmris: tuple[str, ...]) -> None:
         self._change("enable", "online", fmris)
 
-    def coordinator_disabled(self) -> bool:
+    def is_coordinator_disabled(self) -> bool:
         self.wondered += 1
         return self.going_down
 
@@ -75,7 +75,7 @@ class Stage:
         self.events: "asyncio.Queue[Any]" = asyncio.Queue()
         self.swept: list[tuple[str, str]] = []
         self.pool = ThreadPoolExecutor(2)
-        self.execution = Execution(
+        self.execution = GroupExecutor(
             asyncio.get_running_loop(),
             self.pool,
             self.smf,
@@ -97,7 +97,7 @@ class Stage:
         self.execution.activate(ORDER)
         while self.smf.now[GROUP].state != "online":
             await asyncio.sleep(0)
-        self.execution.outcome(GROUP, "web", "start", True, "")
+        self.execution.record_outcome(GROUP, "web", "start", True, "")
         assert await self.next() == Activated("web", 4, True)
 
 
@@ -122,8 +122,8 @@ def test_activating_is_one_enable_of_all_instances_and_ends_with_the_groups_own_
 
 
 def test_stopping_is_one_disable_a_layer_and_each_outcome_has_it_looked_at(monkeypatch):
-    monkeypatch.setattr(execute, "LOOK_EACH_S", 3600.0)
-    monkeypatch.setattr(execute, "_STOPPING_STEPS_S", (3600.0,))
+    monkeypatch.setattr(execute, "POLL_INTERVAL_S", 3600.0)
+    monkeypatch.setattr(execute, "_STOP_POLL_DELAYS_S", (3600.0,))
 
     async def scene(stage: Stage) -> None:
         await stage.up()
@@ -133,11 +133,11 @@ def test_stopping_is_one_disable_a_layer_and_each_outcome_has_it_looked_at(monke
             await asyncio.sleep(0)
         assert stage.ordered()[1:] == [("disable", (IP, GROUP))]
         stage.smf.set("disabled", IP, GROUP)
-        stage.execution.outcome(IP, "web", "stop", True, "")
+        stage.execution.record_outcome(IP, "web", "stop", True, "")
         while ("disable", (DATA,)) not in stage.smf.calls or stage.execution._pending["web"]:
             await asyncio.sleep(0)
         stage.smf.set("disabled")
-        stage.execution.outcome(DATA, "web", "stop", True, "")
+        stage.execution.record_outcome(DATA, "web", "stop", True, "")
         assert await stage.next() == Deactivated("web", 4, True)
 
     play(scene)
@@ -149,7 +149,7 @@ def test_a_look_begun_before_the_disable_does_not_end_the_stop():
         stage.smf.obeys = False
         stage.execution.activate(ORDER)
         stage.execution.deactivate(Deactivate("web", 4, "moved"))
-        stage.execution._seen(stage.execution.loop.time(), {})
+        stage.execution._apply_states(stage.execution.loop.time(), {})
         assert stage.events.empty()
         assert await stage.next() == Deactivated("web", 4, True)
         assert [what for what, _ in stage.ordered()] == ["enable", "disable", "disable"]
@@ -175,7 +175,7 @@ def test_a_disable_that_fails_is_ordered_again_for_long_before_the_group_counts_
 
     Neither justifies a reset.
     """
-    monkeypatch.setattr(stopping, "REFUSED_S", patience_s)
+    monkeypatch.setattr(stopping, "RETRY_PERIOD_S", patience_s)
 
     async def scene(stage: Stage) -> None:
         await stage.up()
@@ -206,10 +206,10 @@ def test_a_direct_stop_for_which_there_is_no_process_is_tried_again() -> None:
                 raise full.pop()
 
         stage.execution.sweep = sweep
-        await stage.execution._stopped_directly("web", "data")
+        await stage.execution._stop_directly("web", "data")
         stage.execution.sweep = lambda group, resource: (_ for _ in ()).throw(CommandMissing("no zpool"))
         with pytest.raises(CommandMissing):
-            await stage.execution._stopped_directly("web", "data")
+            await stage.execution._stop_directly("web", "data")
 
     play(scene)
 
@@ -229,24 +229,24 @@ def test_a_start_that_waits_for_its_instances_may_be_left_to_another_node() -> N
 
 
 def test_a_group_that_an_operator_disables_is_not_left_to_the_regular_look(monkeypatch):
-    monkeypatch.setattr(execute, "LOOK_EACH_S", 3600.0)
+    monkeypatch.setattr(execute, "POLL_INTERVAL_S", 3600.0)
 
     async def scene(stage: Stage) -> None:
         await stage.up()
         stage.smf.set("disabled", GROUP)
-        stage.execution.outcome(GROUP, "web", "stop", True, "")
+        stage.execution.record_outcome(GROUP, "web", "stop", True, "")
         assert await stage.next() == OperatorDisabled("web")
 
     play(scene)
 
 
 def test_what_is_asked_by_svcadm_is_in_the_journal(monkeypatch):
-    monkeypatch.setattr(execute, "LOOK_EACH_S", 0.001)
+    monkeypatch.setattr(execute, "POLL_INTERVAL_S", 0.001)
 
     async def scene(stage: Stage) -> None:
         await stage.up()
         told = []
-        stage.execution.tell = lambda code, severity, text, group: told.append((code, text))
+        stage.execution.log = lambda code, severity, text, group: told.append((code, text))
         stage.smf.set("disabled", GROUP)
         assert await stage.next() == OperatorDisabled("web")
         stage.execution.deactivate(Deactivate("web", 4, "asked"))
@@ -266,7 +266,7 @@ def test_a_host_that_goes_down_disables_its_groups_and_that_is_no_operators_word
         await stage.up()
         stage.smf.going_down = True
         stage.smf.set("disabled")
-        stage.execution.outcome(GROUP, "web", "stop", True, "")
+        stage.execution.record_outcome(GROUP, "web", "stop", True, "")
         while stage.smf.wondered < 2:
             await asyncio.sleep(0)  # SMF is polled repeatedly
         stage.execution.deactivate(Deactivate("web", 4, "moved to n2"))
@@ -279,7 +279,7 @@ def test_what_a_failed_start_left_is_stopped_directly():
     async def scene(stage: Stage) -> None:
         await stage.execution.adopt({})
         stage.execution.activate(ORDER)
-        stage.execution.outcome(IP, "web", "start", False, "address in use")
+        stage.execution.record_outcome(IP, "web", "start", False, "address in use")
         stage.execution.deactivate(Deactivate("web", 4, "the start failed"))
         assert await stage.next() == Deactivated("web", 4, True)
         assert stage.swept == [("web", "ip"), ("web", "data")]
@@ -367,7 +367,7 @@ def test_what_the_first_ledger_says_of_here_is_stopped_with_the_rest_too():
 
     async def scene(stage: Stage) -> None:
         assert await stage.execution.adopt({}) == {}
-        stage.execution.learned({"web": "stop-failed"})
+        stage.execution.adopt_assigned({"web": "stop-failed"})
         assert stage.execution.active() == ("web",)
         await stage.execution.stop_all()
         assert stage.swept == [("web", "ip"), ("web", "data")]
@@ -435,7 +435,7 @@ def stopped(error: SundogError, started: str = "") -> bool:
         stage.execution.sweep = sweep
         await stage.execution.adopt({"web": "partial"})
         if started:
-            stage.execution.outcome(APP, "web", "start", False, started)
+            stage.execution.record_outcome(APP, "web", "start", False, started)
         stage.execution.deactivate(Deactivate("web", 0, "it has failed"))
         said.append((await stage.next()).ok)
 

@@ -10,7 +10,7 @@ from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
 from sundog.core.ledger.effects import Deactivate, Restart
 from sundog.core.ledger.events import Deactivated, Restarted
-from sundog.daemon.answers.progress import under_way
+from sundog.daemon.answers.progress import describe_progress
 from sundog.daemon.groups import attend, execute
 from sundog.errors import SundogError
 from unit.daemon.groups.test_execute import DATA, GROUP, IP, SHOP, WEB, Stage, play
@@ -22,9 +22,9 @@ ANN = "process 312 (sh) of ann sits in /tank"
 
 @pytest.fixture(autouse=True)
 def soon(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(execute, "LOOK_EACH_S", 0.05)
-    monkeypatch.setattr(attend, "FIRST_S", 0.05)
-    monkeypatch.setattr(attend, "EACH_S", 0.05)
+    monkeypatch.setattr(execute, "POLL_INTERVAL_S", 0.05)
+    monkeypatch.setattr(attend, "FIRST_CHECK_DELAY_S", 0.05)
+    monkeypatch.setattr(attend, "CHECK_INTERVAL_S", 0.05)
 
 
 def test_a_restart_is_one_disable_a_layer_and_one_enable_and_leaves_the_groups_own_instance_alone() -> None:
@@ -108,7 +108,7 @@ def test_a_script_that_fails_is_told_and_stops_nothing(text: str, tmp_path: Any)
 
     async def scene(stage: Stage) -> None:
         await stage.up()
-        stage.execution.tell = lambda *args, **named: told.append(args)
+        stage.execution.log = lambda *args, **named: told.append(args)
         stage.execution.restart(RESTART)
         assert (await stage.next()).ok
 
@@ -136,7 +136,7 @@ def test_a_gentle_stop_that_somebody_holds_up_stops_nothing_and_names_him() -> N
 
 @pytest.mark.parametrize("how", ["fails", "hangs"])
 def test_who_cannot_be_found_out_holds_nothing_up(how: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(attend, "ANSWER_WITHIN_S", 0.2)
+    monkeypatch.setattr(attend, "CHECK_TIMEOUT_S", 0.2)
 
     async def scene(stage: Stage) -> None:
         late = threading.Event()
@@ -212,18 +212,18 @@ def test_what_a_stop_waits_for_is_known_while_it_lasts() -> None:
         stage.smf.lingering = lingering  # type: ignore[method-assign]
         stage.execution.deactivate(replace(GENTLE, graceful=False))
         stage.smf.set("online*", DATA, IP)
-        while not under_way(stage.execution, "web").get("waits_for", "").startswith("data is being exported"):
+        while not describe_progress(stage.execution, "web").get("waits_for", "").startswith("data is being exported"):
             await execute.asyncio.sleep(0.01)
         while (
             "; process 313 (httpd) of ip still running, to be killed at "
-            not in under_way(stage.execution, "web")["waits_for"]
+            not in describe_progress(stage.execution, "web")["waits_for"]
         ):
             await execute.asyncio.sleep(0.01)
         stage.smf.set("maintenance", IP)
-        while "process 313" in under_way(stage.execution, "web")["waits_for"]:
+        while "process 313" in describe_progress(stage.execution, "web")["waits_for"]:
             await execute.asyncio.sleep(0.01)
         stage.smf.set("disabled", DATA, IP, GROUP)
         assert await stage.next() == Deactivated("web", 4, True)
-        assert under_way(stage.execution, "web") == {}
+        assert describe_progress(stage.execution, "web") == {}
 
     play(scene)

@@ -16,7 +16,7 @@ from sundog.config.fields import Cidr, PoolName
 from sundog.config.model import Cluster, FenceLevel, Group, NodeSpec, Resource
 from sundog.config.sections.scsi import Scsi
 from sundog.daemon.groups import host as host_module
-from sundog.daemon.groups.host import ThisHost
+from sundog.daemon.groups.host import LocalHostOperations
 from sundog.errors import SundogError
 from sundog.resource import exec as exec_type
 from sundog.resource import floating_ip, zone, zpool
@@ -28,9 +28,9 @@ from unit import scripted
 APP = "svc:/system/sundog/resource/exec:web,server"
 
 
-def host_with(resource: Resource) -> "tuple[ThisHost, Cluster]":
+def host_with(resource: Resource) -> "tuple[LocalHostOperations, Cluster]":
     group = Group("web", ("n1",), (resource,))
-    return ThisHost(), Cluster("shop", "", {"n1": NodeSpec("n1", ())}, {}, {"web": group})
+    return LocalHostOperations(), Cluster("shop", "", {"n1": NodeSpec("n1", ())}, {}, {"web": group})
 
 
 def test_a_stop_that_finds_no_process_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -48,7 +48,7 @@ def test_a_preflight_that_cannot_read_makes_the_node_unfit(tmp_path: Path, monke
     monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
     (tmp_path / "z.cfg").mkdir()
     host, cluster = host_with(Resource("z", "zone", (), zone.Params(zone="z", config="z.cfg")))
-    assert host.unfit(cluster, "n1", ()) == {"web": f"z: {tmp_path}/z.cfg: Is a directory"}
+    assert host.find_unready_groups(cluster, "n1", ()) == {"web": f"z: {tmp_path}/z.cfg: Is a directory"}
 
 
 @pytest.fixture
@@ -95,7 +95,7 @@ def test_a_command_that_does_not_end_has_not_stopped(servers: Sequence[int], mon
 
 def test_what_a_signal_has_stopped_goes_on_if_it_does_not_end_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """A stop that finishes at once is not delayed by an extra command."""
-    monkeypatch.setattr(host_module, "_GO_ON_AFTER_S", 0.1)
+    monkeypatch.setattr(host_module, "_CONTINUE_DELAY_S", 0.1)
     host, _ = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
     server = subprocess.Popen(["sleep", "1000"])
     host.host, script = scripted.host(svcadm=(0, "", ""), ctstat=(0, scripted.contract(71, APP, server.pid), ""))
@@ -109,7 +109,7 @@ def test_what_a_signal_has_stopped_goes_on_if_it_does_not_end_at_once(monkeypatc
 def test_the_process_of_the_next_start_gets_no_signal(monkeypatch: pytest.MonkeyPatch) -> None:
     timers = []
     monkeypatch.setattr("threading.Timer.start", lambda timer: timers.append(timer))
-    monkeypatch.setattr(host_module, "_GO_ON_AFTER_S", 0.0)
+    monkeypatch.setattr(host_module, "_CONTINUE_DELAY_S", 0.0)
     host, _ = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
     host.host, script = scripted.host(svcadm=(0, "", ""), ctstat=(0, "", ""))
     host.disable((APP,), False)
@@ -130,7 +130,7 @@ def test_only_groups_with_a_pool_that_is_here_have_come_up_with_the_host() -> No
         )
         for name in ("web", "db")
     }
-    host = ThisHost()
+    host = LocalHostOperations()
     host.host, script = scripted.host(zpool_set=(0, "", ""))
     script.answers["zpool list"] = (0, "web\tONLINE\t1\n", "")
     cluster = Cluster("shop", "", {"n1": NodeSpec("n1", ())}, {}, groups)
@@ -157,7 +157,7 @@ def test_a_pool_that_does_not_answer_hides_none_behind_it_and_is_waited_for_besi
         name: Group(name, ("n1",), (Resource("data", "zpool", (), zpool.Params(PoolName(name))),))
         for name in ("db", "files", "web")
     }
-    assert ThisHost().came_up(Cluster("shop", "", {"n1": NodeSpec("n1", ())}, {}, groups)) == ("web",)
+    assert LocalHostOperations().came_up(Cluster("shop", "", {"n1": NodeSpec("n1", ())}, {}, groups)) == ("web",)
 
 
 ABSENT = (
@@ -180,7 +180,7 @@ def test_a_host_that_goes_to_another_milestone_ends_its_coordinator_though_that_
     for_now: Any, lasting: Any, ends: bool
 ) -> None:
     """svc.startd disables the coordinator only after all its dependents have stopped."""
-    host = ThisHost()
+    host = LocalHostOperations()
     host.host = Host(
         scripted.Script(
             {
@@ -190,7 +190,7 @@ def test_a_host_that_goes_to_another_milestone_ends_its_coordinator_though_that_
             }
         )
     )
-    assert host.coordinator_disabled() is ends
+    assert host.is_coordinator_disabled() is ends
 
 
 def test_a_preflight_is_ended_with_the_command_it_runs_and_begins_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -207,23 +207,25 @@ def test_a_preflight_is_ended_with_the_command_it_runs_and_begins_no_other(monke
     host, cluster = host_with(Resource("one", "exec", (), exec_type.Params(start="true")))
     cluster.groups["db"] = replace(cluster.groups["web"], name="db")
     with ThreadPoolExecutor(1) as pool:
-        found = pool.submit(host.unfit, cluster, "n1", ())
+        found = pool.submit(host.find_unready_groups, cluster, "n1", ())
         began.wait(10)
-        host.look_no_more()
+        host.cancel_checks()
         assert list(found.result(10)) == ["db"]
     assert len(ended) == 1 and ended[0].rc == -signal.SIGKILL
 
 
 def test_disks_that_a_listing_did_not_come_to_tell_are_no_proof_of_a_fence() -> None:
     host, cluster = host_with(Resource("data", "zpool", (), zpool.Params(PoolName("tank"))))
-    host._looks, _ = scripted.host(
+    host._check_host, _ = scripted.host(
         zpool_list=(1, "", "no such pool\n"), zpool_import=(-9, "", ""), hostid=(0, "0abc\n", "")
     )
-    assert host.unfit(cluster, "n1", ()) == {}
+    assert host.find_unready_groups(cluster, "n1", ()) == {}
     fenced = replace(cluster, fence={"n1": (FenceLevel("scsi", Scsi(("/dev/rdsk/c0t1d0s2",), "shop")),)})
-    assert "cannot determine the disks of pool tank" in host.unfit(fenced, "n1", ())["web"]
+    assert "cannot determine the disks of pool tank" in host.find_unready_groups(fenced, "n1", ())["web"]
     address = Resource("ip", "floating-ip", (), floating_ip.Params(Cidr("10.0.0.9/24")))  # has no interface
-    assert host_module._unguarded(host._looks, fenced, "n1", [Group("db", ("n1",), (address,))]) == {"db": []}
+    assert host_module._find_unfenced_disks(host._check_host, fenced, "n1", [Group("db", ("n1",), (address,))]) == {
+        "db": []
+    }
 
 
 def test_a_host_without_its_link_says_so_without_a_look_at_its_disks() -> None:
@@ -239,18 +241,18 @@ def test_a_host_without_its_link_says_so_without_a_look_at_its_disks() -> None:
             "ipadm show-if": (0, "net1:failed\n", ""),
         }
     )
-    host._looks = Host(script)
-    assert host.cut_off(cluster, "n1", ("db",)) == {
+    host._check_host = Host(script)
+    assert host.find_groups_without_network(cluster, "n1", ("db",)) == {
         "web": "ip: interface net1 is failed, so 10.0.0.9/24 cannot be used; dladm show-link net1"
     }
     assert not any(line.startswith("zpool") for line in script.asked)
     script.answers["ipadm show-if"] = (0, "net1:ok\n", "")
-    assert host.cut_off(cluster, "n1", ()) == {}
+    assert host.find_groups_without_network(cluster, "n1", ()) == {}
 
 
 def test_groups_that_stop_at_the_same_time_share_one_ctstat(monkeypatch: pytest.MonkeyPatch) -> None:
     for shared_s, times in ((3600, 1), (0, 3)):
-        monkeypatch.setattr(host_module, "_SHARED_S", shared_s)
+        monkeypatch.setattr(host_module, "_COMMAND_CACHE_S", shared_s)
         host, cluster = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
         host.host, script = scripted.host(ctstat=(0, "", ""))
         for _ in range(3):

@@ -9,9 +9,9 @@ import pytest
 from sundog.config.model import Group, Resource
 from sundog.core.ledger.effects import Deactivate
 from sundog.core.ledger.events import Activated, Deactivated, Restarted
-from sundog.daemon.groups.findings import Disable, Enable, Seen, Sweep, needing
+from sundog.daemon.groups.findings import DirectStop, Disable, Enable, InstanceStatus, with_dependents
 from sundog.daemon.groups.stopping import SETTLE_S
-from sundog.daemon.groups.track import ACTIVE, Track
+from sundog.daemon.groups.track import ACTIVE, GroupStateMachine
 from sundog.errors import SundogError
 from sunlab import platform
 from sunlab.smf.restarter import orders
@@ -36,7 +36,7 @@ class Host:
     def __init__(self, seed: int) -> None:
         self.random = random.Random(seed)
         self.now = 0.0
-        self.track = Track(SHOP)
+        self.track = GroupStateMachine(SHOP)
         self.machine = Machine(of(platform.SOLARIS), {}, lambda path: False, lambda fmri: False)
         self.methods: list[orders.Run] = []
         self.there: set[str] = set()
@@ -68,7 +68,7 @@ class Host:
                     self.nothing_needs(name)
 
     def nothing_needs(self, name: str) -> None:
-        assert self.there & needing(SHOP, name) <= {name}, f"{name} is stopped under {self.there}"
+        assert self.there & with_dependents(SHOP, name) <= {name}, f"{name} is stopped under {self.there}"
 
     def switch(self, fmris: Any, enabled: bool) -> None:
         for fmri in fmris:
@@ -78,11 +78,11 @@ class Host:
         for finding in findings:
             if isinstance(finding, (Enable, Disable)):
                 self.switch(finding.fmris, isinstance(finding, Enable))
-            elif isinstance(finding, Sweep):
+            elif isinstance(finding, DirectStop):
                 for name in self.there.intersection(finding.resources):
-                    assert not (needing(SHOP, name) - set(finding.resources)) & self.there
+                    assert not (with_dependents(SHOP, name) - set(finding.resources)) & self.there
                 self.there -= set(finding.resources)
-                self.follow(self.track.swept(True, ""))
+                self.follow(self.track.finish_direct_stop(True, ""))
             else:
                 self.events.append(finding)
 
@@ -91,8 +91,9 @@ class Host:
         self.now += 0.2
         if not self.methods or self.random.random() < 0.5:
             self.follow(
-                self.track.look(
-                    self.now, {fmri: Seen(unit.state, unit.moving) for fmri, unit in self.machine.units.items()}
+                self.track.handle_poll(
+                    self.now,
+                    {fmri: InstanceStatus(unit.state, unit.moving) for fmri, unit in self.machine.units.items()},
                 )
             )
             return
@@ -101,7 +102,7 @@ class Host:
         ok = (ended.method, name) != ("start", self.fails)
         if ended.method == "stop":
             self.there.discard(name)
-        self.follow(self.track.outcome(ended.fmri, ended.method, ok, "" if ok else "it fails"))
+        self.follow(self.track.record_outcome(ended.fmri, ended.method, ok, "" if ok else "it fails"))
         self.feed(orders.MethodDone(ended.fmri, ended.method, 0 if ok else 96))
 
     def until(self, kind: type) -> Any:
@@ -142,50 +143,52 @@ def test_nor_in_a_restart_or_in_a_stop_that_overtakes_it_or_that_the_next_coordi
         elif seed % 3 == 1:
             host.switch(host.track.deactivate(3), False)
             host.step()
-            host.track = Track(SHOP)
-            host.track.adopt({fmri: Seen(unit.state, unit.moving) for fmri, unit in host.machine.units.items()})
+            host.track = GroupStateMachine(SHOP)
+            host.track.adopt(
+                {fmri: InstanceStatus(unit.state, unit.moving) for fmri, unit in host.machine.units.items()}
+            )
         host.stop()
 
 
 def test_a_dependent_that_smf_starts_again_is_waited_for():
-    track = active(Track(WEB))
+    track = active(GroupStateMachine(WEB))
     assert track.deactivate(3) == (IP, GROUP)
     for now, ip in enumerate(("offline*", "offline", "online", "online*", "uninitialized")):
-        assert track.look(now, states("online", ip, "disabled")) == []
-    assert track.look(5, states("online", "disabled", "disabled")) == [Disable((DATA,), "")]
+        assert track.handle_poll(now, states("online", ip, "disabled")) == []
+    assert track.handle_poll(5, states("online", "disabled", "disabled")) == [Disable((DATA,), "")]
 
 
 def test_a_gentle_stop_that_is_given_up_has_not_touched_what_lies_below():
-    track = active(Track(WEB))
+    track = active(GroupStateMachine(WEB))
     track.deactivate(3, gentle=True)
-    track.outcome(IP, "stop", False, "it is busy")
-    assert track.look(1, states("online", "maintenance", "disabled")) == [Disable((IP,), "")]
-    assert track.look(2, states("online", "disabled", "disabled")) == [Enable((DATA, IP, GROUP))]
+    track.record_outcome(IP, "stop", False, "it is busy")
+    assert track.handle_poll(1, states("online", "maintenance", "disabled")) == [Disable((IP,), "")]
+    assert track.handle_poll(2, states("online", "disabled", "disabled")) == [Enable((DATA, IP, GROUP))]
 
 
 def test_a_failed_stop_is_one_to_the_next_coordinator_though_what_lies_below_is_online():
     left = states("online", "maintenance", "disabled")
-    assert Track(WEB).adopt(left, "stop-failed") == "stop-failed"
-    assert Track(WEB).adopt(left, "partial") == "partial"
+    assert GroupStateMachine(WEB).adopt(left, "stop-failed") == "stop-failed"
+    assert GroupStateMachine(WEB).adopt(left, "partial") == "partial"
 
 
 def test_a_disable_that_svc_startd_has_dropped_in_maintenance_is_repeated_once():
-    track = active(Track(WEB))
+    track = active(GroupStateMachine(WEB))
     broken = states("online", "maintenance", "disabled")
-    track.look(0, broken)
+    track.handle_poll(0, broken)
     track.deactivate(3)
-    found = [one for step in range(4) for one in track.look(step * SETTLE_S, broken)]
+    found = [one for step in range(4) for one in track.handle_poll(step * SETTLE_S, broken)]
     assert found == [Disable((IP,), ""), Deactivated("web", 3, False, f"ip is in maintenance (svcs -x {IP})")]
 
 
 @pytest.mark.parametrize("new", ["-", "uninitialized"])
 def test_an_instance_that_svc_startd_has_not_read_yet_is_not_taken_for_enabled(new):
-    track = Track(WEB)
+    track = GroupStateMachine(WEB)
     assert track.adopt(states(new, new, new)) is None
-    assert track.look(0, states(new, new, new)) == []
+    assert track.handle_poll(0, states(new, new, new)) == []
     track.activate(3)
-    assert track.look(1, states(new, new, new)) == track.look(2, DOWN) == []
-    assert track.look(3, UP) == [Activated("web", 3, True)]
+    assert track.handle_poll(1, states(new, new, new)) == track.handle_poll(2, DOWN) == []
+    assert track.handle_poll(3, UP) == [Activated("web", 3, True)]
 
 
 # ---- stops of storage that the coordinator has not ordered

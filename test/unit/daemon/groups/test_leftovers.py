@@ -11,7 +11,7 @@ import pytest
 
 from sundog.config.model import Group, Resource
 from sundog.core.ledger import effects, events
-from sundog.daemon.groups.track import Seen, Sweep, Track
+from sundog.daemon.groups.track import DirectStop, GroupStateMachine, InstanceStatus
 from unit.core import test_node as core
 from unit.core.test_node import Cell, of
 
@@ -26,7 +26,7 @@ WEB = Group("web", ("n1", "n2", "n3"), (Resource("data", "zpool", (), Nothing())
 
 
 def states(data: str, group: str) -> Any:
-    return {fmri: Seen(word.rstrip("*"), word.endswith("*")) for fmri, word in ((DATA, data), (GROUP, group))}
+    return {fmri: InstanceStatus(word.rstrip("*"), word.endswith("*")) for fmri, word in ((DATA, data), (GROUP, group))}
 
 
 DOWN = states("disabled", "disabled")
@@ -39,24 +39,24 @@ def cell(monkeypatch: pytest.MonkeyPatch) -> Cell:
     return Cell().run(3.0)
 
 
-def cannot_mount(cell: Cell, node: str, epoch: int) -> Track:
+def cannot_mount(cell: Cell, node: str, epoch: int) -> GroupStateMachine:
     """Start web on a node where zpool imports the pool but cannot mount it, so that the group is stopped."""
-    track = Track(WEB)
+    track = GroupStateMachine(WEB)
     track.activate(epoch)
-    track.look(0, states("offline*", "offline"))
-    track.outcome(DATA, "start", False, "cannot mount")
-    for event in track.look(1, states("maintenance", "offline")):
+    track.handle_poll(0, states("offline*", "offline"))
+    track.record_outcome(DATA, "start", False, "cannot mount")
+    for event in track.handle_poll(1, states("maintenance", "offline")):
         cell.happen(node, event)
     assert of(effects.Deactivate, cell.done[node])
     track.deactivate(epoch)
-    assert track.look(2, DOWN) == [Sweep("web", epoch, ("data",))]
+    assert track.handle_poll(2, DOWN) == [DirectStop("web", epoch, ("data",))]
     return track
 
 
 def starts_again(cell: Cell, node: str, incarnation: int) -> None:
     """Restart only the daemon, in the same boot, with all instances disabled."""
     stored = of(effects.Store, cell.done[node])[-1].stored
-    assert Track(WEB).adopt(DOWN) is None
+    assert GroupStateMachine(WEB).adopt(DOWN) is None
     cell.done[node] = []
     cell.nodes[node] = core.Node(core.CLUSTER, node, events.Boot(f"boot-{node}", incarnation, f"host-{node}"), stored)
     cell.happen(node, events.Adopted({}))
@@ -69,11 +69,11 @@ def begun_elsewhere(cell: Cell, *nodes: str) -> bool:
 
 def is_swept(cell: Cell, node: str) -> bool:
     """Return whether the stop order directly stops the leftovers of the failed start."""
-    track = Track(WEB)
+    track = GroupStateMachine(WEB)
     track.adopt(DOWN)
     for order in of(effects.Deactivate, cell.done[node]):
         track.deactivate(order.epoch)
-        return [type(one) for one in track.look(9, DOWN)] == [Sweep]
+        return [type(one) for one in track.handle_poll(9, DOWN)] == [DirectStop]
     return False
 
 
@@ -86,7 +86,7 @@ def test_a_daemon_that_dies_while_it_sweeps_sweeps_again_and_the_group_waits_for
 
 def test_a_sweep_that_has_failed_blocks_after_the_daemon_has_been_started_again_too(cell: Cell) -> None:
     track = cannot_mount(cell, "n1", 1)
-    for event in track.swept(False, "data: pool is busy"):
+    for event in track.finish_direct_stop(False, "data: pool is busy"):
         cell.happen("n1", event)
     cell.run(2.0)
     starts_again(cell, "n1", 2)
@@ -107,15 +107,15 @@ def test_no_third_node_takes_by_force_what_the_second_has_imported_by_force(cell
 
 def test_what_was_never_seen_online_is_swept_too() -> None:
     """SMF retries starts, so a start may have failed while no daemon was running."""
-    track = Track(WEB)
+    track = GroupStateMachine(WEB)
     assert track.adopt(states("offline", "offline")) == "partial"
     track.deactivate(1)
-    assert [type(one) for one in track.look(2, DOWN)] == [Sweep]
+    assert [type(one) for one in track.handle_poll(2, DOWN)] == [DirectStop]
 
 
 def test_what_was_online_and_has_stopped_well_is_not_swept() -> None:
-    track = Track(WEB)
+    track = GroupStateMachine(WEB)
     assert track.adopt(states("online", "online")) == "online"
     track.deactivate(1)
-    track.outcome(DATA, "stop", True, "")
-    assert track.look(2, DOWN) == [events.Deactivated("web", 1, True)]
+    track.record_outcome(DATA, "stop", True, "")
+    assert track.handle_poll(2, DOWN) == [events.Deactivated("web", 1, True)]

@@ -21,7 +21,7 @@ def test_a_slow_look_is_followed_by_a_pause_as_long_however_many_outcomes_come()
         stage.smf.states = slowly
         stage.execution.deactivate(Deactivate("web", 4, "moved"))
         while len(spans) < 3:
-            stage.execution.outcome(DATA, "web", "stop", True, "")
+            stage.execution.record_outcome(DATA, "web", "stop", True, "")
             await asyncio.sleep(0.01)
         assert all(after[0] - before[1] >= 0.099 for before, after in zip(spans, spans[1:]))
 

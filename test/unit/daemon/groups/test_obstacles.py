@@ -34,7 +34,7 @@ def test_only_a_pool_that_a_reset_alone_would_cure_makes_a_stop_hopeless(
     state: State, lost: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(zpool, "probe", lambda *_: state)
-    assert obstacles.lost(Host(), GROUP) == ("data: pool tank is SUSPENDED on this host" if lost else "")
+    assert obstacles.find_unstoppable(Host(), GROUP) == ("data: pool tank is SUSPENDED on this host" if lost else "")
 
 
 def test_where_no_pool_answers_since_one_hangs_its_disks_are_asked(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -49,8 +49,8 @@ def test_where_no_pool_answers_since_one_hangs_its_disks_are_asked(monkeypatch: 
         asked.append(timeout_s)
         return Done(tuple(argv), -9, "", "", True, timeout_s)
 
-    assert obstacles.lost(Host(run), GROUP) == "data: its disks cannot be read"
-    assert asked == [obstacles.ANSWER_S]
+    assert obstacles.find_unstoppable(Host(run), GROUP) == "data: its disks cannot be read"
+    assert asked == [obstacles.QUERY_TIMEOUT_S]
 
 
 def test_what_a_zone_has_mounted_of_a_pool_goes_with_the_zone() -> None:
@@ -65,8 +65,8 @@ def test_what_a_zone_has_mounted_of_a_pool_goes_with_the_zone() -> None:
 
 def test_a_type_that_knows_nobody_who_could_hold_it_up_has_none(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zpool, "holders", lambda host, params: [f"a shell sits in /{params.pool}"], raising=False)
-    assert obstacles.holders(Host(), GROUP, "data") == ["a shell sits in /tank"]
-    assert obstacles.holders(Host(), GROUP, "app") == []
+    assert obstacles.find_blocking_processes(Host(), GROUP, "data") == ["a shell sits in /tank"]
+    assert obstacles.find_blocking_processes(Host(), GROUP, "app") == []
 
 
 @pytest.mark.parametrize(
@@ -89,15 +89,19 @@ def test_what_a_command_has_left_is_named_with_its_programs(ps: Any, named: str)
         method = scripted.contract(72, app, 4242).replace("aux:                   start", "aux:                   stop")
         return Done(tuple(argv), 0, scripted.contract(71, app, *pids) + method, "", False, 0.0)
 
-    assert obstacles.lingering(Host(run), GROUP) == {"app": named.format(*pids)}
+    assert obstacles.find_lingering_processes(Host(run), GROUP) == {"app": named.format(*pids)}
 
 
 def test_of_many_processes_some_are_named() -> None:
     pids = range(100, 110)
-    said = obstacles.named(obstacles.users.names(lambda *_, **__: Done((), 1, "", "", False, 0.0), pids), pids)
+    said = obstacles.describe_processes(
+        obstacles.users.names(lambda *_, **__: Done((), 1, "", "", False, 0.0), pids), pids
+    )
     assert said == "processes 100, 101, 102, 103, 104 and 5 more"
 
 
 def test_a_host_that_cannot_tell_says_so() -> None:
     with pytest.raises(SundogError):
-        obstacles.lingering(Host(lambda argv, **_: Done(tuple(argv), 1, "", "ctstat: no", False, 0.0)), GROUP)
+        obstacles.find_lingering_processes(
+            Host(lambda argv, **_: Done(tuple(argv), 1, "", "ctstat: no", False, 0.0)), GROUP
+        )

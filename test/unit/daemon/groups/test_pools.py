@@ -13,8 +13,8 @@ from sundog.config.model import Group, Resource
 from sundog.core.ledger import formats
 from sundog.core.ledger.devices import PoolDevices, join_tags
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.daemon.groups.pools import PoolWatch
-from sundog.daemon.groups.track import Track
+from sundog.daemon.groups.pools import PoolDeviceRecorder
+from sundog.daemon.groups.track import GroupStateMachine
 from sundog.resource import zpool
 from sundog.solaris.storage import pooldisks
 from unit.resource.disk_labels import host, status, write_label
@@ -35,8 +35,10 @@ class Owner:
         self.events = asyncio.Queue()
         self.codes = []
         here, self.script = host(zpool_status=answer)
-        execution = SimpleNamespace(active=lambda: ("db",), tracks={"db": Track(Group("db", ("n1",), (DATA,)))})
-        self.watch = PoolWatch(
+        execution = SimpleNamespace(
+            active=lambda: ("db",), tracks={"db": GroupStateMachine(Group("db", ("n1",), (DATA,)))}
+        )
+        self.watch = PoolDeviceRecorder(
             asyncio.get_running_loop(),
             here.run,
             execution,

@@ -46,8 +46,8 @@ def test_a_result_says_nothing_about_a_later_failure():
 
 
 def test_the_failed_resource_and_what_it_needs_are_checked_and_an_error_is_no_result(monkeypatch):
-    monkeypatch.setattr(daemon, "EACH_S", 0.0)
-    monkeypatch.setattr(daemon, "_LOOK_S", 0.001)
+    monkeypatch.setattr(daemon, "CHECK_INTERVAL_S", 0.0)
+    monkeypatch.setattr(daemon, "_POLL_S", 0.001)
     answers = [{"web"}, SundogError("dladm failed")]
     asked = []
     happened = []
@@ -62,7 +62,7 @@ def test_the_failed_resource_and_what_it_needs_are_checked_and_an_error_is_no_re
 
     async def scene():
         failed = ledger()
-        checks = daemon.Rechecks(
+        checks = daemon.FailureRechecker(
             asyncio.get_running_loop(),
             "n1",
             lambda: replace(CLUSTER, groups={"web": WEB}),

@@ -6,7 +6,7 @@ import pytest
 
 from sundog.config.model import Group, Resource
 from sundog.core.ledger.events import Activated, Deactivated
-from sundog.daemon.groups.track import Seen, Sweep, Track
+from sundog.daemon.groups.track import DirectStop, GroupStateMachine, InstanceStatus
 
 
 class Nothing(NamedTuple):
@@ -19,88 +19,88 @@ DATA, APP, GROUP = (*(one.instance("web") for one in WEB.resources), WEB.instanc
 
 def states(data: str, app: str, group: str = "offline") -> Any:
     words = {DATA: data, APP: app, GROUP: group}
-    return {fmri: Seen(word.rstrip("*"), word.endswith("*")) for fmri, word in words.items()}
+    return {fmri: InstanceStatus(word.rstrip("*"), word.endswith("*")) for fmri, word in words.items()}
 
 
 DOWN = states("disabled", "disabled", "disabled")
 
 
 @pytest.fixture
-def track() -> Track:
+def track() -> GroupStateMachine:
     """The pool is online, and the command is about to start."""
-    made = Track(WEB)
+    made = GroupStateMachine(WEB)
     made.activate(3)
-    made.permitted("data")
-    made.outcome(DATA, "start", True, "")
-    made.look(0, states("online", "offline*"))
+    made.record_permit("data")
+    made.record_outcome(DATA, "start", True, "")
+    made.handle_poll(0, states("online", "offline*"))
     return made
 
 
-def refuse(track: Track) -> None:
-    assert track.outcome(APP, "start", False, "n1 has no lease", refused=True) == []
+def refuse(track: GroupStateMachine) -> None:
+    assert track.record_outcome(APP, "start", False, "n1 has no lease", refused=True) == []
 
 
-def swept(track: Track) -> list[str]:
+def swept(track: GroupStateMachine) -> list[str]:
     """Return the resources that are stopped directly once the group is disabled and its pool exported."""
-    track.outcome(DATA, "stop", True, "")
-    (found,) = track.look(9, DOWN)
-    if isinstance(found, Sweep):
+    track.record_outcome(DATA, "stop", True, "")
+    (found,) = track.handle_poll(9, DOWN)
+    if isinstance(found, DirectStop):
         return list(found.resources)
     assert found == Deactivated("web", 3, True)
     return []
 
 
-def test_a_refused_start_ends_the_activation_and_leaves_nothing(track: Track) -> None:
+def test_a_refused_start_ends_the_activation_and_leaves_nothing(track: GroupStateMachine) -> None:
     refuse(track)
-    assert track.look(1, states("online", "maintenance")) == [Activated("web", 3, False, "app: n1 has no lease")]
+    assert track.handle_poll(1, states("online", "maintenance")) == [Activated("web", 3, False, "app: n1 has no lease")]
     track.deactivate(3)
     assert swept(track) == []
 
 
-def test_nor_does_one_that_is_refused_because_the_group_is_to_stop(track: Track) -> None:
+def test_nor_does_one_that_is_refused_because_the_group_is_to_stop(track: GroupStateMachine) -> None:
     track.deactivate(3)
     refuse(track)
     assert swept(track) == []
 
 
-def test_nor_does_it_when_the_stop_is_tried_again(track: Track) -> None:
+def test_nor_does_it_when_the_stop_is_tried_again(track: GroupStateMachine) -> None:
     refuse(track)
     track.deactivate(3)
-    track.outcome(DATA, "stop", False, "pool is busy")
-    assert not track.look(1, states("maintenance", "disabled", "disabled"))[0].ok  # type: ignore[union-attr]
+    track.record_outcome(DATA, "stop", False, "pool is busy")
+    assert not track.handle_poll(1, states("maintenance", "disabled", "disabled"))[0].ok  # type: ignore[union-attr]
     track.deactivate(3)
     assert swept(track) == []
 
 
-def test_what_was_stopped_before_the_refusal_has_left_nothing_either(track: Track) -> None:
+def test_what_was_stopped_before_the_refusal_has_left_nothing_either(track: GroupStateMachine) -> None:
     """The process has died, so SMF has run the stop method and starts the resource again."""
-    track.permitted("app")
-    track.outcome(APP, "start", True, "")
-    track.outcome(APP, "stop", True, "")
+    track.record_permit("app")
+    track.record_outcome(APP, "start", True, "")
+    track.record_outcome(APP, "stop", True, "")
     refuse(track)
     track.deactivate(3)
     assert swept(track) == []
 
 
 @pytest.mark.parametrize("heard", [True, False], ids=["failed", "was ended, and told nothing"])
-def test_a_start_before_it_that_had_its_permit_may_have_left_something(track: Track, heard: bool) -> None:
-    track.permitted("app")
+def test_a_start_before_it_that_had_its_permit_may_have_left_something(track: GroupStateMachine, heard: bool) -> None:
+    track.record_permit("app")
     if heard:
-        track.outcome(APP, "start", False, "status 1")
+        track.record_outcome(APP, "start", False, "status 1")
     refuse(track)
     track.deactivate(3)
     assert swept(track) == ["app"]
 
 
-def test_a_start_that_is_permitted_after_the_refusal_may_too(track: Track) -> None:
+def test_a_start_that_is_permitted_after_the_refusal_may_too(track: GroupStateMachine) -> None:
     refuse(track)
-    track.permitted("app")  # an operator's svcadm clear
+    track.record_permit("app")  # an operator's svcadm clear
     track.deactivate(3)
     assert swept(track) == ["app"]
 
 
 def test_what_an_earlier_run_of_the_daemon_has_permitted_is_not_known() -> None:
-    track = Track(WEB)
+    track = GroupStateMachine(WEB)
     track.adopt(states("online", "offline*"))
     refuse(track)
     track.deactivate(3)

@@ -1,37 +1,37 @@
 """A standby that is not ready logs that once, but not for a group that is just leaving it."""
 
-from sundog.daemon.groups.standby import Standby
+from sundog.daemon.groups.standby import StandbyWarnings
 
 GROUPS = {"web": None, "db": None}
 
 
 def test_what_two_looks_have_found_is_told_once_and_so_is_its_end() -> None:
     told: list[tuple[str, ...]] = []
-    standby = Standby(lambda *said: told.append(said))
-    standby.found({"web": "pool tank is on no device"}, GROUPS)
-    standby.found({}, GROUPS)
+    standby = StandbyWarnings(lambda *said: told.append(said))
+    standby.record_check({"web": "pool tank is on no device"}, GROUPS)
+    standby.record_check({}, GROUPS)
     assert told == []
     for _ in range(3):
-        standby.found({"web": "pool tank is on no device"}, GROUPS)
+        standby.record_check({"web": "pool tank is on no device"}, GROUPS)
     assert told == [
         ("STANDBY-UNFIT", "warning", "this node is not ready to run group web: pool tank is on no device", "web")
     ]
-    standby.found({"db": "no"}, GROUPS)
+    standby.record_check({"db": "no"}, GROUPS)
     assert told[1:] == [("STANDBY-FIT", "notice", "this node is ready to run group web again", "web")]
 
 
 def test_a_group_that_is_gone_is_not_fit_again() -> None:
     told: list[tuple[str, ...]] = []
-    standby = Standby(lambda *said: told.append(said))
+    standby = StandbyWarnings(lambda *said: told.append(said))
     for _ in range(2):
-        standby.found({"web": "no"}, GROUPS)
-    standby.found({}, {"db": None})
+        standby.record_check({"web": "no"}, GROUPS)
+    standby.record_check({}, {"db": None})
     assert len(told) == 1
 
 
 def test_another_reason_is_told_once_it_stays() -> None:
     told: list[tuple[str, ...]] = []
-    standby = Standby(lambda *said: told.append(said))
+    standby = StandbyWarnings(lambda *said: told.append(said))
     for why in ("no brand", "no brand", "3 pools", "4 pools", "no pool", "no pool", "no pool"):
-        standby.found({"web": why}, GROUPS)
+        standby.record_check({"web": why}, GROUPS)
     assert [text.rpartition(": ")[2] for _, _, text, _ in told] == ["no brand", "no pool"]

@@ -6,52 +6,54 @@ import pytest
 
 from sundog.config.model import Resource
 from sundog.core.ledger.events import Restarted
-from sundog.daemon.groups.track import Disable, Enable, Seen, Track
+from sundog.daemon.groups.track import Disable, Enable, GroupStateMachine, InstanceStatus
 from unit.daemon.groups.test_track import DATA, GROUP, IP, UP, WEB, Nothing, states
 
 LATE = "svc:/system/sundog/resource/vnic:web,late"
 
 
 @pytest.fixture
-def track() -> Track:
-    online = Track(WEB)
+def track() -> GroupStateMachine:
+    online = GroupStateMachine(WEB)
     assert online.adopt(UP) == "online"
     return online
 
 
-def test_a_dependent_that_follows_a_restart_is_no_restart_of_its_own(track: Track) -> None:
-    assert track.starts.is_own_restart("ip")
-    track.permitted("data")
-    assert not track.starts.is_own_restart("ip")
-    track.permitted("ip")
-    assert track.starts.is_own_restart("ip")
+def test_a_dependent_that_follows_a_restart_is_no_restart_of_its_own(track: GroupStateMachine) -> None:
+    assert track.starts.is_smf_restart("ip")
+    track.record_permit("data")
+    assert not track.starts.is_smf_restart("ip")
+    track.record_permit("ip")
+    assert track.starts.is_smf_restart("ip")
 
 
-def test_a_start_that_the_coordinator_orders_is_none_either(track: Track) -> None:
+def test_a_start_that_the_coordinator_orders_is_none_either(track: GroupStateMachine) -> None:
     track.restart(1, "ip")
-    assert track.look(0, states("online", "disabled", "offline")) == [Enable((DATA, IP))]
-    assert not track.starts.is_own_restart("ip") and track.starts.is_own_restart("data")
+    assert track.handle_poll(0, states("online", "disabled", "offline")) == [Enable((DATA, IP))]
+    assert not track.starts.is_smf_restart("ip") and track.starts.is_smf_restart("data")
 
 
-def test_a_refused_restart_that_ends_in_maintenance_is_disabled_and_no_failure(track: Track) -> None:
+def test_a_refused_restart_that_ends_in_maintenance_is_disabled_and_no_failure(track: GroupStateMachine) -> None:
     assert track.withhold("ip", "it has stopped")
-    assert track.look(0, states("online", "maintenance", "offline")) == [Disable((IP,), "")]
+    assert track.handle_poll(0, states("online", "maintenance", "offline")) == [Disable((IP,), "")]
 
 
 @pytest.mark.parametrize(("suspended", "found"), [({"data"}, "online"), ({"ip"}, "partial"), (set(), "partial")])
 def test_a_new_coordinator_leaves_stopped_what_is_suspended(suspended: set, found: str) -> None:
-    track = Track(WEB)
+    track = GroupStateMachine(WEB)
     track.starts.suspended = suspended
     assert track.adopt(states("disabled", "offline", "offline"), "partial") == found
     assert list(track.starts.withheld) == (["data"] if found == "online" else [])
 
 
-def test_an_added_resource_that_failed_is_no_part_of_another_restart(track: Track) -> None:
-    failed = {LATE: Seen("maintenance", False)}
-    track.follow(replace(WEB, resources=(*WEB.resources, Resource("late", "vnic", (), Nothing()))))
-    track.look(0, {**states("online", "online", "offline"), **failed})
+def test_an_added_resource_that_failed_is_no_part_of_another_restart(track: GroupStateMachine) -> None:
+    failed = {LATE: InstanceStatus("maintenance", False)}
+    track.reconfigure(replace(WEB, resources=(*WEB.resources, Resource("late", "vnic", (), Nothing()))))
+    track.handle_poll(0, {**states("online", "online", "offline"), **failed})
     assert track.restart(1, "ip") == (IP,)
-    assert track.look(1, {**states("online", "disabled", "offline"), **failed}) == [Enable((DATA, IP))]
-    assert track.look(2, {**states("online", "online", "offline"), **failed}) == [Restarted("web", 1, "ip", True)]
-    assert track.look(3, {**states("online", "online", "offline"), **failed}) == []
+    assert track.handle_poll(1, {**states("online", "disabled", "offline"), **failed}) == [Enable((DATA, IP))]
+    assert track.handle_poll(2, {**states("online", "online", "offline"), **failed}) == [
+        Restarted("web", 1, "ip", True)
+    ]
+    assert track.handle_poll(3, {**states("online", "online", "offline"), **failed}) == []
     assert track.states[GROUP].state == "offline"

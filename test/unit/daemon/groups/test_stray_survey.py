@@ -31,10 +31,10 @@ async def note(folder, pool_answers, probe_answer):
     daemon = SimpleNamespace(
         name="n1",
         loop=loop,
-        begin=loop.create_task,
-        tell=print,
+        start_task=loop.create_task,
+        log=print,
         members=lambda: ["n1"],
-        settlement=SimpleNamespace(cluster=parse(SOURCE, name="cluster.yaml", types=parameters(), files={})),
+        rollout=SimpleNamespace(cluster=parse(SOURCE, name="cluster.yaml", types=parameters(), files={})),
         node=SimpleNamespace(leader="n1", ledger=SimpleNamespace(format=formats.THIRD, groups={})),
         execution=SimpleNamespace(tracks={}),
     )

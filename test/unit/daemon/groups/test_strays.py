@@ -4,7 +4,7 @@ import pytest
 
 from sundog.config.load import parse
 from sundog.daemon.strays.register import UNCONFIRMED_S, StrayRegister
-from sundog.daemon.strays.trust import LOCAL, ProbeTrust, names_floating_address, only_tests_a_file, probe_key
+from sundog.daemon.strays.trust import LOCAL, ProbeTrust, is_file_test_probe, mentions_floating_address, probe_key
 from sundog.errors import SundogError
 from sundog.kinds import Activity
 from sundog.resource import parameters
@@ -41,7 +41,7 @@ def trust(tmp_path):
 
 
 def answer(trust, says_yes, group_is_down=False, has_failed=False):
-    return trust.record_answer("p", says_yes, group_is_down, has_failed)
+    return trust.record_result("p", says_yes, group_is_down, has_failed)
 
 
 def test_a_probe_of_its_own_host_counts_while_the_group_is_down_and_after_a_comparison_always(trust):
@@ -72,7 +72,7 @@ def test_a_no_where_the_group_has_just_failed_proves_nothing(trust):
 
 def test_trust_outlasts_a_restart_but_not_a_change_of_the_command(trust, tmp_path):
     key = probe_key("web", app())
-    trust.record_answer(key, False, True, False)
+    trust.record_result(key, False, True, False)
     trust.save(trust.take_unsaved())
     again = ProbeTrust(str(tmp_path / "trust"))
     assert again.is_trusted(key, True) and not again.is_trusted(probe_key("web", app(probe="/opt/other")), True)
@@ -88,13 +88,13 @@ def started(trust):
 
 
 def test_a_yes_that_outlasts_the_resource_counts_only_after_a_no(started):
-    assert not started.record_yes("p") and not answer(started, True) and started.is_suspect("p")
+    assert not started.record_positive("p") and not answer(started, True) and started.is_suspect("p")
     answer(started, False)
     assert answer(started, True) and not started.is_suspect("p")
 
 
 def test_a_file_that_a_power_cut_has_left_is_no_stray(started, tmp_path):
-    started.record_no("p", after_graceful_stop=True)
+    started.record_negative("p", after_graceful_stop=True)
     started.save(started.take_unsaved())
     started.record_start("p")
     started.record_suspended_end("p", False)
@@ -109,11 +109,11 @@ def test_a_file_from_before_an_upgrade_is_no_stray_although_other_nodes_trust_th
 
 @pytest.mark.parametrize("has_confirmed, is_graceful", [(True, True), (True, False), (False, True)])
 def test_only_a_graceful_stop_fails_and_only_by_a_probe_that_has_confirmed_one(started, has_confirmed, is_graceful):
-    started.record_no("p", after_graceful_stop=has_confirmed)
+    started.record_negative("p", after_graceful_stop=has_confirmed)
     started.record_start("p")
     if is_graceful:
         started.record_graceful_stop("p")
-    assert started.record_yes("p") is (has_confirmed and is_graceful)
+    assert started.record_positive("p") is (has_confirmed and is_graceful)
 
 
 @pytest.mark.parametrize(
@@ -128,15 +128,15 @@ def test_only_a_graceful_stop_fails_and_only_by_a_probe_that_has_confirmed_one(s
     ],
 )
 def test_a_yes_after_an_end_during_a_suspension_counts_unless_it_is_of_a_file(started, probe, counts):
-    started.record_suspended_end("p", only_tests_a_file(app(probe=probe)))
-    assert started.record_yes("p") is counts
+    started.record_suspended_end("p", is_file_test_probe(app(probe=probe)))
+    assert started.record_positive("p") is counts
 
 
 def test_a_suspension_does_not_bring_back_a_probe_that_is_ignored(started):
-    started.record_yes("p")
+    started.record_positive("p")
     started.record_start("p")
     started.record_suspended_end("p", False)
-    assert not started.record_yes("p")
+    assert not started.record_positive("p")
 
 
 @pytest.mark.parametrize("text", ["", "[1]", '{"p": 3}', "\udcff"])
@@ -147,7 +147,7 @@ def test_a_damaged_file_means_no_trust(tmp_path, text):
 
 @pytest.mark.parametrize("probe, names", [("/opt/ask http://10.0.0.10:80/", True), ("/opt/ask 10.0.0.100", False)])
 def test_a_floating_address_in_the_command_is_recognised(probe, names):
-    assert names_floating_address(cluster(probe), app(probe=probe)) is names
+    assert mentions_floating_address(cluster(probe), app(probe=probe)) is names
 
 
 @pytest.mark.parametrize(

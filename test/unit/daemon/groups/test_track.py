@@ -7,7 +7,7 @@ import pytest
 from sundog.config.model import Group, Resource
 from sundog.core.ledger.events import Activated, Deactivated, GroupFailed, OperatorDisabled, OperatorEnabled
 from sundog.daemon.groups.stopping import SETTLE_S, STUCK_S
-from sundog.daemon.groups.track import Disable, Enable, Seen, Sweep, Track
+from sundog.daemon.groups.track import DirectStop, Disable, Enable, GroupStateMachine, InstanceStatus
 from sundog.resource import exec as exec_type
 
 
@@ -24,12 +24,15 @@ WEB = Group(
 
 
 @pytest.fixture
-def track() -> Track:
-    return Track(WEB)
+def track() -> GroupStateMachine:
+    return GroupStateMachine(WEB)
 
 
 def states(data: str, ip: str, group: str) -> Any:
-    return {fmri: Seen(word.rstrip("*"), word.endswith("*")) for fmri, word in ((DATA, data), (IP, ip), (GROUP, group))}
+    return {
+        fmri: InstanceStatus(word.rstrip("*"), word.endswith("*"))
+        for fmri, word in ((DATA, data), (IP, ip), (GROUP, group))
+    }
 
 
 DOWN = states("disabled", "disabled", "disabled")
@@ -38,43 +41,43 @@ UP = states("online", "online", "online")
 
 def test_a_group_is_active_when_its_own_start_method_says_so(track):
     track.activate(3)
-    assert track.outcome(DATA, "start", True, "") == []
-    assert track.outcome(GROUP, "start", True, "") == [Activated("web", 3, True)]
+    assert track.record_outcome(DATA, "start", True, "") == []
+    assert track.record_outcome(GROUP, "start", True, "") == [Activated("web", 3, True)]
 
 
 def test_a_group_that_is_active_shows_nothing_that_starts_yet(track):
     track.activate(3)
-    track.look(0, states("online", "offline*", "offline"))
-    track.outcome(GROUP, "start", True, "")
+    track.handle_poll(0, states("online", "offline*", "offline"))
+    track.record_outcome(GROUP, "start", True, "")
     assert track.resource_states() == {"data": "online", "ip": "online"}
 
 
 def test_a_group_is_active_when_all_its_instances_are_seen_online(track):
     track.activate(3)
-    assert track.look(0, states("online", "offline*", "offline")) == []
-    assert track.look(1, UP) == [Activated("web", 3, True)]
-    assert track.look(2, UP) == []
+    assert track.handle_poll(0, states("online", "offline*", "offline")) == []
+    assert track.handle_poll(1, UP) == [Activated("web", 3, True)]
+    assert track.handle_poll(2, UP) == []
 
 
 def test_states_from_before_the_enable_took_effect_mean_nothing(track):
     track.activate(3)
-    assert track.look(0, DOWN) == []
-    assert track.look(1, states("maintenance", "disabled", "disabled")) == []
-    assert track.look(1, states("offline*", "offline", "offline")) == []
+    assert track.handle_poll(0, DOWN) == []
+    assert track.handle_poll(1, states("maintenance", "disabled", "disabled")) == []
+    assert track.handle_poll(1, states("offline*", "offline", "offline")) == []
 
 
 def test_a_resource_in_maintenance_ends_the_activation_with_what_its_method_said(track):
     track.activate(3)
-    track.look(0, states("offline*", "offline", "offline"))
-    track.outcome(DATA, "start", False, "pool shopweb: in use by n2")
-    found = track.look(1, states("maintenance", "offline", "offline"))
+    track.handle_poll(0, states("offline*", "offline", "offline"))
+    track.record_outcome(DATA, "start", False, "pool shopweb: in use by n2")
+    found = track.handle_poll(1, states("maintenance", "offline", "offline"))
     assert found == [Activated("web", 3, False, "data: pool shopweb: in use by n2")] and found[0].resource == "data"
 
 
 def test_an_activation_in_which_nothing_moves_is_called_stuck(track):
     track.activate(3)
-    assert track.look(0, states("online", "offline", "offline")) == []
-    found = track.look(STUCK_S, states("online", "offline", "offline"))
+    assert track.handle_poll(0, states("online", "offline", "offline")) == []
+    found = track.handle_poll(STUCK_S, states("online", "offline", "offline"))
     assert [type(event) for event in found] == [Activated]
     assert "ip offline" in found[0].reason
     assert not found[0].ok
@@ -83,44 +86,44 @@ def test_an_activation_in_which_nothing_moves_is_called_stuck(track):
 def test_a_method_that_takes_long_is_not_stuck(track):
     track.activate(3)
     for second in range(60):
-        assert track.look(second, states("offline*", "offline", "offline")) == []
+        assert track.handle_poll(second, states("offline*", "offline", "offline")) == []
 
 
-def active(track: Track) -> Track:
+def active(track: GroupStateMachine) -> GroupStateMachine:
     track.activate(3)
-    track.outcome(GROUP, "start", True, "")
-    track.look(0, UP)
+    track.record_outcome(GROUP, "start", True, "")
+    track.handle_poll(0, UP)
     return track
 
 
-def down_to_the_pool(track: Track) -> None:
+def down_to_the_pool(track: GroupStateMachine) -> None:
     assert track.deactivate(3) == (IP, GROUP)
-    assert track.look(0, states("online", "disabled", "disabled")) == [Disable((DATA,), "")]
+    assert track.handle_poll(0, states("online", "disabled", "disabled")) == [Disable((DATA,), "")]
 
 
 def test_a_resource_that_goes_to_maintenance_is_a_failure_told_once(track):
     active(track)
-    assert track.look(1, states("online", "maintenance", "offline")) == [
+    assert track.handle_poll(1, states("online", "maintenance", "offline")) == [
         GroupFailed("web", "ip", f"ip is in maintenance (svcs -x {IP})")
     ]
-    assert track.look(2, states("online", "maintenance", "offline")) == []
+    assert track.handle_poll(2, states("online", "maintenance", "offline")) == []
 
 
 def test_a_resource_that_smf_restarts_is_no_failure(track):
     active(track)
-    assert track.look(1, states("online", "offline*", "offline")) == []
-    assert track.look(2, UP) == []
+    assert track.handle_poll(1, states("online", "offline*", "offline")) == []
+    assert track.handle_poll(2, UP) == []
 
 
 def test_disabling_the_group_instance_is_an_operators_wish(track):
     active(track)
-    assert track.look(1, states("online", "online", "online*")) == []
-    assert track.look(2, states("online", "online", "disabled")) == [OperatorDisabled("web")]
-    assert track.look(3, states("online", "online", "disabled")) == []
+    assert track.handle_poll(1, states("online", "online", "online*")) == []
+    assert track.handle_poll(2, states("online", "online", "disabled")) == [OperatorDisabled("web")]
+    assert track.handle_poll(3, states("online", "online", "disabled")) == []
 
 
 def test_enabling_the_group_instance_is_a_wish_too_and_is_not_left_for_the_next_boot(track):
-    found = track.look(0, states("disabled", "disabled", "offline"))
+    found = track.handle_poll(0, states("disabled", "disabled", "offline"))
     assert found == [
         Disable((GROUP,), "the cluster decides where the group runs", lasting=True),
         OperatorEnabled("web"),
@@ -128,14 +131,14 @@ def test_enabling_the_group_instance_is_a_wish_too_and_is_not_left_for_the_next_
 
 
 def test_a_recursive_enable_is_passed_on_only_when_the_refused_resources_are_disabled_again(track):
-    assert [type(one) for one in track.look(0, states("offline*", "offline", "offline"))] == [Disable, Disable]
-    assert [type(one) for one in track.look(1, states("maintenance", "disabled", "disabled"))] == [Disable]
-    assert track.look(2, DOWN) == [OperatorEnabled("web")]
-    assert track.look(3, DOWN) == []
+    assert [type(one) for one in track.handle_poll(0, states("offline*", "offline", "offline"))] == [Disable, Disable]
+    assert [type(one) for one in track.handle_poll(1, states("maintenance", "disabled", "disabled"))] == [Disable]
+    assert track.handle_poll(2, DOWN) == [OperatorEnabled("web")]
+    assert track.handle_poll(3, DOWN) == []
 
 
 def test_a_resource_enabled_around_the_cluster_is_disabled_again(track):
-    found = track.look(0, states("maintenance", "disabled", "disabled"))
+    found = track.handle_poll(0, states("maintenance", "disabled", "disabled"))
     assert [type(one) for one in found] == [Disable]
     assert found[0].fmris == (DATA,)
 
@@ -144,17 +147,17 @@ def test_stopping_is_over_only_when_every_instance_is_seen_disabled(track):
     active(track)
     down_to_the_pool(track)
     for fmri in (GROUP, IP, DATA):
-        assert track.outcome(fmri, "stop", True, "") == []
-    assert track.look(1, states("disabled*", "disabled", "disabled")) == []
-    assert track.look(2, states("online", "disabled", "disabled")) == []
-    assert track.look(3, DOWN) == [Deactivated("web", 3, True)]
+        assert track.record_outcome(fmri, "stop", True, "") == []
+    assert track.handle_poll(1, states("disabled*", "disabled", "disabled")) == []
+    assert track.handle_poll(2, states("online", "disabled", "disabled")) == []
+    assert track.handle_poll(3, DOWN) == [Deactivated("web", 3, True)]
 
 
 def test_a_stop_that_failed_is_told_with_its_reason(track):
     active(track)
     track.deactivate(3)
-    track.outcome(DATA, "stop", False, "pool shopweb is busy")
-    assert track.look(1, states("maintenance", "disabled", "disabled")) == [
+    track.record_outcome(DATA, "stop", False, "pool shopweb is busy")
+    assert track.handle_poll(1, states("maintenance", "disabled", "disabled")) == [
         Deactivated("web", 3, False, "data: pool shopweb is busy")
     ]
 
@@ -162,48 +165,50 @@ def test_a_stop_that_failed_is_told_with_its_reason(track):
 def test_a_kill_that_did_not_empty_its_contract_is_a_failed_stop_too(track):
     active(track)
     down_to_the_pool(track)
-    assert track.look(1, states("maintenance", "disabled", "disabled")) == []
-    found = track.look(1 + SETTLE_S, states("maintenance", "disabled", "disabled"))
+    assert track.handle_poll(1, states("maintenance", "disabled", "disabled")) == []
+    found = track.handle_poll(1 + SETTLE_S, states("maintenance", "disabled", "disabled"))
     assert found == [Deactivated("web", 3, False, f"data is in maintenance (svcs -x {DATA})")]
 
 
 @pytest.mark.parametrize("above", ["online*", "online"])
 def test_a_maintenance_from_before_the_stop_lasts_until_what_needs_it_is_down(track, above):
     active(track)
-    track.look(1, states("maintenance", "online*", "offline"))
+    track.handle_poll(1, states("maintenance", "online*", "offline"))
     track.deactivate(3)
     for second in (2, 3, 4):
-        assert track.look(second, states("maintenance", above, "disabled")) == []
-    assert track.look(5, states("maintenance", "disabled", "disabled")) == [Disable((DATA,), "")]
-    assert track.look(5 + SETTLE_S / 2, DOWN) == [Sweep("web", 3, ("data",))]
+        assert track.handle_poll(second, states("maintenance", above, "disabled")) == []
+    assert track.handle_poll(5, states("maintenance", "disabled", "disabled")) == [Disable((DATA,), "")]
+    assert track.handle_poll(5 + SETTLE_S / 2, DOWN) == [DirectStop("web", 3, ("data",))]
 
 
 def test_what_a_failed_start_left_behind_is_stopped_directly_before_the_group_counts_as_stopped(track):
     track.activate(3)
-    track.look(0, states("online", "offline*", "offline"))
-    track.outcome(IP, "start", False, "address in use")
-    track.look(1, states("online", "maintenance", "offline"))
+    track.handle_poll(0, states("online", "offline*", "offline"))
+    track.record_outcome(IP, "start", False, "address in use")
+    track.handle_poll(1, states("online", "maintenance", "offline"))
     track.deactivate(3)
-    assert track.look(2, states("online", "maintenance", "disabled")) == []
-    assert track.look(2.5, DOWN) == [Sweep("web", 3, ("ip",))]
-    assert track.look(3, DOWN) == []
-    assert track.swept(True, "") == [Deactivated("web", 3, True)]
+    assert track.handle_poll(2, states("online", "maintenance", "disabled")) == []
+    assert track.handle_poll(2.5, DOWN) == [DirectStop("web", 3, ("ip",))]
+    assert track.handle_poll(3, DOWN) == []
+    assert track.finish_direct_stop(True, "") == [Deactivated("web", 3, True)]
 
 
 def test_a_direct_stop_that_fails_is_a_failed_stop(track):
     track.activate(3)
-    track.look(0, states("online", "offline*", "offline"))
-    track.outcome(IP, "start", False, "address in use")
+    track.handle_poll(0, states("online", "offline*", "offline"))
+    track.record_outcome(IP, "start", False, "address in use")
     track.deactivate(3)
-    track.look(2, DOWN)
-    assert track.swept(False, "ip: cannot be deleted") == [Deactivated("web", 3, False, "ip: cannot be deleted")]
+    track.handle_poll(2, DOWN)
+    assert track.finish_direct_stop(False, "ip: cannot be deleted") == [
+        Deactivated("web", 3, False, "ip: cannot be deleted")
+    ]
 
 
 def test_an_instance_that_somebody_enables_while_the_group_stops_is_disabled_again(track):
     active(track)
     down_to_the_pool(track)
-    assert track.look(0, states("online", "disabled", "disabled")) == []
-    found = track.look(STUCK_S, states("online", "disabled", "disabled"))
+    assert track.handle_poll(0, states("online", "disabled", "disabled")) == []
+    found = track.handle_poll(STUCK_S, states("online", "disabled", "disabled"))
     assert [one.fmris for one in found] == [(DATA,)]
 
 
@@ -225,20 +230,20 @@ def test_what_runs_when_the_daemon_starts_is_adopted(track, seen, adopted):
 def test_what_failed_while_no_daemon_was_there_is_started_again_and_not_taken_for_a_start_that_fails(track):
     assert track.adopt(states("online", "maintenance", "offline")) == "partial"
     assert track.activate(3) == [Disable((IP,), "")]
-    assert track.look(0, states("online", "maintenance", "offline")) == []
-    assert track.look(1, states("online", "disabled", "offline")) == [Enable((DATA, IP, GROUP))]
-    assert track.look(2, UP) == [Activated("web", 3, True)]
+    assert track.handle_poll(0, states("online", "maintenance", "offline")) == []
+    assert track.handle_poll(1, states("online", "disabled", "offline")) == [Enable((DATA, IP, GROUP))]
+    assert track.handle_poll(2, UP) == [Activated("web", 3, True)]
 
 
 def test_an_adopted_group_is_watched_like_one_started_here(track):
     track.adopt(UP)
-    assert [type(one) for one in track.look(1, states("maintenance", "offline", "offline"))] == [GroupFailed]
+    assert [type(one) for one in track.handle_poll(1, states("maintenance", "offline", "offline"))] == [GroupFailed]
 
 
 def test_a_group_enabled_for_ever_before_the_boot_is_not_started_by_that(track):
     left = states("disabled", "disabled", "offline")
     assert track.adopt(left) is None
-    assert OperatorEnabled("web") not in track.look(1, left)
+    assert OperatorEnabled("web") not in track.handle_poll(1, left)
 
 
 @pytest.mark.parametrize("ordered", [False, True], ids=["before the order", "after it"])
@@ -247,18 +252,18 @@ def test_a_stop_that_failed_is_tried_again_where_its_maintenance_was_left_before
     active(track)
     if ordered:
         track.deactivate(3)
-    track.outcome(DATA, "stop", False, "pool is busy")
+    track.record_outcome(DATA, "stop", False, "pool is busy")
     if not ordered:
         track.deactivate(3)
-    assert track.look(1, DOWN) == [Sweep("web", 3, ("data",))]
+    assert track.handle_poll(1, DOWN) == [DirectStop("web", 3, ("data",))]
 
 
 def test_a_stop_that_failed_and_then_went_well_is_over(track):
     active(track)
     track.deactivate(3)
-    track.outcome(DATA, "stop", False, "pool is busy")
-    track.outcome(DATA, "stop", True, "")
-    assert track.look(1, DOWN) == [Deactivated("web", 3, True)]
+    track.record_outcome(DATA, "stop", False, "pool is busy")
+    track.record_outcome(DATA, "stop", True, "")
+    assert track.handle_poll(1, DOWN) == [Deactivated("web", 3, True)]
 
 
 COMMAND = Group("web", ("n1",), (WEB.resources[0], Resource("ip", "exec", ("data",), exec_type.Params("/opt/run"))))
@@ -266,44 +271,44 @@ APP = COMMAND.resources[1].instance("web")
 
 
 def app_states(data: str, app: str, group: str) -> Any:
-    return {fmri: Seen(word, False) for fmri, word in ((DATA, data), (APP, app), (GROUP, group))}
+    return {fmri: InstanceStatus(word, False) for fmri, word in ((DATA, data), (APP, app), (GROUP, group))}
 
 
-def excused(track: Track) -> bool:
+def excused(track: GroupStateMachine) -> bool:
     """Return whether the retried stop of the command may fail, because the command was never started."""
     track.deactivate(3)
-    found = track.look(10, app_states("disabled", "disabled", "disabled"))
-    assert isinstance(found[0], Sweep)
-    return "ip" in found[0].unheard
+    found = track.handle_poll(10, app_states("disabled", "disabled", "disabled"))
+    assert isinstance(found[0], DirectStop)
+    return "ip" in found[0].never_started
 
 
 def test_a_command_whose_stop_has_failed_is_no_command_that_never_started():
-    track = Track(COMMAND)
+    track = GroupStateMachine(COMMAND)
     track.adopt(app_states("online", "online", "online"))
     track.deactivate(3)
-    track.outcome(APP, "stop", False, "status 1")
+    track.record_outcome(APP, "stop", False, "status 1")
     failed = [Deactivated("web", 3, False, "ip: status 1")]
-    assert track.look(1, app_states("online", "maintenance", "disabled")) == failed
+    assert track.handle_poll(1, app_states("online", "maintenance", "disabled")) == failed
     assert not excused(track)
-    assert not track.swept(False, "ip: status 1")[0].ok and not excused(track)
+    assert not track.finish_direct_stop(False, "ip: status 1")[0].ok and not excused(track)
 
 
 def test_a_command_that_smf_had_to_kill_has_stopped_when_nothing_of_it_is_left():
-    track = Track(COMMAND)
+    track = GroupStateMachine(COMMAND)
     track.adopt(app_states("online", "online", "online"))
     track.deactivate(3)
     killed = app_states("disabled", "maintenance", "disabled")
-    assert track.look(1, killed) == []
-    assert track.look(1 + SETTLE_S, killed) == [Disable((APP,), "")]
-    assert track.look(3, app_states("disabled", "disabled", "disabled")) == [Sweep("web", 3, ("ip",))]
-    assert track.swept(True, "") == [Deactivated("web", 3, True)]
+    assert track.handle_poll(1, killed) == []
+    assert track.handle_poll(1 + SETTLE_S, killed) == [Disable((APP,), "")]
+    assert track.handle_poll(3, app_states("disabled", "disabled", "disabled")) == [DirectStop("web", 3, ("ip",))]
+    assert track.finish_direct_stop(True, "") == [Deactivated("web", 3, True)]
 
 
 def test_but_one_that_does_not_even_leave_its_maintenance_has_not():
-    track = Track(COMMAND)
+    track = GroupStateMachine(COMMAND)
     track.adopt(app_states("online", "online", "online"))
     track.deactivate(3)
-    found = [track.look(second, app_states("disabled", "maintenance", "disabled")) for second in range(5)]
+    found = [track.handle_poll(second, app_states("disabled", "maintenance", "disabled")) for second in range(5)]
     assert found[1] == [Disable((APP,), "")]
     assert found[3] == [Deactivated("web", 3, False, f"ip is in maintenance (svcs -x {APP})")]
 
@@ -318,24 +323,26 @@ def test_but_one_that_does_not_even_leave_its_maintenance_has_not():
     ],
 )
 def test_nor_is_one_that_a_run_before_has_failed_to_stop(data, seen, assigned, never):
-    track = Track(COMMAND)
+    track = GroupStateMachine(COMMAND)
     track.adopt(app_states(data, seen, "disabled"), assigned)
     assert excused(track) is never
 
 
 def test_nor_is_one_whose_start_method_was_seen_to_run():
     """No outcome arrives if SMF kills the method at its timeout, or if the method cannot reach the coordinator."""
-    runs = {**app_states("online", "offline", "offline"), APP: Seen("offline", True)}
-    before = Track(COMMAND)
-    meanwhile = Track(COMMAND)
+    runs = {**app_states("online", "offline", "offline"), APP: InstanceStatus("offline", True)}
+    before = GroupStateMachine(COMMAND)
+    meanwhile = GroupStateMachine(COMMAND)
     before.activate(3)
-    before.look(0, runs)
+    before.handle_poll(0, runs)
     assert not excused(before)
     meanwhile.activate(3)
-    meanwhile.look(0, app_states("online", "offline", "offline"))
+    meanwhile.handle_poll(0, app_states("online", "offline", "offline"))
     meanwhile.deactivate(3)
-    assert meanwhile.look(1, runs) == []
-    assert meanwhile.look(2, app_states("disabled", "disabled", "disabled")) == [Sweep("web", 3, ("ip",), (), ("ip",))]
+    assert meanwhile.handle_poll(1, runs) == []
+    assert meanwhile.handle_poll(2, app_states("disabled", "disabled", "disabled")) == [
+        DirectStop("web", 3, ("ip",), (), ("ip",))
+    ]
 
 
 @pytest.mark.parametrize(
@@ -344,7 +351,7 @@ def test_nor_is_one_whose_start_method_was_seen_to_run():
 )
 def test_only_what_needs_a_pool_may_have_gone_with_it(needs, kinds, stranded):
     between = (Resource("zone", "zone", ("data",), Nothing()),) if needs == "zone" else ()
-    track = Track(
+    track = GroupStateMachine(
         Group(
             "web",
             ("n1",),
@@ -352,18 +359,18 @@ def test_only_what_needs_a_pool_may_have_gone_with_it(needs, kinds, stranded):
         )
     )
     track.activate(3)
-    track.outcome(APP, "start", False, "status 1")
+    track.record_outcome(APP, "start", False, "status 1")
     track.deactivate(3)
-    found = track.look(1, {})
-    assert isinstance(found[0], Sweep) and (found[0].stranded, found[0].unheard) == (("ip",) * stranded, ())
+    found = track.handle_poll(1, {})
+    assert isinstance(found[0], DirectStop) and (found[0].stranded, found[0].never_started) == (("ip",) * stranded, ())
 
 
 def test_a_stop_that_has_failed_is_not_taken_for_a_failed_start_later():
-    track = Track(COMMAND)
+    track = GroupStateMachine(COMMAND)
     track.adopt(app_states("online", "online", "online"))
     track.deactivate(3)
-    track.outcome(APP, "stop", False, "status 1")
-    track.look(1, app_states("online", "maintenance", "disabled"))
-    track.outcome(APP, "start", False, "no permit")  # after an operator's svcadm clear
+    track.record_outcome(APP, "stop", False, "status 1")
+    track.handle_poll(1, app_states("online", "maintenance", "disabled"))
+    track.record_outcome(APP, "start", False, "no permit")  # after an operator's svcadm clear
     track.deactivate(3)
-    assert track.look(2, app_states("disabled", "disabled", "disabled")) == [Sweep("web", 3, ("ip",))]
+    assert track.handle_poll(2, app_states("disabled", "disabled", "disabled")) == [DirectStop("web", 3, ("ip",))]

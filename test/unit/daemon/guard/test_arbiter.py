@@ -162,14 +162,14 @@ def test_two_owners_are_those_that_both_say_they_run() -> None:
 
 
 def test_an_echo_message_has_the_checksum_of_the_rfc() -> None:
-    raw = pings.echo(8, 0x1234, 7, b"\1" * 8)
+    raw = pings.build_echo(8, 0x1234, 7, b"\1" * 8)
     assert sum(struct.unpack(">8H", raw)) % 0xFFFF == 0
     head = b"\x46" + b"\0" * 23  # an IPv4 header of 24 bytes
-    reply = pings.echo(0, 0x1234, 7, b"\1" * 8)
-    assert pings.reply_in(socket.AF_INET, head + reply) == (0x1234, 7, b"\1" * 8)
-    assert pings.reply_in(socket.AF_INET, head + raw) is None
-    assert pings.reply_in(socket.AF_INET, b"") is None
-    assert pings.reply_in(socket.AF_INET6, b"\x81" + reply[1:]) == (0x1234, 7, b"\1" * 8)
+    reply = pings.build_echo(0, 0x1234, 7, b"\1" * 8)
+    assert pings.parse_echo_reply(socket.AF_INET, head + reply) == (0x1234, 7, b"\1" * 8)
+    assert pings.parse_echo_reply(socket.AF_INET, head + raw) is None
+    assert pings.parse_echo_reply(socket.AF_INET, b"") is None
+    assert pings.parse_echo_reply(socket.AF_INET6, b"\x81" + reply[1:]) == (0x1234, 7, b"\1" * 8)
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="raw sockets are root's")

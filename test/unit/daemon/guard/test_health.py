@@ -10,9 +10,9 @@ import pytest
 import sundog.daemon.guard.health as health_module
 import sundog.solaris.watchdog as watchdog_module
 from sundog.config.model import Probe, Protection, Watchdog
-from sundog.daemon.guard.health import Health, Trouble
-from sundog.daemon.guard.orders import Orders
-from sundog.daemon.guard.probes import Prober, can_have, can_start, can_write
+from sundog.daemon.guard.health import HostHealth, HostProblem
+from sundog.daemon.guard.orders import FailfastSettings
+from sundog.daemon.guard.probes import ProbeThread, check_disk_write, check_memory, check_process_start
 from sundog.solaris.watchdog import missing
 from sundog.terminal.overview import sick
 
@@ -20,7 +20,7 @@ LIBRARY = str(Path(health_module.__file__).parents[3])
 
 
 def test_a_healthy_host_passes_every_probe(tmp_path):
-    assert (can_start(), can_have(8 << 20), can_write(str(tmp_path / "probe"))) == ("", "", "")
+    assert (check_process_start(), check_memory(8 << 20), check_disk_write(str(tmp_path / "probe"))) == ("", "", "")
 
 
 def limited(limit, call):
@@ -35,19 +35,21 @@ def test_a_process_or_memory_that_cannot_be_had_is_said():
     limit = "resource.setrlimit(resource.RLIMIT_AS, (512 << 20, 512 << 20))"
     assert limited(limit, "can_have(16 << 20)") == ""
     assert "1024 MiB of memory cannot be allocated" in limited(limit, "can_have(1 << 30)")
-    assert can_start("/nowhere/true") == "no process can be started: No such file or directory"
+    assert check_process_start("/nowhere/true") == "no process can be started: No such file or directory"
 
 
 def test_a_disk_that_cannot_be_written_is_said(tmp_path):
-    assert can_write(str(tmp_path / "nowhere" / "probe")).endswith("cannot be written: No such file or directory")
-    assert can_write("/dev/full").endswith("cannot be written: No space left on device")
+    assert check_disk_write(str(tmp_path / "nowhere" / "probe")).endswith(
+        "cannot be written: No such file or directory"
+    )
+    assert check_disk_write("/dev/full").endswith("cannot be written: No space left on device")
 
 
 def test_a_trouble_counts_from_its_first_look():
-    trouble = Trouble("memory")
-    assert trouble.found(10.0, "none") and not trouble.found(15.0, "none")
-    assert not trouble.lasts(39.9, 30.0) and trouble.lasts(40.0, 30.0)
-    assert trouble.found(41.0, "") and not trouble.lasts(99.0, 30.0)
+    trouble = HostProblem("memory")
+    assert trouble.record_result(10.0, "none") and not trouble.record_result(15.0, "none")
+    assert not trouble.has_lasted(39.9, 30.0) and trouble.has_lasted(40.0, 30.0)
+    assert trouble.record_result(41.0, "") and not trouble.has_lasted(99.0, 30.0)
 
 
 def scene(run):
@@ -59,17 +61,17 @@ def test_a_check_that_hangs_holds_up_nobody_and_is_waited_for():
         import threading
 
         gate = threading.Event()
-        prober = Prober(asyncio.get_running_loop(), "gate", lambda: "" if gate.wait(10) else "late")
-        assert await prober.look(0.01) is None
+        prober = ProbeThread(asyncio.get_running_loop(), "gate", lambda: "" if gate.wait(10) else "late")
+        assert await prober.run_check(0.01) is None
         gate.set()
-        assert await prober.look(10.0) == ""
+        assert await prober.run_check(10.0) == ""
         prober.close()
 
     scene(run)
 
 
 class Host:
-    """A `Health` whose check results are supplied by the test."""
+    """A `HostHealth` whose check results are supplied by the test."""
 
     def __init__(self, action, active):
         self.told = []
@@ -77,7 +79,7 @@ class Host:
         self.changes = 0
         spec = Probe(action, 30.0)
         self.now = 0.0
-        self.health = Health(
+        self.health = HostHealth(
             self,
             lambda: Protection(processes=spec, memory=spec, root_disk=spec),
             "/nowhere",
@@ -98,7 +100,7 @@ class Host:
 
     def look(self, name, at, said):
         self.now = at
-        self.health._found(name, at, said)
+        self.health._handle_result(name, at, said)
 
 
 @pytest.mark.parametrize(("action", "active", "ends"), [("reset", True, 1), ("reset", False, 0), ("report", True, 0)])
@@ -107,7 +109,7 @@ def test_only_a_host_that_runs_something_and_is_told_to_resets_itself(action, ac
     for at in (0.0, 10.0, 29.0):
         host.look("processes", at, "no process can be started")
     assert (host.ends, host.told, host.changes) == (0, ["HOST-SICK"], 1)
-    assert host.health.unfit == "no process can be started"
+    assert host.health.unready_reason == "no process can be started"
     host.look("processes", 30.0, "no process can be started")
     assert host.ends == ends
     assert host.told == ["HOST-SICK"] + ["HOST-RESET"] * ends
@@ -127,9 +129,9 @@ def test_a_full_root_disk_makes_a_host_unfit_and_resets_nobody():
     """The disk would still be full after a reboot, and the same cause would fill the disk of the next host."""
     host = Host("reset", active=True)
     for now in (0.0, 30.0, 60.0):
-        host.look("root_disk", now, can_write("/dev/full"))
+        host.look("root_disk", now, check_disk_write("/dev/full"))
     assert not host.ends and host.told == ["HOST-SICK"]
-    assert host.health.unfit == "/dev/full cannot be written: No space left on device"
+    assert host.health.unready_reason == "/dev/full cannot be written: No space left on device"
 
 
 def test_a_root_disk_that_hangs_is_not_written_about():
@@ -137,8 +139,8 @@ def test_a_root_disk_that_hangs_is_not_written_about():
     host.look("root_disk", 0.0, None)
     host.look("root_disk", 30.0, None)
     assert (host.ends, host.told) == (1, [])
-    assert host.health.said()["root_disk"] == "root_disk: the host does not respond"
-    assert sick({"node": "n1", "host": {**host.health.said(), "failfast": {"watchdog": "failing"}}}) == [
+    assert host.health.status()["root_disk"] == "root_disk: the host does not respond"
+    assert sick({"node": "n1", "host": {**host.health.status(), "failfast": {"watchdog": "failing"}}}) == [
         "n1 is unhealthy: root_disk: the host does not respond",
         "n1: the hardware watchdog does not accept commands",
     ]
@@ -146,7 +148,7 @@ def test_a_root_disk_that_hangs_is_not_written_about():
 
 
 class Peer:
-    """Failfast as `Orders` sees it."""
+    """Failfast as `FailfastSettings` sees it."""
 
     def __init__(self):
         self.sent = []
@@ -163,14 +165,14 @@ class Peer:
         for datagram in sent:
             verb, name = datagram.split(b"\0")[0].split()[:2]
             said = [b"bad", verb, name] if bad else [b"ok", name, *(more if verb == b"state" else ())]
-            orders.take(said)
+            orders.handle_reply(said)
         return [datagram.split()[0].decode() for datagram in sent]
 
 
 def ordered(run):
     async def scene_of():
         peer = Peer()
-        orders = Orders(asyncio.get_running_loop(), "n1", peer.send, lambda code, *_: peer.told.append(code))
+        orders = FailfastSettings(asyncio.get_running_loop(), "n1", peer.send, lambda code, *_: peer.told.append(code))
         await run(orders, peer)
         orders.close()
 
@@ -179,23 +181,23 @@ def ordered(run):
 
 def acquainted(orders, peer):
     """Return a state in which failfast is process 7 and has acknowledged all settings."""
-    orders.ask()
+    orders.poll()
     peer.answers(orders, b"pid=7", b"watchdog=off")
     peer.answers(orders)
 
 
 def test_failfast_is_told_until_it_has_acknowledged_and_again_when_it_is_another_process():
     async def run(orders, peer):
-        orders.follow(Protection(expiry="panic"))
-        orders.ask()
+        orders.configure(Protection(expiry="panic"))
+        orders.poll()
         peer.sent.clear()  # lost
-        orders.ask()
+        orders.poll()
         assert peer.answers(orders, b"pid=7", b"watchdog=off") == ["state", "expiry", "watchdog", "stop"]
         peer.answers(orders)
-        assert await orders.confirmed(0.1)
-        orders.ask()
+        assert await orders.wait_for_acknowledgement(0.1)
+        orders.poll()
         assert peer.answers(orders, b"pid=7") == ["state"]
-        orders.ask()
+        orders.poll()
         peer.answers(orders, b"pid=8")
         assert peer.answers(orders) == ["expiry", "watchdog", "stop"]
 
@@ -207,11 +209,11 @@ def test_what_is_waited_for_is_said_again_where_failfast_was_away_for_a_moment()
 
     async def run(orders, peer):
         acquainted(orders, peer)
-        orders.stop_by(asyncio.get_running_loop().time() + 300)
+        orders.set_shutdown_deadline(asyncio.get_running_loop().time() + 300)
         peer.answers(orders)
-        orders.stop_by(None)
+        orders.set_shutdown_deadline(None)
         peer.sent.clear()  # lost
-        waits = asyncio.ensure_future(orders.confirmed(5.0))
+        waits = asyncio.ensure_future(orders.wait_for_acknowledgement(5.0))
         while not waits.done():
             peer.answers(orders, b"pid=8")
             await asyncio.sleep(0.01)
@@ -225,27 +227,27 @@ def test_what_was_acknowledged_before_the_last_word_is_no_answer_to_it():
 
     async def run(orders, peer):
         acquainted(orders, peer)
-        orders.stop_by(asyncio.get_running_loop().time() + 300)
+        orders.set_shutdown_deadline(asyncio.get_running_loop().time() + 300)
         peer.sent.clear()  # carried out, but the reply is lost
-        orders.stop_by(None)
+        orders.set_shutdown_deadline(None)
         peer.sent.clear()  # lost
-        assert not await orders.confirmed(0.15) and set(peer.answers(orders)) == {"stop"}
-        assert await orders.confirmed(0)
+        assert not await orders.wait_for_acknowledgement(0.15) and set(peer.answers(orders)) == {"stop"}
+        assert await orders.wait_for_acknowledgement(0)
 
     ordered(run)
 
 
 def test_nor_is_an_answer_that_comes_late_to_the_same_word_said_before():
     async def run(orders, peer):
-        orders.ask()
+        orders.poll()
         # including the message that there is no deadline
         said = peer.sent
         peer.sent = []
-        orders.stop_by(5.0)
-        orders.stop_by(None)
+        orders.set_shutdown_deadline(5.0)
+        orders.set_shutdown_deadline(None)
         peer.sent = said
         peer.answers(orders, b"pid=7", b"watchdog=off")
-        assert not await orders.confirmed(0)
+        assert not await orders.wait_for_acknowledgement(0)
 
     ordered(run)
 
@@ -253,9 +255,9 @@ def test_nor_is_an_answer_that_comes_late_to_the_same_word_said_before():
 def test_an_answer_that_takes_its_time_counts():
     async def run(orders, peer):
         acquainted(orders, peer)
-        orders.stop_by(5.0)
+        orders.set_shutdown_deadline(5.0)
         asyncio.get_running_loop().call_later(0.25, lambda: [peer.answers(orders), peer.answers(orders)])
-        assert await orders.confirmed(5.0)
+        assert await orders.wait_for_acknowledgement(5.0)
 
     ordered(run)
 
@@ -263,10 +265,10 @@ def test_an_answer_that_takes_its_time_counts():
 def test_an_old_failfast_is_told_of_once():
     async def run(orders, peer):
         for _ in range(3):
-            orders.ask()
+            orders.poll()
             peer.answers(orders, bad=True)
         assert peer.told == ["FAILFAST-OLD"]
-        assert not await orders.confirmed(0.01)
+        assert not await orders.wait_for_acknowledgement(0.01)
 
     ordered(run)
 
@@ -315,7 +317,7 @@ def test_a_hosts_own_controller_is_reached_by_the_driver_that_it_has(tmp_path, m
 def test_a_watchdog_that_fails_is_told_of_and_when_it_is_back():
     async def run(orders, peer):
         watchdog = Watchdog(20.0, "lanplus", "none", {"n1": "10.9.0.1"}, "sundog", "/etc/bmc", 3)
-        orders.follow(Protection(watchdog=watchdog))
+        orders.configure(Protection(watchdog=watchdog))
         order = next(one for one in peer.sent if one.startswith(b"watchdog"))
         assert order.split(b"\0")[0].split()[2:] == [b"20.0"]
         assert order.split(b"\0")[1] == b"0"
@@ -323,7 +325,7 @@ def test_a_watchdog_that_fails_is_told_of_and_when_it_is_back():
             b"ipmitool -I lanplus -H 10.9.0.1 -U sundog -L OPERATOR -f /etc/bmc -R 1 -C 3"
         )
         for watchdog in (b"counting", b"failing", b"failing", b"counting"):
-            orders.ask()
+            orders.poll()
             peer.answers(orders, b"pid=7", b"watchdog=" + watchdog)
         assert peer.told == ["WATCHDOG-FAILED", "WATCHDOG-BACK"]
 

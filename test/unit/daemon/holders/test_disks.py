@@ -5,8 +5,8 @@ from dataclasses import replace
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.effects import WriteDisk
 from sundog.core.ledger.frames import Block
-from sundog.daemon.holders.known import Racks
-from sundog.daemon.holders.workers import Holders
+from sundog.daemon.holders.known import QuorumDeviceRegistry
+from sundog.daemon.holders.workers import QuorumDevices
 
 
 def cluster(**devices: str) -> Cluster:
@@ -14,7 +14,7 @@ def cluster(**devices: str) -> Cluster:
 
 
 class Worker:
-    """Stands in for `HolderWorker`, and records the calls."""
+    """Stands in for `QuorumDeviceWorker`, and records the calls."""
 
     def __init__(self, holder: DiskHolder) -> None:
         self.disk = holder
@@ -31,12 +31,12 @@ class Worker:
 
 def test_a_holder_that_left_the_configuration_is_known_until_nothing_needs_it(tmp_path) -> None:
     path = str(tmp_path / "holders")
-    assert Racks(path).with_retired(cluster(d1="/dev/a")).retired == {}
-    retired = Racks(path).with_retired(cluster()).retired
+    assert QuorumDeviceRegistry(path).with_retired(cluster(d1="/dev/a")).retired == {}
+    retired = QuorumDeviceRegistry(path).with_retired(cluster()).retired
     assert retired == {"d1": DiskHolder("d1", "/dev/a")}
-    racks = Racks(path)
-    racks.follow(cluster(), ())
-    assert Racks(path).known == {}
+    racks = QuorumDeviceRegistry(path)
+    racks.update(cluster(), ())
+    assert QuorumDeviceRegistry(path).devices == {}
 
 
 def test_a_worker_is_begun_when_needed_replaced_with_its_device_and_ended_when_let_go(tmp_path) -> None:
@@ -46,19 +46,19 @@ def test_a_worker_is_begun_when_needed_replaced_with_its_device_and_ended_when_l
         made.append(Worker(holder))
         return made[-1]
 
-    racks = Racks(str(tmp_path / "holders"))
+    racks = QuorumDeviceRegistry(str(tmp_path / "holders"))
     racks.with_retired(cluster(d1="/dev/a"))
-    workers = Holders(racks, make)
+    workers = QuorumDevices(racks, make)
     order = WriteDisk("d1", 1, Block("n1"))
     workers.write(order)
     workers.write(order)
     assert len(made) == 1 and made[0].orders == [order, order]
-    workers.configured(cluster(d1="/dev/b"))
+    workers.reconfigure(cluster(d1="/dev/b"))
     workers.write(order)
     assert made[0].closed and made[1].disk.device == "/dev/b"
-    workers.keep({"d1": 0})
+    workers.retain({"d1": 0})
     assert not made[1].closed
-    workers.keep({})
+    workers.retain({})
     assert made[1].closed
 
 
@@ -69,5 +69,5 @@ def test_every_kind_of_holder_is_remembered_as_it_was(tmp_path) -> None:
         "zk": ZooKeeperHolder("zk", ("10.0.0.5:2181", "10.0.0.6:2181"), "/shop", "sundog", "/etc/sundog/zk"),
     }
     path = str(tmp_path / "holders")
-    Racks(path).with_retired(replace(cluster(), holders=every))
-    assert Racks(path).known == every
+    QuorumDeviceRegistry(path).with_retired(replace(cluster(), holders=every))
+    assert QuorumDeviceRegistry(path).devices == every

@@ -10,9 +10,9 @@ from typing import Any, Callable, Optional
 from sundog.core.ledger.effects import WriteDisk
 from sundog.core.ledger.events import DiskReplied
 from sundog.core.ledger.frames import Block
-from sundog.daemon.holders.aliases import Aliases
-from sundog.daemon.holders.known import Racks
-from sundog.daemon.holders.worker import HolderWorker
+from sundog.daemon.holders.aliases import DuplicateDeviceGuard
+from sundog.daemon.holders.known import QuorumDeviceRegistry
+from sundog.daemon.holders.worker import QuorumDeviceWorker
 from sundog.link.holder import HolderFailed, HolderRefused, Passive
 from sundog.link.partition.disk import SlotDisk
 
@@ -46,14 +46,14 @@ class Bench:
     def __init__(self, passive: Passive, within_s: float = 30.0, kind: str = "witness") -> None:
         self.answers: "asyncio.Queue[DiskReplied]" = asyncio.Queue()
         self.told: list[tuple[str, str, str]] = []
-        self.worker = HolderWorker(
+        self.worker = QuorumDeviceWorker(
             asyncio.get_running_loop(),
             "n1",
             "w1",
             kind,
             passive,
             within_s,
-            Aliases(Racks("/nonexistent")),
+            DuplicateDeviceGuard(QuorumDeviceRegistry("/nonexistent")),
             self.answers.put_nowait,
             lambda *told: self.told.append(told),
         )
@@ -79,7 +79,7 @@ def test_one_that_hangs_is_answered_as_failed_and_goes_on_when_it_comes_back() -
         bench = Bench(passive, within_s=0.05)
         late = await bench.exchange(1)
         assert (late.request, late.blocks) == (1, None) and "no answer" in late.error
-        bench.worker.within_s = 30.0
+        bench.worker.timeout_s = 30.0
         bench.worker.write(WriteDisk("w1", 2, None))
         bench.worker.write(WriteDisk("w1", 3, None))
         assert (await bench.answer()).request == 2, "overtaken"
@@ -163,9 +163,9 @@ def test_a_defect_reaches_the_loop() -> None:
 HANGS = """
 import asyncio, threading
 from sundog.core.ledger.effects import WriteDisk
-from sundog.daemon.holders.aliases import Aliases
-from sundog.daemon.holders.worker import HolderWorker
-from sundog.daemon.holders.known import Racks
+from sundog.daemon.holders.aliases import DuplicateDeviceGuard as Aliases
+from sundog.daemon.holders.worker import QuorumDeviceWorker as HolderWorker
+from sundog.daemon.holders.known import QuorumDeviceRegistry as Racks
 from sundog.link.holder import Passive
 
 class Hangs(Passive):

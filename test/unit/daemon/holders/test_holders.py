@@ -13,9 +13,9 @@ from sundog.core.ledger.effects import WriteDisk
 from sundog.core.ledger.events import DiskReplied
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.holders.aliases import Aliases
-from sundog.daemon.holders.worker import HolderWorker
-from sundog.daemon.holders.workers import Holders
+from sundog.daemon.holders.aliases import DuplicateDeviceGuard
+from sundog.daemon.holders.worker import QuorumDeviceWorker
+from sundog.daemon.holders.workers import QuorumDevices
 from sundog.link.partition.disk import SlotDisk
 
 KEY = bytes(32)
@@ -27,12 +27,12 @@ def block(number: int) -> Block:
     return Block("n1", (number, "n1/a"), (number, "n1/a"), Ledger(number), number, number)
 
 
-def write_hurriedly(holders: Holders, name: str, number: int) -> None:
+def write_hurriedly(holders: QuorumDevices, name: str, number: int) -> None:
     """Shorten the timeout only for a write that is meant to hang, because the disk of a loaded machine is slow too."""
     _, worker = holders._workers[name]
-    worker.within_s = 0.1
+    worker.timeout_s = 0.1
     holders.write(WriteDisk(name, number, block(number)))
-    worker.within_s = WITHIN_S
+    worker.timeout_s = WITHIN_S
 
 
 class Racks:
@@ -58,10 +58,10 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
         answers: "asyncio.Queue[DiskReplied]" = asyncio.Queue()
         loop = asyncio.get_running_loop()
 
-        def make(holder: Any) -> HolderWorker:
+        def make(holder: Any) -> QuorumDeviceWorker:
             kind = SlotDisk if hangs.is_set() else Hanging
             made = kind(holder.device, "shop", NODES, "n1", KEY)
-            return HolderWorker(
+            return QuorumDeviceWorker(
                 loop, "n1", holder.name, "disk", made, WITHIN_S, aliases, answers.put_nowait, lambda *said: None
             )
 
@@ -70,15 +70,15 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
             return (await answers.get()).blocks is not None
 
         racks = Racks()
-        aliases = Aliases(racks)  # type: ignore[arg-type]
-        holders = Holders(racks, make)  # type: ignore[arg-type]
+        aliases = DuplicateDeviceGuard(racks)  # type: ignore[arg-type]
+        holders = QuorumDevices(racks, make)  # type: ignore[arg-type]
         racks.known = {"d": DiskHolder("d", str(tmp_path / "old"))}
         assert await acknowledged(1) and await acknowledged(2)
         hangs.set()
         write_hurriedly(holders, "d", 3)
         assert (await answers.get()).blocks is None
         racks.known = {name: DiskHolder(name, path)}
-        holders.keep([name])
+        holders.retain([name])
         holders.write(WriteDisk(name, 4, block(4)))
         await asyncio.sleep(0.1)
         assert answers.empty(), "nothing is acknowledged while the hung write may still complete"
@@ -118,10 +118,10 @@ def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged
         loop = asyncio.get_running_loop()
         racks = Racks()
         racks.known = {name: DiskHolder(name, str(tmp_path / name)) for name in ("c2", "c3")}
-        aliases = Aliases(racks)  # type: ignore[arg-type]
-        holders = Holders(
+        aliases = DuplicateDeviceGuard(racks)  # type: ignore[arg-type]
+        holders = QuorumDevices(
             racks,
-            lambda holder: HolderWorker(  # type: ignore[arg-type]
+            lambda holder: QuorumDeviceWorker(  # type: ignore[arg-type]
                 loop,
                 "n1",
                 holder.name,

@@ -10,7 +10,7 @@ import pytest
 from sundog.config.model import Cluster, FenceLevel, Timing
 from sundog.config.sections.scsi import Scsi, reservation_key
 from sundog.daemon.holders import reservations
-from sundog.daemon.holders.reservations import Reservations
+from sundog.daemon.holders.reservations import ScsiReservations
 from sundog.errors import NotPermitted
 from sundog.solaris import sgpersist
 from unit.fence.array import Array
@@ -36,9 +36,9 @@ class World:
         self.condemned = self.changes = self.rights = 0
         self.told: list[str] = []
 
-    def begin(self) -> Reservations:
+    def begin(self) -> ScsiReservations:
         self.loop = asyncio.get_running_loop()
-        return Reservations(
+        return ScsiReservations(
             self.loop,
             "n1",
             lambda: self.cluster,
@@ -80,8 +80,8 @@ class World:
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sgpersist, "PATHS", ("/bin/sh",))
-    monkeypatch.setattr(reservations, "AGAIN_S", 0.01)
-    monkeypatch.setattr(reservations, "LOOK_EACH_S", 0.01)
+    monkeypatch.setattr(reservations, "RECHECK_S", 0.01)
+    monkeypatch.setattr(reservations, "CHECK_INTERVAL_S", 0.01)
 
 
 def run(scenario: Callable[[], "Coroutine[Any, Any, None]"]) -> None:
@@ -93,16 +93,16 @@ async def until(claim: Callable[[], Any]) -> None:
         await asyncio.sleep(0.002)
 
 
-async def ready(one: Reservations, group: str) -> bool:
-    """Call `Reservations.ready` as the daemon does, while the core's steps continue."""
-    asked = asyncio.ensure_future(one.ready(group))
+async def ready(one: ScsiReservations, group: str) -> bool:
+    """Call `ScsiReservations.ensure_registered` as the daemon does, while the core's steps continue."""
+    asked = asyncio.ensure_future(one.ensure_registered(group))
     while not asked.done():
-        one.follow()
+        one.before_step()
         await asyncio.sleep(0.002)
     return asked.result()
 
 
-async def owning(world: World) -> Reservations:
+async def owning(world: World) -> ScsiReservations:
     """Register the keys of both nodes, and start web on n1."""
     world.other_joins()
     one = world.begin()
@@ -112,9 +112,9 @@ async def owning(world: World) -> Reservations:
 
 
 @contextlib.asynccontextmanager
-async def kept(one: Reservations) -> AsyncIterator[None]:
+async def kept(one: ScsiReservations) -> AsyncIterator[None]:
     """Check the disks periodically during the block, as the daemon does."""
-    keeping = asyncio.ensure_future(one.keep())
+    keeping = asyncio.ensure_future(one.check_periodically())
     try:
         yield
     finally:
@@ -130,7 +130,7 @@ def test_a_node_claims_its_disks_when_it_has_a_right_and_not_before() -> None:
             await until(lambda: world.rights > 3)
             assert not world.array.asked
             world.right = True
-            one.follow()
+            one.before_step()
             await until(lambda: "n1" in world.array.disks[B])
             assert not world.array.held, "n2 has no key yet, and would be kept out"
             world.other_joins()
@@ -149,7 +149,7 @@ def test_a_start_waits_for_the_key_and_puts_it_there() -> None:
         asked = len(world.array.asked)
         assert not await ready(one, "web") and len(world.array.asked) == asked, "once for each activation"
         world.running = set()
-        one.follow()
+        one.before_step()
         world.running = {"web"}
         assert await ready(one, "web") and len(world.array.asked) > asked
 
@@ -191,7 +191,7 @@ def test_no_key_is_put_where_something_may_write() -> None:
             await ready(one, "web")
         assert "n1" not in world.array.disks[A] and not world.condemned, "it may never have had one"
         world.running = {"web"}
-        one.follow()
+        one.before_step()
         assert await ready(one, "web") and world.array.may_write("n1", A)
 
     run(scenario)
@@ -244,14 +244,14 @@ def test_half_a_mirror_that_is_away_stops_no_start_but_a_strangers_key_does() ->
         one = world.begin()
         world.running = {"web"}
         assert await ready(one, "web") and "SCSI-KEYLESS" in world.told
-        assert one.obstacles() == []
+        assert one.start_problems() == []
         world.array.silent = []
         world.array.disks[B] = {"x": 0xABC}
         world.running = {"db"}
-        one.follow()
+        one.before_step()
         with pytest.raises(NotPermitted, match="0xabc, which does not belong to this cluster"):
             await ready(one, "db")
-        assert "0xabc" in "".join(one.obstacles()), "the node's health report has it"
+        assert "0xabc" in "".join(one.start_problems()), "the node's health report has it"
 
     run(scenario)
 

@@ -11,7 +11,7 @@ import pytest
 from sundog.cli.main import run
 from sundog.config.load import parse
 from sundog.daemon.linked import outbox, wire
-from sundog.daemon.linked.records import Record, Records
+from sundog.daemon.linked.records import EventRecord, EventStore
 from sundog.errors import SundogError
 from unit.daemon.test_three import Machine, Task, Three
 from unit.pauses import run_without_pauses
@@ -85,7 +85,9 @@ class Sides:
         return (self.folder / "ran").read_text().split()
 
     async def send(self, host, name, number, key=KEY):
-        return await wire.send(f"{self.net}.{host}", self.port, key, wire.Event("data", "shop", name, number))
+        return await wire.send_event(
+            f"{self.net}.{host}", self.port, key, wire.RemoteEvent("data", "shop", name, number)
+        )
 
     def play(self, scene):
         async def whole():
@@ -148,7 +150,7 @@ def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, ca
             40,
         )
         other = shop[shop.entry("n3").owner]
-        other.run.daemon.cluster_links.inbox.records = Records(str(tmp_path / "as if it had been away"))
+        other.run.daemon.cluster_links.inbox.records = EventStore(str(tmp_path / "as if it had been away"))
         assert (await sides.send(3, "note", "one")).repeated
         with pytest.raises(SundogError, match="no signed answer"):
             await sides.send(3, "note", "two", bytes(32))
@@ -165,8 +167,8 @@ def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, ca
 
 
 def test_events_outlive_their_host_while_the_receiver_is_away_and_come_in_order(tmp_path, monkeypatch):
-    monkeypatch.setattr(outbox, "STANDBY_S", 0.2)
-    monkeypatch.setattr(outbox, "PAUSES_S", (3600,))
+    monkeypatch.setattr(outbox, "STANDBY_DELAY_S", 0.2)
+    monkeypatch.setattr(outbox, "RETRY_DELAYS_S", (3600,))
     sides = Sides(tmp_path, 237)
 
     async def scene():
@@ -179,7 +181,7 @@ def test_events_outlive_their_host_while_the_receiver_is_away_and_come_in_order(
         rest = [one.run.daemon.cluster_links.outbox for one in data.machines if one is not lost]
         await data.until(lambda: all(box.waiting("shop")[0].text for box in rest), 40)
         await sides.start("shop", SINGLE, f"listen: [{sides.net}.9], receive: {{note: {sides.recorder()}}}")
-        monkeypatch.setattr(outbox, "PAUSES_S", (0.1,))
+        monkeypatch.setattr(outbox, "RETRY_DELAYS_S", (0.1,))
         for box in rest:
             box.resume()  # Skip the rest of the retry delay.
         await data.until(lambda: not any(box.waiting("shop") for box in rest), 40)
@@ -198,21 +200,21 @@ def test_events_outlive_their_host_while_the_receiver_is_away_and_come_in_order(
 
 
 def test_a_signature_holds_for_one_connection_and_one_text():
-    greeting = wire.greeting()
-    line = wire.signed(KEY, greeting, {"name": "one"})
-    assert wire.is_signed(KEY, greeting, line) and not wire.is_signed(KEY, wire.greeting(), line)
+    greeting = wire.make_greeting()
+    line = wire.sign_message(KEY, greeting, {"name": "one"})
+    assert wire.is_signed(KEY, greeting, line) and not wire.is_signed(KEY, wire.make_greeting(), line)
     assert not wire.is_signed(KEY, greeting, line.replace(b"one", b"two"))
     for wrong in (b"", b"GET / HTTP/1.1", b"x 1", b"x " + b"[" * 9000, line):
         with pytest.raises(ValueError):
-            wire.event_of(wrong)
+            wire.parse_event(wrong)
 
 
 def test_old_records_are_removed(tmp_path):
     async def scene():
-        records = Records(str(tmp_path))
+        records = EventStore(str(tmp_path))
         for name in "ab":
-            await records.put(Record("data", "note", name, "web", 0.0, "done"))
-        return [one.id for one in Records(str(tmp_path)).all()]
+            await records.put(EventRecord("data", "note", name, "web", 0.0, "done"))
+        return [one.id for one in EventStore(str(tmp_path)).all()]
 
     assert asyncio.run(scene()) == ["b"]
 

@@ -10,8 +10,8 @@ from sundog.core.ledger.check_result import CheckResult, failed_check
 from sundog.core.ledger.events import ResourceHealthy, ResourceUnhealthy
 from sundog.core.ledger.upkeep import MaintenanceRecord, record_key
 from sundog.daemon.groups.track import ACTIVE
-from sundog.daemon.monitors.compare import compare
-from sundog.daemon.monitors.own import OwnMonitors
+from sundog.daemon.monitors.compare import compare_with_peers
+from sundog.daemon.monitors.own import HostMonitors
 from unit.daemon.monitors import test_watched
 
 QUICK = Monitor("disk", "disk", (), "", Watch(True, 0, 0), start_wait_s=0)
@@ -31,7 +31,7 @@ def world_with(monkeypatch, kind):
 
 def test_any_is_bad_when_its_last_member_is_and_members_do_not_act(monkeypatch):
     world = world_with(monkeypatch, "any")
-    assert list(world.watched.wanted()["groups"]["web"]["monitors"]) == ["page", "port"]
+    assert list(world.watched.check_list()["groups"]["web"]["monitors"]) == ["page", "port"]
     world.found("page", "bad", "503")
     world.found("port", "unknown")
     assert world.happened == []
@@ -78,7 +78,7 @@ def test_a_silent_target_counts_only_while_another_host_reaches_it(here, there, 
         reported.append(found.state)
         return len(reported) < 5
 
-    asyncio.run(compare(try_on, "web", QUICK, "n1", ["n2"], CheckResult("bad", "no answer"), report))
+    asyncio.run(compare_with_peers(try_on, "web", QUICK, "n1", ["n2"], CheckResult("bad", "no answer"), report))
     assert ("bad" in reported) == moves
 
 
@@ -89,7 +89,7 @@ def own_course(verdicts, script="", suspended=(), journal=()):
         told = []
         tasks = []
         reset = asyncio.Event()
-        own = OwnMonitors(
+        own = HostMonitors(
             asyncio.get_running_loop(),
             lambda: dict.fromkeys(suspended, WHY),
             lambda code, *_, **__: told.append(code),
@@ -99,7 +99,7 @@ def own_course(verdicts, script="", suspended=(), journal=()):
         own.recall(journal)
         own.configure((replace(QUICK, steps=Steps(final="reset-host", script=script)),))
         for state in verdicts:
-            own.found("disk", CheckResult(state, "I/O error"))
+            own.record_result("disk", CheckResult(state, "I/O error"))
         if script:
             await asyncio.wait_for(reset.wait(), 60)
         for _ in range(10):
@@ -128,11 +128,11 @@ def test_good_again_is_told_after_a_restart_of_the_coordinator():
 
 
 def test_a_host_monitor_counts_as_bad_until_it_has_answered_well():
-    own = OwnMonitors(asyncio.new_event_loop(), dict, lambda *_, **__: None, lambda work: work.close(), lambda: None)
+    own = HostMonitors(asyncio.new_event_loop(), dict, lambda *_, **__: None, lambda work: work.close(), lambda: None)
     own.recall([{"code": "HOST-MONITOR-BAD", "text": "monitor disk: hung"}])
     own.configure((QUICK,))
-    own.found("disk", CheckResult("unknown", "no answer"))
-    assert own.bad == ("disk",)
-    own.found("disk", CheckResult("good", ""))
-    assert own.bad == ()
+    own.record_result("disk", CheckResult("unknown", "no answer"))
+    assert own.failed_monitors == ("disk",)
+    own.record_result("disk", CheckResult("good", ""))
+    assert own.failed_monitors == ()
     own._loop.close()

@@ -6,8 +6,8 @@ import asyncio
 import time
 
 from sundog.config.load import validate
-from sundog.daemon.monitors.verified import VerifiedQuestions
-from sundog.daemon.tasks import Tasks
+from sundog.daemon.monitors.verified import VerifiedMonitors
+from sundog.daemon.tasks import TaskSet
 from sundog.monitord.questions import question_key, read_verified
 from sundog.resource import parameters
 from unit.two_nodes import TWO
@@ -37,8 +37,8 @@ class Node:
         self.running = running
         self.path = str(folder / name)
         self.requests = 0
-        self.tasks = Tasks(asyncio.get_running_loop(), name)
-        self.record = VerifiedQuestions(self.path, self, self.tasks.begin, lambda: None)
+        self.tasks = TaskSet(asyncio.get_running_loop(), name)
+        self.record = VerifiedMonitors(self.path, self, self.tasks.start_task, lambda: None)
         self.record.configure(cluster(monitors))
         running[name] = self
 

@@ -12,9 +12,9 @@ from sundog.core.ledger.check_result import CheckResult, failed_check
 from sundog.core.ledger.events import Activated, IdentitiesFound, ResourceHealthy, ResourceUnhealthy, Restarted, Tick
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.upkeep import MaintenanceRecord, record_key
-from sundog.daemon.groups.findings import MAINTENANCE, ONLINE, Seen
-from sundog.daemon.groups.track import ACTIVATING, ACTIVE, IDLE, Track
-from sundog.daemon.monitors.watched import METHOD_GRACE_S, Watched
+from sundog.daemon.groups.findings import MAINTENANCE, ONLINE, InstanceStatus
+from sundog.daemon.groups.track import ACTIVATING, ACTIVE, IDLE, GroupStateMachine
+from sundog.daemon.monitors.watched import METHOD_GRACE_S, HealthTracker
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 
@@ -51,7 +51,7 @@ class Loop:
 
 class Execution:
     def __init__(self, cluster: Cluster) -> None:
-        self.tracks = {name: Track(group) for name, group in cluster.groups.items()}
+        self.tracks = {name: GroupStateMachine(group) for name, group in cluster.groups.items()}
 
 
 class World:
@@ -65,7 +65,7 @@ class World:
         self.ledger = Ledger(groups={"web": GroupEntry(epoch=4)})
         loop: Any = self.loop
         execution: Any = self.execution
-        self.watched = Watched(loop, "n1", execution, lambda: self.ledger, self.happened.append, self.tell)
+        self.watched = HealthTracker(loop, "n1", execution, lambda: self.ledger, self.happened.append, self.tell)
         self.track = self.execution.tracks["web"]
 
     def tell(self, code: str, severity: str, text: str, group: str = "", more: Any = None, fields: Any = None) -> None:
@@ -74,13 +74,13 @@ class World:
 
     def phase(self, phase: str, event: Any = None) -> None:
         self.track.phase = phase
-        self.watched.follow(event or Tick())
+        self.watched.handle_event(event or Tick())
 
     def found(self, resource: str, state: str, said: str = "", **more: Any) -> None:
-        self.watched.found("web", 4, resource, CheckResult(state, said, **more))
+        self.watched.record_result("web", 4, resource, CheckResult(state, said, **more))
 
     def states(self) -> dict[str, str]:
-        return {name: row["state"] for name, row in self.watched.told(self.track.group).items()}
+        return {name: row["state"] for name, row in self.watched.resource_rows(self.track.group).items()}
 
 
 @pytest.fixture()
@@ -89,11 +89,11 @@ def world() -> World:
 
 
 def test_what_is_online_here_is_to_be_looked_at_as_it_stands_in_smf(world: World) -> None:
-    assert world.watched.wanted() == {"node": "n1", "groups": {}}
+    assert world.watched.check_list() == {"node": "n1", "groups": {}}
     world.phase(ACTIVATING)
-    assert world.watched.wanted()["groups"] == {}
+    assert world.watched.check_list()["groups"] == {}
     world.phase(ACTIVE)
-    web = world.watched.wanted()["groups"]["web"]
+    web = world.watched.check_list()["groups"]["web"]
     assert web["epoch"] == 4 and list(web["resources"]) == ["data", "db"]
     assert web["resources"]["data"] == {
         "type": "zpool",
@@ -109,15 +109,15 @@ def test_what_is_online_here_is_to_be_looked_at_as_it_stands_in_smf(world: World
 def test_a_monitor_hears_of_changes_and_of_nothing_else(world: World) -> None:
     async def scene() -> None:
         changed = asyncio.Event()
-        with world.watched.by(changed):
+        with world.watched.subscribe(changed):
             world.phase(ACTIVE)
             assert changed.is_set()
             changed.clear()
             world.phase(ACTIVE)
             assert not changed.is_set()
-            run = world.watched.wanted()["groups"]["web"]["run"]
+            run = world.watched.check_list()["groups"]["web"]["run"]
             world.phase(ACTIVE, Restarted("web", 4, "db", True))  # so brief that the group was never seen offline
-            assert changed.is_set() and world.watched.wanted()["groups"]["web"]["run"] > run
+            assert changed.is_set() and world.watched.check_list()["groups"]["web"]["run"] > run
 
     asyncio.run(scene())
 
@@ -145,7 +145,7 @@ def test_a_changed_warning_is_not_a_new_failure(world: World) -> None:
 
 def set_method_running(world: World, resource: str, running: bool) -> None:
     fmri = next(fmri for fmri, name in world.track.names.items() if name == resource)
-    world.track.states[fmri] = Seen(ONLINE, running)
+    world.track.states[fmri] = InstanceStatus(ONLINE, running)
 
 
 def test_a_restart_by_svcadm_is_no_failure_of_the_resource_or_of_what_needs_it(world: World) -> None:
@@ -154,7 +154,7 @@ def test_a_restart_by_svcadm_is_no_failure_of_the_resource_or_of_what_needs_it(w
     world.found("data", "bad", "not imported")
     world.found("db", "bad", "refused")
     world.loop.call()
-    world.watched.started("web", "data")
+    world.watched.reset_checks("web", "data")
     set_method_running(world, "data", False)
     world.loop.call()
     assert world.happened == []
@@ -186,7 +186,7 @@ def test_a_method_defers_no_failure_of_what_its_resource_needs(world: World) -> 
 def test_a_failed_check_waits_for_a_look_at_smf_that_is_newer_than_itself(world: World, method_runs: bool) -> None:
     """The last poll may be from just before an operator's `svcadm restart`."""
     waiting: list[Any] = []
-    world.watched._look_if_older = lambda at, then: not waiting and not waiting.append(then)
+    world.watched._poll_if_older = lambda at, then: not waiting and not waiting.append(then)
     world.phase(ACTIVE)
     world.found("data", "bad", "not imported")
     assert world.happened == []
@@ -198,10 +198,10 @@ def test_a_failed_check_waits_for_a_look_at_smf_that_is_newer_than_itself(world:
 def test_a_resource_whose_restart_was_refused_is_ill_until_it_starts_also_without_a_watch(world: World) -> None:
     world.phase(ACTIVE)
     assert world.track.withhold("log", "it has stopped")
-    world.watched.withheld("web", "log")
+    world.watched.record_withheld("web", "log")
     assert world.happened == [ResourceUnhealthy("web", "log", failed_check("it has stopped"))]
-    world.track.permitted("log")
-    world.watched.started("web", "log")
+    world.track.record_permit("log")
+    world.watched.reset_checks("web", "log")
     assert world.happened[1:] == [ResourceHealthy("web", "log")]
 
 
@@ -220,39 +220,39 @@ def test_what_is_ill_after_a_restart_is_said_again(world: World) -> None:
 
 
 def test_what_smf_starts_again_by_itself_is_judged_anew_and_nothing_else(world: World) -> None:
-    world.watched.starts("web", "log")
-    assert world.watched.wanted()["groups"] == {}
+    world.watched.record_start("web", "log")
+    assert world.watched.check_list()["groups"] == {}
     world.phase(ACTIVE)
     for name in ("data", "db", "page"):
         world.found(name, "good")
-    run = world.watched.wanted()["groups"]["web"]["run"]
-    world.watched.starts("web", "db")
-    world.watched.started("web", "db")
-    world.watched.starts("web", "")  # the group's own instance follows
-    web = world.watched.wanted()["groups"]["web"]
+    run = world.watched.check_list()["groups"]["web"]["run"]
+    world.watched.record_start("web", "db")
+    world.watched.reset_checks("web", "db")
+    world.watched.record_start("web", "")  # the group's own instance follows
+    web = world.watched.check_list()["groups"]["web"]
     assert web["run"] > run == web["first_run"]  # a monitord that knows only `run` resets all checks
     assert web["again"] == {"db": web["run"], "page": web["run"]}
     assert world.states() == {"data": "good", "db": "waiting", "log": "off"}
-    assert world.watched.answers(world.track.group)["page"]["state"] == "waiting"
+    assert world.watched.monitor_rows(world.track.group)["page"]["state"] == "waiting"
     world.phase(ACTIVE, Restarted("web", 4, "db", True))
-    assert "again" not in world.watched.wanted()["groups"]["web"]
+    assert "again" not in world.watched.check_list()["groups"]["web"]
 
 
 def test_what_needs_a_resource_that_smf_starts_again_is_judged_anew_and_not_blamed(world: World) -> None:
     world.phase(ACTIVE)
-    world.watched.starts("web", "data")
-    assert set(world.watched.wanted()["groups"]["web"]["again"]) == {"data", "db", "page"}
-    world.watched.starts("web", "db")
+    world.watched.record_start("web", "data")
+    assert set(world.watched.check_list()["groups"]["web"]["again"]) == {"data", "db", "page"}
+    world.watched.record_start("web", "db")
     assert [text.partition(":")[0] for _, text in world.journal] == ["data"]
-    world.watched.starts("web", "db")
+    world.watched.record_start("web", "db")
     assert [text.partition(":")[0] for _, text in world.journal] == ["data", "db"]
 
 
 def test_a_start_by_smf_is_in_the_journal_once_in_ten_minutes(world: World) -> None:
     world.phase(ACTIVE)
     for _ in range(9):
-        world.watched.starts("web", "log")
-        world.watched.started("web", "log")
+        world.watched.record_start("web", "log")
+        world.watched.reset_checks("web", "log")
         world.loop.now += 75
     assert world.journal == [
         ("STARTED-AGAIN", "log: SMF is restarting it"),
@@ -261,18 +261,18 @@ def test_a_start_by_smf_is_in_the_journal_once_in_ten_minutes(world: World) -> N
 
 
 def test_the_status_marks_a_monitor_whose_answer_makes_nothing_ill(world: World) -> None:
-    assert "acts" not in world.watched.answers(world.track.group)["page"]
+    assert "acts" not in world.watched.monitor_rows(world.track.group)["page"]
     world.ledger = replace(world.ledger, maintenance={record_key("web.page"): MaintenanceRecord("patches", "root", 0)})
     world.phase(ACTIVE)
-    assert world.watched.answers(world.track.group)["page"]["acts"] is False
+    assert world.watched.monitor_rows(world.track.group)["page"]["acts"] is False
 
 
 def test_a_verdict_on_what_ran_before_is_of_no_use(world: World) -> None:
     world.found("db", "bad")
     world.phase(ACTIVE)
-    world.watched.found("web", 3, "db", CheckResult("bad", ""))
-    world.watched.found("web", 4, "gone", CheckResult("bad", ""))
-    world.watched.found("shop", 4, "db", CheckResult("bad", ""))
+    world.watched.record_result("web", 3, "db", CheckResult("bad", ""))
+    world.watched.record_result("web", 4, "gone", CheckResult("bad", ""))
+    world.watched.record_result("shop", 4, "db", CheckResult("bad", ""))
     assert world.happened == []
 
 
@@ -287,16 +287,20 @@ def test_identities_go_to_the_core_and_warnings_to_the_journal_once(world: World
 def test_the_status_says_what_is_known_and_who_is_missing(world: World) -> None:
     assert world.states() == {"log": "off"}
     world.phase(ACTIVE)
-    rows = world.watched.told(world.track.group)
+    rows = world.watched.resource_rows(world.track.group)
     assert rows["db"]["state"] == "waiting" and "svcadm enable system/sundog/monitor" in rows["db"]["said"]
 
     async def scene() -> None:
-        with world.watched.by(asyncio.Event()):
-            assert world.watched.told(world.track.group)["db"]["said"] == ""
+        with world.watched.subscribe(asyncio.Event()):
+            assert world.watched.resource_rows(world.track.group)["db"]["said"] == ""
             world.found("db", "good", "serves")
             world.loop.now += 7
             world.found("db", "good", "serves well")
-            assert world.watched.told(world.track.group)["db"] == {"state": "good", "said": "serves well", "for_s": 7.0}
+            assert world.watched.resource_rows(world.track.group)["db"] == {
+                "state": "good",
+                "said": "serves well",
+                "for_s": 7.0,
+            }
 
     asyncio.run(scene())
     assert world.states() == {"data": "waiting", "db": "waiting", "log": "off"}
@@ -308,7 +312,7 @@ def test_a_monitor_that_stays_away_while_something_runs_is_missed(world: World) 
     assert world.journal[0][0] == "MONITOR-MISSED" and "svcadm enable" in world.journal[0][1]
 
     async def scene() -> None:
-        with world.watched.by(asyncio.Event()):
+        with world.watched.subscribe(asyncio.Event()):
             assert world.journal[1][0] == "MONITOR-BACK"
         world.phase(IDLE)
         assert world.loop.call is None
@@ -318,7 +322,7 @@ def test_a_monitor_that_stays_away_while_something_runs_is_missed(world: World) 
 
 def test_a_monitor_makes_the_resource_ill_that_it_is_for_until_it_is_well_by_both(world: World) -> None:
     world.phase(ACTIVE)
-    page = world.watched.wanted()["groups"]["web"]["monitors"]["page"]
+    page = world.watched.check_list()["groups"]["web"]["monitors"]["page"]
     assert page == {
         "type": "http",
         "params": {"url": "http://10.0.0.9/%24x", "certificate": "any"},
@@ -332,7 +336,7 @@ def test_a_monitor_makes_the_resource_ill_that_it_is_for_until_it_is_well_by_bot
     world.found("db", "good")
     world.found("page", "unknown", "slow")
     assert world.happened == [ResourceUnhealthy("web", "db", failed_check("status 503", "restart"), "page")]
-    assert world.watched.answers(world.track.group)["page"]["state"] == "unknown"
+    assert world.watched.monitor_rows(world.track.group)["page"]["state"] == "unknown"
     world.found("db", "bad", "no process")
     world.found("page", "good")
     assert world.happened[1:] == [ResourceUnhealthy("web", "db", failed_check("no process", "restart"))]
@@ -343,14 +347,14 @@ def test_a_monitor_makes_the_resource_ill_that_it_is_for_until_it_is_well_by_bot
 def test_a_monitor_that_the_configuration_has_no_more_makes_nothing_ill(world: World) -> None:
     world.phase(ACTIVE)
     world.found("page", "bad", "status 503")
-    world.track.follow(replace(world.track.group, monitors=()))
+    world.track.reconfigure(replace(world.track.group, monitors=()))
     world.phase(ACTIVE)
     assert world.happened[1:] == [ResourceHealthy("web", "db")]
 
 
 def watch(world: World, name: str, on: bool) -> None:
     group = world.track.group
-    world.track.follow(
+    world.track.reconfigure(
         replace(
             group,
             resources=tuple(
@@ -384,10 +388,10 @@ def test_what_smf_has_given_up_is_not_well_for_being_unwatched(world: World) -> 
     db = "svc:/system/sundog/resource/exec:web,db"
     world.phase(ACTIVE)
     world.found("db", "bad", "no process")
-    world.track.states[db] = Seen(MAINTENANCE, False)
+    world.track.states[db] = InstanceStatus(MAINTENANCE, False)
     watch(world, "db", False)
     assert world.happened[1:] == []
-    world.track.states[db] = Seen(ONLINE, False)
+    world.track.states[db] = InstanceStatus(ONLINE, False)
     world.phase(ACTIVE, Restarted("web", 4, "db", True))
     assert world.happened[1:] == [ResourceHealthy("web", "db")]
 
@@ -396,7 +400,7 @@ def test_a_monitor_that_is_for_another_resource_now_leaves_the_first_one_well(wo
     world.phase(ACTIVE)
     world.found("page", "bad", "status 503")
     group = world.track.group
-    world.track.follow(replace(group, monitors=(replace(group.monitors[0], resource="log"),)))
+    world.track.reconfigure(replace(group, monitors=(replace(group.monitors[0], resource="log"),)))
     world.phase(ACTIVE)
     assert world.happened[1:] == [ResourceHealthy("web", "db")]
 

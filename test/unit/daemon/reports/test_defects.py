@@ -2,16 +2,16 @@
 
 import pytest
 
-from sundog.daemon.reports.defects import HEALTH, HISTORY, Defects
+from sundog.daemon.reports.defects import HEALTH, HISTORY, InternalErrors
 from sundog.errors import SundogError
 
 
 def test_a_lasting_defect_is_logged_once_a_minute_and_its_problem_ends_after_it():
     now = 0
     logged = []
-    defects = Defects("n1", lambda: now, logged.append)
+    defects = InternalErrors("n1", lambda: now, logged.append)
     for now in range(100):
-        with defects.caught(HEALTH):
+        with defects.suppress(HEALTH):
             raise KeyError(now)
     assert len(logged) == 2 and "Traceback" in logged[0] and "KeyError: 0" in logged[0]
     assert [one.key for one in defects.problems()] == [("health-failed", "sundogd", "n1")]
@@ -20,10 +20,10 @@ def test_a_lasting_defect_is_logged_once_a_minute_and_its_problem_ends_after_it(
 
 
 def test_a_refusal_is_no_defect_and_a_defect_becomes_a_refusal():
-    defects = Defects("n1", lambda: 0.0, lambda text: None)
-    with pytest.raises(SundogError, match="no history yet"), defects.refused(HISTORY):
+    defects = InternalErrors("n1", lambda: 0.0, lambda text: None)
+    with pytest.raises(SundogError, match="no history yet"), defects.convert(HISTORY):
         raise SundogError("no history yet")
     assert defects.problems() == []
-    with pytest.raises(SundogError, match="KeyError"), defects.refused(HISTORY):
+    with pytest.raises(SundogError, match="KeyError"), defects.convert(HISTORY):
         raise KeyError("clock")
     assert [one.code for one in defects.problems()] == ["history-failed"]

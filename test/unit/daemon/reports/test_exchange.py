@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from sundog.daemon.chronicle import Chronicle
+from sundog.daemon.chronicle import HistoryRecorder
 from sundog.daemon.groups import doing
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.monitors import liveness
@@ -93,7 +93,7 @@ def test_what_one_node_finds_is_the_verdict_of_all(tmp_path, monkeypatch):
         monitords = await healthy(cluster)
         for status in await agreed(cluster, "ok"):
             assert status["groups"]["web"]["serving"] is True
-            assert all(0 <= one["age_s"] < board.EXPIRES_S for one in status["reports"].values())
+            assert all(0 <= one["age_s"] < board.REPORT_LIFETIME_S for one in status["reports"].values())
             assert status["reports"]["n2"]["daemons"]["monitord"]["age_s"] >= 0
 
         await monitords["n1"].finds("unknown", "status 403 \x1b[31mForbidden")
@@ -104,8 +104,10 @@ def test_what_one_node_finds_is_the_verdict_of_all(tmp_path, monkeypatch):
         await agreed(cluster, "ok")
 
         with monkeypatch.context() as patch:
-            patch.setattr(liveness.Liveness, "is_hung", property(lambda self: self is hung and self.age_s > 0.5))
-            hung = cluster["n1"].run.daemon.watched.liveness
+            patch.setattr(
+                liveness.MonitordLiveness, "is_hung", property(lambda self: self is hung and self.age_s > 0.5)
+            )
+            hung = cluster["n1"].run.daemon.health_tracker.liveness
             monitords["n1"].hangs = True
             on_owner, _, _ = await agreed(cluster, "degraded", [("monitord-hung", "monitord", "n1")])
             check = on_owner["groups"]["web"]["watch"]["app"]
@@ -118,7 +120,7 @@ def test_what_one_node_finds_is_the_verdict_of_all(tmp_path, monkeypatch):
 
         with monkeypatch.context() as patch:
             patch.setattr(cluster["n3"], "reply", lambda datagram, sender: None)
-            cluster["n3"].run.daemon.orders.heard_at -= own.FAILFAST_SILENT_S
+            cluster["n3"].run.daemon.failfast_settings.replied_at -= own.FAILFAST_TIMEOUT_S
             _, _, on_n3 = await agreed(cluster, "degraded", [("failfast-down", "failfast", "n3")])
             assert "kill -9" in on_n3["problems"][0]["remedy"]
 
@@ -140,7 +142,7 @@ def test_what_one_node_finds_is_the_verdict_of_all(tmp_path, monkeypatch):
 
 
 def test_a_failed_resource_is_critical_on_every_node_and_planned_work_is_not(tmp_path, monkeypatch):
-    monkeypatch.setattr(doing, "killed_after_s", lambda resource: 600.0)
+    monkeypatch.setattr(doing, "kill_timeout_s", lambda resource: 600.0)
 
     async def scene(cluster):
         monitords = await healthy(cluster)
@@ -203,9 +205,9 @@ def test_a_node_of_an_earlier_version_is_unknown_and_a_bad_message_is_refused(tm
     async def unknown_operation(call, node, message):
         return {"ok": False, "error": "unknown op 'health-exchange'", "remedy": ""}
 
-    partners = exchange.Exchange._partners
+    partners = exchange.HealthExchange._partners
     monkeypatch.setattr(
-        exchange.Exchange, "_partners", lambda self: [] if self._daemon.name == "n3" else partners(self)
+        exchange.HealthExchange, "_partners", lambda self: [] if self._daemon.name == "n3" else partners(self)
     )
 
     async def scene(cluster):
@@ -252,11 +254,11 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
         await healthy(cluster)
         for where, name in (
             (model, "assess"),
-            (own.OwnReport, "make"),
+            (own.LocalReportBuilder, "make"),
             (observe, "cluster_view"),
-            (board.Board, "message"),
-            (board.Board, "take"),
-            (exchange.Exchange, "_partners"),
+            (board.HealthAggregator, "message"),
+            (board.HealthAggregator, "take"),
+            (exchange.HealthExchange, "_partners"),
         ):
             with monkeypatch.context() as patch:
                 patch.setattr(where, name, defect)
@@ -268,15 +270,15 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
             await agreed(cluster, "ok")
 
         with monkeypatch.context() as patch:
-            patch.setattr(board.Board, "as_status", defect)
+            patch.setattr(board.HealthAggregator, "as_status", defect)
             for op in ("status", "watch"):
                 assert (await cluster["n1"].ask(op=op))["code"] == "internal-error"
         assert [one.code for one in cluster["n1"].run.daemon.defects.problems()] == ["health-failed"]
         forget(cluster)
 
         with monkeypatch.context() as patch:
-            patch.setattr(Chronicle, "learn", defect)
-            cluster["n2"].run.daemon.tell("HOST-MONITOR-GOOD", "notice", "monitor disk: good")
+            patch.setattr(HistoryRecorder, "track_record", defect)
+            cluster["n2"].run.daemon.log("HOST-MONITOR-GOOD", "notice", "monitor disk: good")
         assert [one.code for one in cluster["n2"].run.daemon.defects.problems()] == ["history-failed"]
         forget(cluster)
 
@@ -285,7 +287,7 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
             assert not (await cluster["n1"].ask(op="history-records", buckets=[], start=0, digest=""))["ok"]
             assert not (await cluster["n1"].ask(op="history-fetch", node="n2"))["ok"]
             patch.setattr(HistoryStore, "add", defect)
-            cluster["n2"].run.daemon.tell("HOST-MONITOR-BAD", "error", "monitor disk: full")
+            cluster["n2"].run.daemon.log("HOST-MONITOR-BAD", "error", "monitor disk: full")
             assert (await cluster["n2"].ask(op="incidents"))["ok"]
             await reported(cluster, "history-failed")
         assert cluster.owner() == "n1"
@@ -298,7 +300,7 @@ def test_a_standby_whose_failfast_hangs_is_not_ready(tmp_path, monkeypatch):
         await healthy(cluster)
         for node in ("n2", "n3"):
             monkeypatch.setattr(cluster[node], "reply", lambda datagram, sender: None)
-            cluster[node].run.daemon.orders.heard_at -= own.FAILFAST_SILENT_S
+            cluster[node].run.daemon.failfast_settings.replied_at -= own.FAILFAST_TIMEOUT_S
         for status in await agreed(
             cluster,
             "degraded",

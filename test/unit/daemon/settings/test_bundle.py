@@ -13,7 +13,7 @@ import pytest
 from sundog.config.install import install, restrict_permissions
 from sundog.config.load import validate_file
 from sundog.config.model import Cluster
-from sundog.daemon.settings.bundle import Bundle, BundleServer, FetchFailed, Shelf, fetch, unpacked
+from sundog.daemon.settings.bundle import Bundle, BundleServer, BundleStore, FetchFailed, fetch_bundle, unpack_bundle
 from sundog.errors import ConfigProblem
 from sundog.link.tcp import sealed
 from sundog.link.tcp.certificate import certificate, guests_context
@@ -32,7 +32,7 @@ OURS = Bundle("cluster: shop\n", {"zones/web1.cfg": "create -b\n"})
 
 
 def serving(tmp_path) -> BundleServer:
-    shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
+    shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     return BundleServer(asyncio.get_running_loop(), shelf, KEY, OURS, lambda *said: TOLD.append(said))
 
 
@@ -47,7 +47,7 @@ def fetched(tmp_path, digest: str, key: bytes = KEY) -> Bundle:
         await server.open([("127.0.3.1", 0)])
         port = seat_of(server)[1]
         try:
-            return await fetch([("127.0.3.1", port)], key, digest)
+            return await fetch_bundle([("127.0.3.1", port)], key, digest)
         finally:
             await server.close()
 
@@ -96,7 +96,7 @@ def test_who_reads_along_learns_nothing_of_the_configuration(tmp_path):
         heard = bytearray()
         await server.open([("127.0.3.1", 0)])
         seat = seat_of(server)
-        assert await read_along(seat, heard, lambda relay: fetch([relay], KEY, OURS.digest)) == OURS
+        assert await read_along(seat, heard, lambda relay: fetch_bundle([relay], KEY, OURS.digest)) == OURS
         assert len(heard) > len(OURS.packed())
         assert OURS.packed() not in heard and bytes.fromhex(OURS.digest) not in heard
         await server.close()
@@ -129,7 +129,7 @@ def test_who_stands_in_between_with_a_certificate_of_his_own_is_told_nothing(tmp
 
         relay = await asyncio.start_server(between, "127.0.3.1", 0)
         with pytest.raises(FetchFailed, match="the server has a different cluster key"):
-            await fetch([relay.sockets[0].getsockname()], KEY, OURS.digest)
+            await fetch_bundle([relay.sockets[0].getsockname()], KEY, OURS.digest)
         while not asked:
             await asyncio.sleep(0.01)
         assert asked == [b""]
@@ -156,7 +156,7 @@ def test_nodes_of_the_first_release_give_and_take_as_ever(tmp_path):
 
     async def scene() -> None:
         old = await asyncio.start_server(give, "127.0.3.1", 0)
-        assert await fetch([old.sockets[0].getsockname()], KEY, OURS.digest) == OURS
+        assert await fetch_bundle([old.sockets[0].getsockname()], KEY, OURS.digest) == OURS
         old.close()
         server = serving(tmp_path)
         await server.open([("127.0.3.1", 0)])
@@ -184,11 +184,11 @@ def test_what_is_not_there_is_said_to_be_not_there(tmp_path):
 
 def test_another_bundle_than_asked_for_is_not_taken():
     with pytest.raises(FetchFailed, match="not the one that was requested"):
-        unpacked(Bundle("cluster: bank\n").packed(), OURS.digest)
+        unpack_bundle(Bundle("cluster: bank\n").packed(), OURS.digest)
 
 
 def test_an_installed_bundle_is_where_everybody_looks_for_it(tmp_path):
-    shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
+    shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     shelf.put(Bundle("older"))
     shelf.put(OURS)
     (tmp_path / "etc").mkdir()
@@ -198,14 +198,14 @@ def test_an_installed_bundle_is_where_everybody_looks_for_it(tmp_path):
         assert (tmp_path / path).read_text() == "create -b\n"
     for path in ("etc/cluster.yaml", "etc/zones/web1.cfg", "etc/files/zones/web1.cfg"):
         assert (tmp_path / path).stat().st_mode & 0o777 == 0o600, "its commands may contain secrets"
-    shelf.clear(keep=[OURS.digest])
+    shelf.prune(keep=[OURS.digest])
     assert shelf.get(OURS.digest) == OURS
     assert shelf.get(Bundle("older").digest) is None
 
 
 def test_what_travels_takes_the_place_of_no_secret(tmp_path):
     """Any host may have a local file of the same name."""
-    shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
+    shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     secret = tmp_path / "etc/keys/shop"
     secret.parent.mkdir(parents=True)
     secret.write_text("sesame")
@@ -224,7 +224,7 @@ def test_what_travels_takes_the_place_of_no_secret(tmp_path):
 
 
 def test_nor_is_a_folder_in_the_way_of_what_travels(tmp_path):
-    shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
+    shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     (tmp_path / "etc/keys/shop").mkdir(parents=True)
     shelf.install(Bundle(ZONE, {"keys/shop": "create -b\n"}))
     assert validate_file(str(tmp_path / "etc/cluster.yaml"), parameters()).cluster.files == {"keys/shop": "create -b\n"}
@@ -232,7 +232,7 @@ def test_nor_is_a_folder_in_the_way_of_what_travels(tmp_path):
 
 def test_a_file_that_was_edited_in_its_place_counts_and_is_replaced_when_the_next_travels(tmp_path):
     """This also covers earlier versions, which keep a separate copy only of the files that resources read."""
-    shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
+    shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     edited = tmp_path / "etc/keys/shop"
     shelf.install(Bundle(ZONE, {"keys/shop": "create -b\n"}))
     edited.write_text("create\n")
@@ -248,7 +248,7 @@ def test_a_file_that_was_edited_in_its_place_counts_and_is_replaced_when_the_nex
 
 
 def test_what_earlier_versions_let_everybody_read_is_closed(tmp_path):
-    shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
+    shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     shelf.install(OURS)
     install(OURS.source, OURS.files, str(tmp_path / "etc/before"))
     names = ("cluster.yaml", "zones/web1.cfg", "files/zones/web1.cfg", "before/cluster.yaml", "before/zones/web1.cfg")
@@ -260,22 +260,22 @@ def test_what_earlier_versions_let_everybody_read_is_closed(tmp_path):
 
 
 def test_a_shelf_that_cannot_be_cleared_stands_in_nobodys_way(tmp_path):
-    shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
-    shelf.clear(keep=[])
+    shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
+    shelf.prune(keep=[])
     shelf.put(Bundle("older"))
     (tmp_path / "kept/a").mkdir()
-    shelf.clear(keep=[])
+    shelf.prune(keep=[])
 
 
 def test_an_address_that_comes_later_is_listened_on(tmp_path, monkeypatch):
-    monkeypatch.setattr("sundog.daemon.settings.bundle._BIND_AGAIN_S", 0.02)
+    monkeypatch.setattr("sundog.daemon.settings.bundle._BIND_RETRY_S", 0.02)
 
     async def scene() -> None:
         server = serving(tmp_path)
         with socket.create_server(("127.0.3.2", 0)) as other:
             seat = other.getsockname()
             await server.open([seat, ("127.0.3.3", seat[1])])
-            assert await fetch([("127.0.3.3", seat[1])], KEY, OURS.digest) == OURS
+            assert await fetch_bundle([("127.0.3.3", seat[1])], KEY, OURS.digest) == OURS
         await until_fetched(seat)
         await server.close()
 
@@ -300,7 +300,7 @@ def test_a_server_that_is_closed_waits_for_no_address(tmp_path):
 async def until_fetched(seat) -> None:
     while True:
         try:
-            assert await fetch([seat], KEY, OURS.digest) == OURS
+            assert await fetch_bundle([seat], KEY, OURS.digest) == OURS
             return
         except FetchFailed:
             await asyncio.sleep(0.01)
@@ -310,7 +310,7 @@ async def until_fetched(seat) -> None:
 def test_a_file_name_cannot_lead_out_of_the_directory(tmp_path, name):
     (tmp_path / "etc").mkdir()
     with pytest.raises(ConfigProblem, match="not a path inside"):
-        Shelf(str(tmp_path / "kept"), str(tmp_path / "etc")).install(Bundle("x", {name: "text"}))
+        BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc")).install(Bundle("x", {name: "text"}))
 
 
 def test_who_proves_nothing_takes_no_more_than_some_connections(tmp_path):
@@ -322,7 +322,7 @@ def test_who_proves_nothing_takes_no_more_than_some_connections(tmp_path):
         for reader, _ in strangers:
             assert len(await reader.readexactly(32)) == 32
         with pytest.raises(FetchFailed):
-            await fetch([seat], KEY, OURS.digest)
+            await fetch_bundle([seat], KEY, OURS.digest)
         strangers.pop()[1].close()
         await until_fetched(seat)
         for _, writer in strangers:

@@ -6,8 +6,8 @@ from typing import Any, Callable
 
 import pytest
 
-from sundog.daemon.settings.bundle import Bundle, Shelf
-from sundog.daemon.settings.edited import in_force
+from sundog.daemon.settings.bundle import Bundle, BundleStore
+from sundog.daemon.settings.edited import load_active_config
 from unit.daemon.test_three import SOURCE, Task, Three, play
 
 pytestmark = pytest.mark.slow
@@ -45,7 +45,7 @@ def test_so_it_does_where_another_node_had_applied_that_one(tmp_path):
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
         new = cluster.text() + "  db:\n    nodes: [n2, n3]\n    resources:\n      app: {type: task, start: /bin/true}\n"
         assert (await cluster["n2"].ask(op="apply", source=new, files={}))["ok"]
-        await cluster.until(lambda: one.run.daemon.settlement.cluster.source == new)
+        await cluster.until(lambda: one.run.daemon.rollout.cluster.source == new)
         await one.kill()
         written(cluster, new.replace("/bin/true", "/bin/false"))
         one.start()
@@ -68,9 +68,9 @@ def test_where_nothing_runs_the_file_counts(tmp_path):
     play(tmp_path, 130, scene)
 
 
-def shelved(tmp_path: Any, laid_out: str, now: str) -> tuple[Shelf, str]:
+def shelved(tmp_path: Any, laid_out: str, now: str) -> tuple[BundleStore, str]:
     """Store `laid_out` as a bundle, and write `now` to cluster.yaml. Return the store and the bundle's digest."""
-    shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
+    shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     bundle = Bundle(laid_out)
     shelf.put(bundle)
     os.makedirs(shelf.etc)
@@ -82,7 +82,7 @@ def shelved(tmp_path: Any, laid_out: str, now: str) -> tuple[Shelf, str]:
 @pytest.mark.parametrize("before", ["cluster: of an older version\n", TEXT.replace("3121", "3122")])
 def test_the_new_file_counts_where_the_one_before_is_read_no_more_or_means_the_same_work(tmp_path, before: str) -> None:
     shelf, digest = shelved(tmp_path, before, TEXT)
-    cluster, aside = in_force(shelf, digest, {"task": Task}, lambda: True)
+    cluster, aside = load_active_config(shelf, digest, {"task": Task}, lambda: True)
     assert (cluster.source, aside) == (TEXT, "")
 
 
@@ -90,7 +90,7 @@ def test_a_file_that_is_no_text_is_set_aside_whole(tmp_path) -> None:
     shelf, digest = shelved(tmp_path, TEXT, "")
     with open(os.path.join(shelf.etc, "cluster.yaml"), "wb") as file:
         file.write(b"cluster: caf\xe9\n")
-    cluster, aside = in_force(shelf, digest, {"task": Task}, lambda: True)
+    cluster, aside = load_active_config(shelf, digest, {"task": Task}, lambda: True)
     with open(aside, encoding="utf-8") as kept:
         assert (cluster.source, kept.read()) == (TEXT, "cluster: café\n")
 

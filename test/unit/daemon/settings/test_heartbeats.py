@@ -5,7 +5,7 @@ import pytest
 from sundog.config.diff import diff
 from sundog.config.load import parse
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.settings.heartbeats import must_stay_in_touch
+from sundog.daemon.settings.heartbeats import check_heartbeat_change
 from sundog.errors import ConfigProblem
 from unit.daemon.test_three import SOURCE, Task
 
@@ -17,7 +17,7 @@ def check(before, after, ledger=NEW, **states):
     old, new = (
         parse(text, name="cluster.yaml", types={"task": Task}, files={}) for text in (TEXT, TEXT.replace(before, after))
     )
-    must_stay_in_touch(old, new, diff(old, new), ledger, lambda peer: states if peer == "n3" else {})
+    check_heartbeat_change(old, new, diff(old, new), ledger, lambda peer: states if peer == "n3" else {})
 
 
 def test_the_link_that_stays_must_work_unless_its_host_is_off():

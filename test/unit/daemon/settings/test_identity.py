@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from sundog.config.load import parse
-from sundog.daemon.settings.identity import Identity
+from sundog.daemon.settings.identity import NodeIdentity
 from sundog.errors import ConfigProblem
 from unit.daemon.test_three import SOURCE, Task, Three, play
 
@@ -36,8 +36,8 @@ class Host:
         self.key.write_bytes(base64.b64encode(bytes([byte]) * 32))
         self.key.chmod(mode)
 
-    def starts(self, runs: bool) -> Identity:
-        return Identity(str(self.folder), self.cluster, lambda: runs)
+    def starts(self, runs: bool) -> NodeIdentity:
+        return NodeIdentity(str(self.folder), self.cluster, lambda: runs)
 
 
 @pytest.fixture
@@ -49,16 +49,16 @@ def host(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> Host:
 def test_a_host_that_lost_its_name_or_its_key_goes_on_in_this_boot_and_says_so_until_it_is_mended(
     host: Host, runs: bool
 ) -> None:
-    assert not host.starts(runs).troubles(host.cluster)
+    assert not host.starts(runs).problems(host.cluster)
     host.called("web7")
     host.holds(1, 0o644)
     found = host.starts(runs)
     assert (found.name, found.key) == ("n1", b"\x01" * 32)
-    name, key = found.troubles(host.cluster)
+    name, key = found.problems(host.cluster)
     assert "called web7" in name and "continues as n1" in name and "mode 0644" in key and "chmod 600" in key
     host.called("n1.example.org")
     host.holds(1)
-    assert not found.troubles(host.cluster)
+    assert not found.problems(host.cluster)
 
 
 def test_another_good_name_and_key_count_when_nothing_runs_here(host: Host) -> None:
@@ -66,7 +66,7 @@ def test_another_good_name_and_key_count_when_nothing_runs_here(host: Host) -> N
     host.called("n2")
     host.holds(2)
     assert (host.starts(True).name, host.starts(True).key[:1]) == ("n1", b"\x01")
-    assert len(host.starts(True).troubles(host.cluster)) == 2
+    assert len(host.starts(True).problems(host.cluster)) == 2
     assert (host.starts(False).name, host.starts(False).key[:1]) == ("n2", b"\x02")
 
 

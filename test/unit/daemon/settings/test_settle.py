@@ -15,8 +15,8 @@ from sundog.core.ledger.effects import FetchConfig
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.daemon.changes.plan import make_plan, submit
 from sundog.daemon.settings import settle
-from sundog.daemon.settings.bundle import Bundle, Shelf
-from sundog.daemon.settings.settle import Settlement
+from sundog.daemon.settings.bundle import Bundle, BundleStore
+from sundog.daemon.settings.settle import ConfigRollout
 from sundog.errors import ConfigProblem, SundogError
 from sundog.resource.parts.layout import LayoutFailed
 
@@ -57,8 +57,8 @@ class Scene:
         self.running: tuple[str, ...] = ()
         self.held: list[str] = []
         self.loop.set_exception_handler(lambda loop, context: self.failed.append(context))
-        self.shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
-        self.settlement = Settlement(
+        self.shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
+        self.settlement = ConfigRollout(
             self.loop,
             ThreadPoolExecutor(1),
             parse(OLD, name="cluster.yaml", types={"task": Task}, files={}),
@@ -96,7 +96,7 @@ class Scene:
 
     async def apply(self, source: str) -> dict[str, Any]:
         settlement = self.settlement
-        plan = make_plan(settlement, settlement.cluster, await settlement.read(source, {}), None)
+        plan = make_plan(settlement, settlement.cluster, await settlement.parse_config(source, {}), None)
         return await submit(settlement, plan, in_steps=True)
 
     async def until(self, claim: Callable[[], Any]) -> None:
@@ -106,7 +106,7 @@ class Scene:
 
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(settle, "_AGAIN_S", 0.02)
+    monkeypatch.setattr(settle, "_RETRY_S", 0.02)
 
 
 def play(scene: Callable[[], Any]) -> None:
@@ -121,7 +121,7 @@ def test_a_configuration_that_cannot_be_written_is_told_and_tried_again(tmp_path
         tried: list[Bundle] = []
         install = one.shelf.install
         one.shelf.install = lambda bundle: tried.append(bundle) or install(bundle)  # type: ignore[method-assign,func-returns-value]
-        one.settlement.wanted(one.order)
+        one.settlement.start_rollout(one.order)
         await one.until(lambda: len(tried) > 3)
         code, text = one.told[0]
         assert code == "CONFIG-NOT-TAKEN" and str(tmp_path / "etc/files") in text and "df -h" in text
@@ -148,7 +148,7 @@ def test_whatever_goes_wrong_with_this_host_is_tried_again(tmp_path: Path, troub
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
         one = Scene(tmp_path, does)
-        one.settlement.wanted(one.order)
+        one.settlement.start_rollout(one.order)
         await one.until(lambda: one.happened)
         assert [code for code, _ in one.told] == ["CONFIG-NOT-TAKEN", "CONFIGURED"]
         assert not one.failed
@@ -163,7 +163,7 @@ def test_a_defect_in_it_is_not_passed_over_in_silence(tmp_path: Path) -> None:
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
         one = Scene(tmp_path, does)
-        one.settlement.wanted(one.order)
+        one.settlement.start_rollout(one.order)
         await one.until(lambda: one.failed)
         assert isinstance(one.failed[0]["exception"], LookupError)
 
@@ -173,7 +173,7 @@ def test_a_defect_in_it_is_not_passed_over_in_silence(tmp_path: Path) -> None:
 def test_what_an_operator_applies_and_cannot_be_kept_is_refused_with_the_place(tmp_path: Path) -> None:
     async def scene() -> None:
         one = Scene(tmp_path)
-        one.shelf.kept = str(tmp_path / "etc/bundles")
+        one.shelf.directory = str(tmp_path / "etc/bundles")
         (tmp_path / "etc").write_text("in the way")
         with pytest.raises(SundogError, match="etc/bundles.*df -h"):
             await one.apply(NEW)
@@ -195,7 +195,7 @@ def test_what_is_asked_for_while_another_comes_into_force_stays(tmp_path: Path) 
 
         one = Scene(tmp_path, does)
         one.shelf.put(Bundle("older"))
-        one.settlement.wanted(one.order)
+        one.settlement.start_rollout(one.order)
         await began.wait()
         applied = asyncio.ensure_future(one.apply(newer))
         await one.until(lambda: one.asked)
@@ -204,7 +204,7 @@ def test_what_is_asked_for_while_another_comes_into_force_stays(tmp_path: Path) 
         assert one.shelf.get(Bundle("older").digest) is None
         asked = Bundle(newer)
         assert one.asked == [asked.digest] and one.shelf.get(asked.digest) == asked
-        one.settlement.wanted(FetchConfig(4, asked.digest, "n1"))
+        one.settlement.start_rollout(FetchConfig(4, asked.digest, "n1"))
         assert (await applied)["ok"]
         assert (tmp_path / "etc/cluster.yaml").read_text() == newer
         assert sorted(path.name for path in (tmp_path / "kept").iterdir()) == [asked.digest]
@@ -226,11 +226,11 @@ def test_the_starts_of_a_group_that_changes_wait_until_its_instances_are_made(tm
 
         (tmp_path / "etc").mkdir()
         here = Scene(tmp_path, makes)
-        here.settlement.wanted(here.order)
+        here.settlement.start_rollout(here.order)
         await here.until(lambda: here.happened)
         changed = Bundle(NEW.replace("a.sh", "b.sh"), {"b.sh": "exit 1"})
         here.shelf.put(changed)
-        here.settlement.wanted(FetchConfig(4, changed.digest, "n2"))
+        here.settlement.start_rollout(FetchConfig(4, changed.digest, "n2"))
         await here.until(lambda: here.happened[1:] or "CONFIG-NOT-TAKEN" in dict(here.told))
         assert held[:2] == [[], ["web"]] and here.held == []
 
@@ -240,12 +240,12 @@ def test_the_starts_of_a_group_that_changes_wait_until_its_instances_are_made(tm
 def test_a_group_that_changes_while_it_is_active_here_is_waited_for(tmp_path: Path) -> None:
     async def scene() -> None:
         here = Scene(tmp_path)
-        here.settlement.wanted(here.order)
+        here.settlement.start_rollout(here.order)
         await here.until(lambda: here.happened)
         here.running = ("web",)
         changed = Bundle(NEW.replace("a.sh", "b.sh"), {"b.sh": "exit 1"})
         here.shelf.put(changed)
-        here.settlement.wanted(FetchConfig(4, changed.digest, "n2"))
+        here.settlement.start_rollout(FetchConfig(4, changed.digest, "n2"))
         await here.until(lambda: any(code == "CONFIG-NOT-TAKEN" for code, _ in here.told))
         assert "group web: its resources change while it is active on this node" in here.told[-1][1]
         assert len(here.happened) == 1
@@ -284,11 +284,11 @@ def test_an_older_configuration_that_is_still_being_put_in_force_does_not_come_a
         (tmp_path / "etc").mkdir()
         one = Scene(tmp_path, does)
         one.settlement.pool = ThreadPoolExecutor(4)
-        one.settlement.wanted(one.order)
+        one.settlement.start_rollout(one.order)
         await one.until(lambda: written)
         newest = Bundle(NEW + "# and again\n", {"a.sh": "exit 0"})
         one.shelf.put(newest)
-        one.settlement.wanted(FetchConfig(4, newest.digest, "n2"))
+        one.settlement.start_rollout(FetchConfig(4, newest.digest, "n2"))
         await asyncio.sleep(0.05)
         assert len(written) == 1, "the newer one waits"
         goes_on.set()
@@ -316,7 +316,7 @@ def test_files_that_are_being_put_in_place_are_waited_for_at_the_end_and_what_sm
             install(bundle)
 
         one.shelf.install = slowly  # type: ignore[method-assign]
-        one.settlement.wanted(one.order)
+        one.settlement.start_rollout(one.order)
         await one.until(began.is_set)
         threading.Timer(0.1, goes_on.set).start()
         await one.settlement.close()
@@ -343,7 +343,7 @@ def test_groups_whose_instances_are_yet_to_be_made_wait_for_them_also_while_anot
         here = Scene(tmp_path, makes)
         here.settlement.catch_up(makes, ["db"])
         await here.until(lambda: held)
-        here.settlement.wanted(here.order)
+        here.settlement.start_rollout(here.order)
         await asyncio.sleep(0.05)
         assert held == [["db"]] and here.held == ["db"] and not here.happened
         goes_on.set()
@@ -382,7 +382,7 @@ def test_a_group_that_smf_refuses_is_held_and_logged_once_while_the_configuratio
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
         here = Scene(tmp_path, does)
-        here.settlement.wanted(here.order)
+        here.settlement.start_rollout(here.order)
         await here.until(lambda: here.happened)
         assert here.held == ["web"] and list(here.settlement.failures) == ["web"]
         await here.until(lambda: not here.settlement.failures)
@@ -412,11 +412,11 @@ def test_a_configuration_that_smf_keeps_refusing_is_tried_less_and_less_often_an
 
         real = here.settlement._back_off
         monkeypatch.setattr(here.settlement, "_back_off", back_off)
-        monkeypatch.setattr(settle, "_LASTS_S", 0.0)
-        insisting = asyncio.ensure_future(here.settlement._insist("configuration 3", attempt))
+        monkeypatch.setattr(settle, "_ERROR_GRACE_S", 0.0)
+        insisting = asyncio.ensure_future(here.settlement._retry_until_done("configuration 3", attempt))
         await here.until(lambda: len(pauses) == 13)
         assert pauses[:3] == [0.02, 0.04, 0.08] and pauses[-2:] == [30.0, 30.0] and not insisting.done()
-        await here.settlement.outcome(3)
+        await here.settlement.wait_for_layout(3)
         await insisting
 
     play(scene)
@@ -436,8 +436,8 @@ def test_a_failing_layout_that_a_new_configuration_overtakes_does_not_end_the_da
         here = Scene(tmp_path)
         here.settlement.catch_up(fails, ())
         await here.until(begun.is_set)
-        here.settlement.wanted(here.order)
-        await here.until(here.settlement._late.done)
+        here.settlement.start_rollout(here.order)
+        await here.until(here.settlement._catch_up_task.done)
         overtaken.set()
         await here.until(lambda: here.happened)
         gc.collect()
@@ -478,7 +478,7 @@ def test_a_host_that_the_configuration_in_force_does_not_have_waits_and_says_wha
         one = Scene(tmp_path)
         without = Bundle(without_node(OLD, "n1"))
         one.shelf.put(without)
-        one.settlement.wanted(FetchConfig(4, without.digest, "n2"))
+        one.settlement.start_rollout(FetchConfig(4, without.digest, "n2"))
         await one.until(lambda: one.told)
         assert "sundog node add n1" in one.told[0][1] and not one.happened
         with pytest.raises(ConfigProblem, match="this node, n1, is not in the new configuration"):
@@ -488,7 +488,7 @@ def test_a_host_that_the_configuration_in_force_does_not_have_waits_and_says_wha
 
 
 def test_a_node_that_is_taken_out_gives_up_its_vote_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(settle, "_AGREED_WITHIN_S", 0.0)
+    monkeypatch.setattr(settle, "_COMMIT_TIMEOUT_S", 0.0)
 
     async def scene() -> None:
         one = Scene(tmp_path)
@@ -508,7 +508,7 @@ def test_a_host_that_has_missed_who_came_does_not_throw_that_out(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Nothing would have checked whether that member has a group or a vote."""
-    monkeypatch.setattr(settle, "_AGREED_WITHIN_S", 0.0)
+    monkeypatch.setattr(settle, "_COMMIT_TIMEOUT_S", 0.0)
 
     async def scene() -> None:
         one = Scene(tmp_path)
@@ -538,7 +538,7 @@ def test_a_configuration_that_is_rolled_back_before_this_host_has_it_does_not_co
                 raise SundogError("svccfg failed")
 
         here.settlement.apply_to_smf = write
-        here.settlement.wanted(here.order)
+        here.settlement.start_rollout(here.order)
         await here.until(lambda: here.happened)
         assert [(one.cluster.digest, one.version) for one in here.happened] == [(old.digest, 4)]
         assert written == [NEW, OLD] and (tmp_path / "etc/cluster.yaml").read_text() == OLD
