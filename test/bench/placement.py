@@ -170,7 +170,9 @@ def at_a_terminal(command):
 
 async def status_ms(folder):
     """Return the CPU times of the coordinator's status function, and of the whole command on a pipe and a terminal."""
-    daemon_main.reset = lambda _: sys.exit("a lease has run out: this machine is too busy")  # never reset this host
+    daemon_main.reset_host = lambda _: sys.exit(
+        "a lease has run out: this machine is too busy"
+    )  # never reset this host
     machine = Machine(str(folder), large.HOSTS[0], configuration(folder))
     machine.boot()
     await asyncio.sleep(0)

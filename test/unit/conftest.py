@@ -21,7 +21,7 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         patch.setattr(smbserver, "FOLDER", str(folder / "smb"))
         patch.setattr(neighbours, "ASKED", str(folder / "addresses"))
         patch.setattr(zone, "LOCKS", str(folder.parent))
-        patch.setattr(main, "reset", lambda how: None)
+        patch.setattr(main, "reset_host", lambda how: None)
         yield
 
 

@@ -72,7 +72,7 @@ from sundog.daemon.strays.scanner import StrayScanner
 from sundog.daemon.strays.survey import StraySurvey
 from sundog.daemon.tasks import is_abandoned_error
 from sundog.errors import ConfigProblem, SundogError
-from sundog.failfast.ending import reset
+from sundog.failfast.ending import reset_host
 from sundog.folders import PRIVATE, make_directory, make_files_private, make_run_directory
 from sundog.journal.audited import AuditedJournal
 from sundog.link.lan import Lan
@@ -344,7 +344,7 @@ class DaemonRun:
             os.path.join(paths.run, "failfast"),
             self.boot.incarnation * 1_000_000,
             daemon.log,
-            lambda: reset(daemon.rollout.cluster.protection.expiry),
+            lambda: reset_host(daemon.rollout.cluster.protection.expiry),
         )
         failfast_settings = FailfastSettings(loop, self.name, deadline.send, daemon.log)
         failfast_settings.configure(cluster.protection)

@@ -13,58 +13,58 @@ import time
 
 UADMIN = "/sbin/uadmin"
 #: The uadmin(2) command and function of each expiry action: A_REBOOT or A_DUMP, with AD_BOOT.
-EXPIRIES = {"reset": (1, 1), "panic": (5, 1)}
-PRESET = "panic"
+EXPIRY_ACTIONS = {"reset": (1, 1), "panic": (5, 1)}
+DEFAULT_EXPIRY = "panic"
 #: A_DUMP with AD_NOSYNC, which only changes the behaviour of the next panic.
 NOSYNC = (5, 7)
 GLOBAL_ZONEID = 0
 IN_A_ZONE = "this is a non-global zone, which cannot be a node: a zone cannot panic when its lease expires"
 USE_GLOBAL_ZONE = "run Sundog in the global zone, where it can fail this zone over as a resource"
 
-_TRY_AGAIN_S = 0.2
-_REBOOTS_WITHIN_S = 0.05  # half of the shortest guard time of a lease
+_RETRY_DELAY_S = 0.2
+_REBOOT_GRACE_S = 0.05  # half of the shortest guard time of a lease
 _libc = ctypes.CDLL(None, use_errno=True)
-_call = getattr(_libc, "uadmin", None)
+_uadmin_call = getattr(_libc, "uadmin", None)
 
 
-class Ready:
+class ResetChild:
     """A pre-forked child that waits to reset the host, so that a reset works even if the process table is full.
 
     The child is triggered by a signal, for which the kernel needs no memory. It detects the exit of failfast through a
     pipe.
     """
 
-    ORDERS = {signal.SIGUSR1: "reset", signal.SIGUSR2: "panic"}
+    ACTION_BY_SIGNAL = {signal.SIGUSR1: "reset", signal.SIGUSR2: "panic"}
 
     def __init__(self) -> None:
-        parent_pipe, self._held = os.pipe()
+        parent_pipe, self._alive_pipe = os.pipe()
         self.pid = os.fork()
         if self.pid == 0:
             os.setpgid(0, 0)
-            os.close(self._held)
+            os.close(self._alive_pipe)
             self._wait(parent_pipe)
         os.close(parent_pipe)
 
     def _wait(self, parent_pipe: int) -> None:
         """Wait in the child until failfast exits. SMF sends its SIGTERM to the child too, so that signal is ignored."""
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
-        for number in self.ORDERS:
-            signal.signal(number, self._become)
+        for number in self.ACTION_BY_SIGNAL:
+            signal.signal(number, self._execute_action)
         os.read(parent_pipe, 1)
         os._exit(0)
 
-    def _become(self, number: int, frame: object) -> None:
+    def _execute_action(self, number: int, frame: object) -> None:
         try:
-            args = EXPIRIES[self.ORDERS[signal.Signals(number)]]
+            args = EXPIRY_ACTIONS[self.ACTION_BY_SIGNAL[signal.Signals(number)]]
             uadmin(*args)
             os.execve(UADMIN, [UADMIN, *map(str, args)], {"PATH": "/usr/sbin:/usr/bin"})
         finally:
             os._exit(1)
 
-    def go(self, action: str) -> None:
+    def trigger(self, action: str) -> None:
         """Make the child carry out the expiry action `action`."""
         try:
-            os.kill(self.pid, next(number for number, name in self.ORDERS.items() if name == action))
+            os.kill(self.pid, next(number for number, name in self.ACTION_BY_SIGNAL.items() if name == action))
         except OSError:
             pass  # the child has already failed and exited
 
@@ -76,7 +76,7 @@ def is_in_non_global_zone() -> bool:
 
 def uadmin(command: int, function: int) -> bool:
     """Call uadmin(2), which works without a disk. Return False if the call failed or libc does not have it."""
-    return _call is not None and _call(command, function, None) == 0
+    return _uadmin_call is not None and _uadmin_call(command, function, None) == 0
 
 
 def run_uadmin(command: int, function: int) -> bool:
@@ -88,7 +88,7 @@ def run_uadmin(command: int, function: int) -> bool:
         return False
 
 
-def reset(how: str = PRESET, ready: Ready | None = None) -> None:
+def reset_host(how: str = DEFAULT_EXPIRY, ready: ResetChild | None = None) -> None:
     """Reset or panic this host immediately, without stopping any service. Returns only if that failed.
 
     A_DUMP stops the processors first. A_REBOOT lets them continue to write for up to 3 s while a device is being
@@ -98,23 +98,23 @@ def reset(how: str = PRESET, ready: Ready | None = None) -> None:
     """
     if how == "reset":
         if ready is not None:
-            ready.go(how)
-        time.sleep(_REBOOTS_WITHIN_S if ready is not None else 2 * _REBOOTS_WITHIN_S)
-    uadmin(*EXPIRIES["panic"])
+            ready.trigger(how)
+        time.sleep(_REBOOT_GRACE_S if ready is not None else 2 * _REBOOT_GRACE_S)
+    uadmin(*EXPIRY_ACTIONS["panic"])
     if ready is not None:
         if how != "reset":
-            ready.go("panic")
-        time.sleep(_TRY_AGAIN_S)
-    run_uadmin(*EXPIRIES["panic"])
+            ready.trigger("panic")
+        time.sleep(_RETRY_DELAY_S)
+    run_uadmin(*EXPIRY_ACTIONS["panic"])
 
 
-def flush_nothing_in_a_panic() -> str:
+def disable_sync_on_panic() -> str:
     """Keep a panic from flushing UFS, which takes seconds and could write after the lease expired (panic.c,
     vfs_syncall).
 
     Returns "", or the reason why the call failed. The call needs the same privilege as the panic, which would then fail
     too.
     """
-    if _call is not None:
+    if _uadmin_call is not None:
         return "" if uadmin(*NOSYNC) else f"uadmin(A_DUMP, AD_NOSYNC): {os.strerror(ctypes.get_errno())}"
     return "" if run_uadmin(*NOSYNC) else f"libc has no uadmin(2), and '{UADMIN} 5 7' failed"

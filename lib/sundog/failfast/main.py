@@ -16,32 +16,32 @@ import sys
 from sundog.failfast.ending import (
     IN_A_ZONE,
     USE_GLOBAL_ZONE,
-    Ready,
-    flush_nothing_in_a_panic,
+    ResetChild,
+    disable_sync_on_panic,
     is_in_non_global_zone,
-    reset,
+    reset_host,
 )
 from sundog.failfast.server import (
     FMRI,
-    Keeper,
-    asked_to_end,
-    be_urgent,
-    complain,
+    FailfastState,
+    enter_realtime_class,
+    handle_sigterm,
     listen,
     lock_in_memory,
+    log_line,
     now,
     serve,
 )
 from sundog.folders import make_run_directory
 
 OK = 0
-AGAIN = 1
+RETRY = 1
 USAGE = 2
 MISCONFIGURED = 96
 LOCK = "/var/run/sundog/failfast.lock"
-USED = "usage: sundog-failfast [-h]\n"
+USAGE_LINE = "usage: sundog-failfast [-h]\n"
 HELP = (
-    USED
+    USAGE_LINE
     + """
 Resets this host if sundogd does not renew its lease in time (self-fencing).
 SMF runs one instance on each host, without arguments.
@@ -62,7 +62,7 @@ exit status:
 )
 
 
-def only_one(path: str = LOCK) -> bool:
+def acquire_instance_lock(path: str = LOCK) -> bool:
     """Take the lock that allows one failfast per host. Return False if another process holds it. Raises OSError.
 
     The lock is held until this process exits, for whatever reason. Children do not inherit it (fcntl(2)), so a child
@@ -76,7 +76,7 @@ def only_one(path: str = LOCK) -> bool:
         if error.errno in (errno.EACCES, errno.EAGAIN):
             return False
         # Running without a failfast is worse than the risk of running two.
-        complain("warning: %s cannot be locked (%s): make sure that only one failfast runs" % (path, error.strerror))
+        log_line("warning: %s cannot be locked (%s): make sure that only one failfast runs" % (path, error.strerror))
     return True
 
 
@@ -86,41 +86,41 @@ def main(arguments: list[str] | None = None) -> int:
         sys.stdout.write(HELP)
         return OK
     if args:
-        sys.stderr.write(USED)
-        complain("takes no arguments; see 'sundog-failfast --help'")
+        sys.stderr.write(USAGE_LINE)
+        log_line("takes no arguments; see 'sundog-failfast --help'")
         return USAGE
     if is_in_non_global_zone():
-        complain(f"{IN_A_ZONE}; {USE_GLOBAL_ZONE}")
+        log_line(f"{IN_A_ZONE}; {USE_GLOBAL_ZONE}")
         return MISCONFIGURED
     try:
-        if not only_one():
-            complain("another sundog-failfast is already running on this host; svcs -p %s" % FMRI)
-            return AGAIN
+        if not acquire_instance_lock():
+            log_line("another sundog-failfast is already running on this host; svcs -p %s" % FMRI)
+            return RETRY
     except OSError as error:
-        complain("%s: %s; SMF runs it as root" % (error.filename, error.strerror))
-        return AGAIN
-    return hold()
+        log_line("%s: %s; SMF runs it as root" % (error.filename, error.strerror))
+        return RETRY
+    return run_failfast()
 
 
-def hold() -> int:
+def run_failfast() -> int:
     """Serve as this host's failfast until SMF stops it and no deadline is armed. Return the exit status."""
-    be_urgent()
-    problem = flush_nothing_in_a_panic()
+    enter_realtime_class()
+    problem = disable_sync_on_panic()
     if problem:
         # Fail before listening: no group may start in reliance on a failfast that cannot reset the host.
-        complain(f"cannot reset this host: {problem}; it must run as root, with the privilege sys_config")
+        log_line(f"cannot reset this host: {problem}; it must run as root, with the privilege sys_config")
         return MISCONFIGURED
-    reset_child = Ready()
+    reset_child = ResetChild()
 
     def expire(how: str) -> None:
-        reset(how, reset_child)
+        reset_host(how, reset_child)
 
     sock = listen()
-    keeper = Keeper()
-    signal.signal(signal.SIGTERM, lambda *_: asked_to_end(keeper, expire))
+    keeper = FailfastState()
+    signal.signal(signal.SIGTERM, lambda *_: handle_sigterm(keeper, expire))
     lock_in_memory()
     if keeper.at is not None:
-        complain("restored a deadline that expires in %.3f s" % (keeper.at - now()))
+        log_line("restored a deadline that expires in %.3f s" % (keeper.at - now()))
     serve(sock, keeper, expire)
     return OK
 

@@ -21,14 +21,14 @@ import time
 import zlib
 
 from sundog.failfast import sockets
-from sundog.failfast.ending import EXPIRIES, PRESET, reset
+from sundog.failfast.ending import DEFAULT_EXPIRY, EXPIRY_ACTIONS, reset_host
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Callable
 
 SOCKET = "/var/run/sundog/failfast"
-KEPT = "/var/run/sundog/deadline"
+DEADLINE_FILE = "/var/run/sundog/deadline"
 FMRI = "svc:/system/sundog/failfast:default"
 #: This file exists while reboot(8) or halt(8) shuts the host down.
 RESETTING = "/etc/svc/volatile/resetting"
@@ -39,10 +39,10 @@ LOCK_ALL_MEMORY = 3  # MCL_CURRENT | MCL_FUTURE
 
 _RECORD = struct.Struct(">dI")  # deadline (0: none), CRC-32 of it
 _STRIDE = 64
-_TRY_AGAIN_S = 0.2
-_LONGEST_WAIT_S = 1.0
-_LONGEST_DATAGRAM = 1024
-_CHILD_LOOK_S = 0.1
+_RETRY_DELAY_S = 0.2
+_MAX_WAIT_S = 1.0
+_MAX_DATAGRAM_BYTES = 1024
+_CHILD_POLL_INTERVAL_S = 0.1
 
 
 def now() -> float:
@@ -55,32 +55,32 @@ def now() -> float:
 _CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 
 
-class Deadline:
+class MappedDeadline:
     """One deadline, kept in memory and in the mapped file.
 
     `at` is a time of `now`, or None if the deadline is not armed.
     """
 
-    def __init__(self, path: str = KEPT, which: int = LEASE) -> None:
+    def __init__(self, path: str = DEADLINE_FILE, which: int = LEASE) -> None:
         fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         os.ftruncate(fd, mmap.PAGESIZE)
         self._map = mmap.mmap(fd, mmap.PAGESIZE)
         os.close(fd)
-        self._from = which * _STRIDE
-        at, crc = _RECORD.unpack_from(self._map, self._from)
-        blank = not any(self._map[self._from : self._from + _RECORD.size])
+        self._offset = which * _STRIDE
+        at, crc = _RECORD.unpack_from(self._map, self._offset)
+        blank = not any(self._map[self._offset : self._offset + _RECORD.size])
         if not blank and zlib.crc32(struct.pack(">d", at)) != crc:
             # An update was interrupted. A deadline was armed, so the safe assumption is one that expires soon.
-            at = now() + _LONGEST_WAIT_S
+            at = now() + _MAX_WAIT_S
         self.at = at or None
 
     def set(self, at: float | None) -> None:
         number = struct.pack(">d", at or 0.0)
-        self._map[self._from : self._from + _RECORD.size] = number + struct.pack(">I", zlib.crc32(number))
+        self._map[self._offset : self._offset + _RECORD.size] = number + struct.pack(">I", zlib.crc32(number))
         self.at = at
 
 
-class Watchdog:
+class BmcWatchdog:
     """Drives the BMC's watchdog (IPMI 2.0, 27) through ipmitool. It counts and gets keepalives while a deadline is
     armed.
 
@@ -89,44 +89,46 @@ class Watchdog:
     """
 
     def __init__(self) -> None:
-        self.words: list[str] = []  # the ipmitool command line; empty if there is no watchdog
+        self.argv: list[str] = []  # the ipmitool command line; empty if there is no watchdog
         self.period_s = 0.0
         self.interrupt = 0  # the pre-timeout interrupt in the last second, as IPMI numbers it
         self.counting = False  # the last known state
-        self.failed = 0  # the number of consecutive failed commands
-        self._unknown = False  # it may still count from before this boot, so stop it once if no deadline is armed
-        self._due_at = self._until = 0.0
+        self.failure_count = 0  # the number of consecutive failed commands
+        self._may_be_counting = (
+            False  # it may still count from before this boot, so stop it once if no deadline is armed
+        )
+        self._due_at = self._kill_at = 0.0
         self._pid = 0
-        self._todo: list[str] = []  # "set", "stroke", "stop"
+        self._pending: list[str] = []  # "set", "stroke", "stop"
         # the command line for stopping a watchdog that was removed from the configuration
-        self._given_up: list[str] = []
+        self._previous_argv: list[str] = []
 
     @property
-    def said(self) -> str:
-        if self.failed:
+    def state(self) -> str:
+        if self.failure_count:
             return "failing"
-        if not self.words:
+        if not self.argv:
             return "off"
         return "counting" if self.counting else "stopped"
 
     @property
-    def busy(self) -> bool:
-        return self._pid != 0 or bool(self._todo)
+    def is_busy(self) -> bool:
+        return self._pid != 0 or bool(self._pending)
 
-    def follow(self, period_s: float, interrupt: int, argv: list[str]) -> None:
+    def configure(self, period_s: float, interrupt: int, argv: list[str]) -> None:
         """Apply a configuration, which may be unchanged. If `argv` is empty, a counting watchdog is stopped."""
-        if argv and (period_s, interrupt, argv) != (self.period_s, self.interrupt, self.words):
+        if argv and (period_s, interrupt, argv) != (self.period_s, self.interrupt, self.argv):
             self.period_s = period_s
             self.interrupt = interrupt
-            self.words = argv
-            self._todo = []
+            self.argv = argv
+            self._pending = []
             self._due_at = 0.0
-            self.failed = 0
+            self.failure_count = 0
             self.counting = False
-            self._unknown = True
-        elif not argv and self.words:
-            self._given_up = self.words
-            self.words = []
+            self._may_be_counting = True
+        elif not argv and self.argv:
+            self._previous_argv = self.argv
+            self.argv = []
             self._due_at = 0.0
 
     def _command(self, action: str) -> list[str]:
@@ -136,11 +138,11 @@ class Watchdog:
         timer: use SMS/OS, hard reset or no action, and a count in units of 100 ms.
         """
         if action == "stroke":
-            return [*self.words, "raw", "0x06", "0x22"]
+            return [*self.argv, "raw", "0x06", "0x22"]
         count = round(self.period_s * 10)
         numbers = (1 | self.interrupt << 4, 1 if self.interrupt else 0) if action == "set" else (0, 0)
         return [
-            *(self.words or self._given_up),
+            *(self.argv or self._previous_argv),
             "raw",
             "0x06",
             "0x24",
@@ -160,58 +162,58 @@ class Watchdog:
             self._reap(instant)
         if self._pid:
             return
-        held = held and bool(self.words)
-        if not self._todo and instant >= self._due_at and (held or self.counting or self._unknown):
-            self._unknown = False
+        held = held and bool(self.argv)
+        if not self._pending and instant >= self._due_at and (held or self.counting or self._may_be_counting):
+            self._may_be_counting = False
             if not held:
-                self._todo = ["stop"]
+                self._pending = ["stop"]
             elif self.counting:
-                self._todo = ["stroke"]
+                self._pending = ["stroke"]
             else:
-                self._todo = ["set", "stroke"]
+                self._pending = ["set", "stroke"]
             self._due_at = instant + self.period_s / 4
-        if self._todo:
+        if self._pending:
             self._run(instant)
 
     def _run(self, instant: float) -> None:
         """Start the next command with fork(2). posix_spawn(3C) would wait for exec(2), which may have to read a hung
         disk.
         """
-        command = self._command(self._todo[0])  # built before the fork: the child must never return with an error
+        command = self._command(self._pending[0])  # built before the fork: the child must never return with an error
         try:
             self._pid = os.fork()
         except (OSError, MemoryError):
-            self._ended(instant, False)
+            self._handle_exit(instant, False)
             return
         if self._pid == 0:
-            _become(command)
-        self._until = instant + self.period_s / 3
+            _exec_command(command)
+        self._kill_at = instant + self.period_s / 3
 
     def _reap(self, instant: float) -> None:
         pid, status = os.waitpid(self._pid, os.WNOHANG)
         if pid:
             self._pid = 0
-            self._ended(instant, status == 0)
-        elif instant >= self._until:
+            self._handle_exit(instant, status == 0)
+        elif instant >= self._kill_at:
             os.kill(self._pid, signal.SIGKILL)
 
-    def _ended(self, instant: float, ok: bool) -> None:
-        action = self._todo.pop(0) if self._todo else ""
+    def _handle_exit(self, instant: float, ok: bool) -> None:
+        action = self._pending.pop(0) if self._pending else ""
         if ok:
-            self.failed = 0
+            self.failure_count = 0
             self.counting = action == "stroke"
-            if self._todo:
+            if self._pending:
                 self._run(instant)
         else:
             # After a failed keepalive, set the timer again, because the BMC may have lost its settings. A failed stop
             # is retried.
-            self._todo.clear()
+            self._pending.clear()
             self.counting = action == "stop"
-            self.failed += 1
+            self.failure_count += 1
             self._due_at = instant + self.period_s / 10
 
 
-def _become(command: list[str]) -> None:
+def _exec_command(command: list[str]) -> None:
     """Execute a command in a child, outside the real-time class and with its output discarded. Never returns.
 
     The child gets its own process group, because SMF kills a whole group if one member dumps core or is killed
@@ -229,16 +231,16 @@ def _become(command: list[str]) -> None:
         os._exit(1)
 
 
-class Keeper:
+class FailfastState:
     """The state of failfast: two deadlines, the expiry action and the watchdog."""
 
-    def __init__(self, path: str = KEPT) -> None:
-        self.lease = Deadline(path, LEASE)
-        self.stop = Deadline(path, STOP)
-        self.expiry = PRESET
-        self.watchdog = Watchdog()
+    def __init__(self, path: str = DEADLINE_FILE) -> None:
+        self.lease = MappedDeadline(path, LEASE)
+        self.stop = MappedDeadline(path, STOP)
+        self.expiry = DEFAULT_EXPIRY
+        self.watchdog = BmcWatchdog()
         # True once SMF has asked failfast to stop
-        self.ending = False
+        self.is_stopping = False
 
     @property
     def at(self) -> float | None:
@@ -247,41 +249,50 @@ class Keeper:
         return min(armed) if armed else None
 
     @property
-    def idle(self) -> bool:
+    def is_idle(self) -> bool:
         """Whether no deadline is armed, and the watchdog is stopped or cannot be stopped."""
-        return self.at is None and not self.watchdog.busy and (not self.watchdog.counting or self.watchdog.failed > 2)
+        return (
+            self.at is None
+            and not self.watchdog.is_busy
+            and (not self.watchdog.counting or self.watchdog.failure_count > 2)
+        )
 
-    def answer(self, datagram: bytes) -> bytes:
+    def handle_request(self, datagram: bytes) -> bytes:
         """Execute one request, and return the reply. An invalid request changes nothing."""
         args = datagram.split(b"\0")[0].decode("ascii", "replace").split()
-        reply = self._carry_out(args, datagram.split(b"\0")[1:]) if len(args) in (2, 3) else None
+        reply = self._execute(args, datagram.split(b"\0")[1:]) if len(args) in (2, 3) else None
         return b"bad " + datagram[:100] if reply is None else f"ok {args[1]} {reply}".rstrip().encode()
 
-    def _carry_out(self, args: list[str], extra_args: list[bytes]) -> str | None:
+    def _execute(self, args: list[str], extra_args: list[bytes]) -> str | None:
         verb = args[0]
         value = args[2] if len(args) == 3 else None
         if verb == "disarm" and value is None:
             self.lease.set(None)
         elif verb == "stop" and value == "none":
             self.stop.set(None)
-        elif verb in ("arm", "stop") and _instant(value):
-            (self.lease if verb == "arm" else self.stop).set(_instant(value))
-        elif verb == "expiry" and value in EXPIRIES:
+        elif verb in ("arm", "stop") and _parse_positive(value):
+            (self.lease if verb == "arm" else self.stop).set(_parse_positive(value))
+        elif verb == "expiry" and value in EXPIRY_ACTIONS:
             self.expiry = str(value)
         elif verb == "watchdog" and value == "off":
-            self.watchdog.follow(0.0, 0, [])
-        elif verb == "watchdog" and _instant(value) and len(extra_args) > 1 and extra_args[0] in (b"0", b"2", b"3"):
-            self.watchdog.follow(
-                _instant(value) or 0.0, int(extra_args[0]), [os.fsdecode(arg) for arg in extra_args[1:]]
+            self.watchdog.configure(0.0, 0, [])
+        elif (
+            verb == "watchdog"
+            and _parse_positive(value)
+            and len(extra_args) > 1
+            and extra_args[0] in (b"0", b"2", b"3")
+        ):
+            self.watchdog.configure(
+                _parse_positive(value) or 0.0, int(extra_args[0]), [os.fsdecode(arg) for arg in extra_args[1:]]
             )
         elif verb == "state" and value is None:
-            return f"pid={os.getpid()} expiry={self.expiry} watchdog={self.watchdog.said}"
+            return f"pid={os.getpid()} expiry={self.expiry} watchdog={self.watchdog.state}"
         else:
             return None
         return ""
 
 
-def _instant(text: str | None) -> float | None:
+def _parse_positive(text: str | None) -> float | None:
     """Parse a positive finite number, or return None."""
     try:
         number = float(text or "")
@@ -290,7 +301,7 @@ def _instant(text: str | None) -> float | None:
     return number if 0 < number < float("inf") else None
 
 
-def complain(text: str) -> None:
+def log_line(text: str) -> None:
     """Write a line to the SMF log. Errors are ignored, so that a full disk cannot prevent a reset."""
     try:
         os.write(2, ("sundog-failfast: %s\n" % text).encode("utf-8", "backslashreplace"))
@@ -298,7 +309,7 @@ def complain(text: str) -> None:
         pass
 
 
-def be_urgent() -> None:
+def enter_realtime_class() -> None:
     """Enter the real-time class above the coordinator's priority. Log a warning and continue if that is refused."""
     try:
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(os.sched_get_priority_min(os.SCHED_RR) + 1))
@@ -312,26 +323,26 @@ def be_urgent() -> None:
             )
             os.waitpid(pid, 0)
         except OSError:
-            complain("warning: no real-time class: %s" % error)
+            log_line("warning: no real-time class: %s" % error)
 
 
 def lock_in_memory() -> None:
     if ctypes.CDLL(None, use_errno=True).mlockall(LOCK_ALL_MEMORY) != 0:
-        complain("warning: not locked in memory: %s" % os.strerror(ctypes.get_errno()))
+        log_line("warning: not locked in memory: %s" % os.strerror(ctypes.get_errno()))
 
 
 def listen(path: str = SOCKET) -> socket.socket:
     """Bind the socket where only root can reach it; `path` becomes a link to it. Raises OSError."""
     sock, private_path = sockets.bind_privately(path)
     sockets.publish(path, private_path)
-    sockets.hide_earlier(os.path.join(os.path.dirname(path), sockets.COORDINATOR))
+    sockets.hide_legacy_socket(os.path.join(os.path.dirname(path), sockets.COORDINATOR))
     return sock
 
 
 def serve(
     sock: socket.socket,
-    keeper: Keeper,
-    expire: Callable[[str], None] = reset,
+    keeper: FailfastState,
+    expire: Callable[[str], None] = reset_host,
     clock: Callable[[], float] = now,
     once: bool = False,
 ) -> None:
@@ -342,33 +353,33 @@ def serve(
     """
     poller = select.poll()
     poller.register(sock, select.POLLIN)
-    while not (keeper.ending and keeper.idle):
+    while not (keeper.is_stopping and keeper.is_idle):
         instant = clock()
         if keeper.at is not None and instant >= keeper.at:
             expire(keeper.expiry)
             if once:
                 return
             # Log nothing: the log is on a disk, which may hang.
-            time.sleep(_TRY_AGAIN_S)
+            time.sleep(_RETRY_DELAY_S)
             continue
         keeper.watchdog.step(instant, keeper.at is not None)
         # Read the clock again: starting a child may have used up the remaining time.
         if poller.poll(_wait_ms(keeper, clock())) and not (keeper.at is not None and clock() >= keeper.at):
-            _take(sock, keeper)
+            _serve_request(sock, keeper)
 
 
-def _wait_ms(keeper: Keeper, instant: float) -> int | None:
+def _wait_ms(keeper: FailfastState, instant: float) -> int | None:
     """Return how long to wait for a request, in milliseconds, or None for no limit."""
-    longest_s = _CHILD_LOOK_S if keeper.watchdog.busy else _LONGEST_WAIT_S
+    longest_s = _CHILD_POLL_INTERVAL_S if keeper.watchdog.is_busy else _MAX_WAIT_S
     if keeper.at is None:
-        return None if keeper.idle else int(longest_s * 1000)
+        return None if keeper.is_idle else int(longest_s * 1000)
     return int(max(0.0, min(keeper.at - instant, longest_s)) * 1000) + 1
 
 
-def _take(sock: socket.socket, keeper: Keeper) -> None:
+def _serve_request(sock: socket.socket, keeper: FailfastState) -> None:
     try:
-        datagram, sender = sock.recvfrom(_LONGEST_DATAGRAM)
-        reply = keeper.answer(datagram)
+        datagram, sender = sock.recvfrom(_MAX_DATAGRAM_BYTES)
+        reply = keeper.handle_request(datagram)
         if sender:
             sock.sendto(reply, sender)
     except (OSError, MemoryError):
@@ -398,7 +409,7 @@ def is_disabled(wait_s: float) -> bool:
     return output.strip() != b"offline"
 
 
-def asked_to_end(keeper: Keeper, expire: Callable[[str], None] = reset) -> None:
+def handle_sigterm(keeper: FailfastState, expire: Callable[[str], None] = reset_host) -> None:
     """Handle SIGTERM. After a restart the next failfast restores the deadlines; otherwise this one keeps enforcing
     them.
 
@@ -409,7 +420,7 @@ def asked_to_end(keeper: Keeper, expire: Callable[[str], None] = reset) -> None:
         keeper.lease.set(now())
         expire("reset")  # a crash dump would be of no use
         return  # the main loop retries the reset
-    wait_s = _LONGEST_WAIT_S if keeper.at is None else max(0.0, keeper.at - now()) / 2
-    if keeper.idle or not is_disabled(min(wait_s, _LONGEST_WAIT_S)):
+    wait_s = _MAX_WAIT_S if keeper.at is None else max(0.0, keeper.at - now()) / 2
+    if keeper.is_idle or not is_disabled(min(wait_s, _MAX_WAIT_S)):
         os._exit(0)
-    keeper.ending = True
+    keeper.is_stopping = True

@@ -22,7 +22,7 @@ def bind_privately(path: str) -> tuple[socket.socket, str]:
     Raises OSError.
     """
     private_path = _private_path(path)
-    remove(private_path)
+    remove_if_exists(private_path)
     sock = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     sock.setblocking(False)
     try:
@@ -38,12 +38,12 @@ def publish(path: str, private_path: str) -> None:
     OSError.
     """
     new = f"{private_path}.link"
-    remove(new)
+    remove_if_exists(new)
     os.symlink(private_path, new)
     os.replace(new, path)
 
 
-def hide_earlier(path: str) -> None:
+def hide_legacy_socket(path: str) -> None:
     """If an earlier release has bound a socket at `path`, move it out of users' reach and leave a link.
 
     The socket keeps working, because a sender finds it by its file and not by the name that it was bound to. Its owner
@@ -65,7 +65,7 @@ def hide_earlier(path: str) -> None:
             os.replace(moved, path)  # /var/run is full, and an unreachable socket would cause a host reset
 
 
-def remove(path: str) -> None:
+def remove_if_exists(path: str) -> None:
     try:
         os.unlink(path)
     except FileNotFoundError:

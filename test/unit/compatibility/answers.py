@@ -130,7 +130,7 @@ def collect(tree: Path, folder: Path, is_complete: Callable[[Lists], bool]) -> L
             await query_cluster(client)
 
     # A coordinator in this process must never reset the machine that runs it.
-    with patch("sundog.daemon.main.reset"), patch.multiple(harness, SOURCE=source, Run=run_with_real_types):
+    with patch("sundog.daemon.main.reset_host"), patch.multiple(harness, SOURCE=source, Run=run_with_real_types):
         harness.play(folder, NET, scene)
     return lists
 

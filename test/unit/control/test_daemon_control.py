@@ -13,7 +13,7 @@ from sundog.daemon.backlog import MAX_BUFFERED, LogBacklog
 from sundog.daemon.control import ControlServer
 from sundog.daemon.guard.deadline import DeadlineKeeper
 from sundog.errors import NotPermitted
-from sundog.failfast.server import Keeper
+from sundog.failfast.server import FailfastState
 from sundog.journal.writer import Journal
 
 
@@ -294,7 +294,7 @@ class Failfast:
         self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.sock.setblocking(False)
         self.sock.bind(str(tmp_path / "failfast"))
-        self.deadline = Keeper(str(tmp_path / "kept"))
+        self.deadline = FailfastState(str(tmp_path / "kept"))
 
     async def next(self) -> Any:
         while True:
@@ -305,7 +305,7 @@ class Failfast:
 
     async def reply(self) -> None:
         datagram, sender = await self.next()
-        self.sock.sendto(self.deadline.answer(datagram), sender)
+        self.sock.sendto(self.deadline.handle_request(datagram), sender)
 
 
 def keep(tmp_path, scene: Callable[[DeadlineKeeper, Failfast, list[str]], Any]) -> None:

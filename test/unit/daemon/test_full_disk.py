@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from sundog.failfast import server
-from sundog.failfast.server import Deadline, now
+from sundog.failfast.server import MappedDeadline, now
 from sundog.journal import writer as journal
 from sundog.journal.writer import Journal
 
@@ -20,7 +20,7 @@ SAYING = [
     "from sundog.daemon.main import log_line as say",
     "from sundog.witness.main import say",
     "from sundog.method import log_line as say",
-    "from sundog.failfast.server import complain as say",
+    "from sundog.failfast.server import log_line as say",
 ]
 
 
@@ -52,7 +52,7 @@ def test_a_failfast_that_cannot_complain_holds_its_deadline_all_the_same(tmp_pat
     uadmin = tmp_path / "uadmin"
     uadmin.write_text(f"#!/bin/sh\n[ $2 = 7 ] && exit\necho $1 $2 > {called}\nkill -9 $PPID\n")
     uadmin.chmod(0o755)
-    Deadline(str(tmp_path / "kept")).set(now() + 0.5)
+    MappedDeadline(str(tmp_path / "kept")).set(now() + 0.5)
     with on_a_full_log(
         f"from sundog.failfast import server as f, ending, main\n"
         f"ending.UADMIN={str(uadmin)!r}\n"

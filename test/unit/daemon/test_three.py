@@ -21,7 +21,7 @@ from sundog.daemon.groups.host import HostOperations
 from sundog.daemon.groups.track import InstanceStatus
 from sundog.daemon.main import DaemonPaths, DaemonRun
 from sundog.errors import SundogError
-from sundog.failfast.server import Keeper
+from sundog.failfast.server import FailfastState
 from unit.pauses import without_pauses
 from unit.ports import free_port
 
@@ -135,7 +135,7 @@ class Machine:
         self.failfast = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.failfast.setblocking(False)
         self.failfast.bind(os.path.join(self.paths.run, "failfast"))
-        self.deadline = Keeper(os.path.join(self.paths.run, "deadline"))
+        self.deadline = FailfastState(os.path.join(self.paths.run, "deadline"))
         asyncio.get_running_loop().add_reader(self.failfast.fileno(), self._answer)
         self.start()
 
@@ -144,7 +144,7 @@ class Machine:
 
     def reply(self, datagram: bytes, sender: str) -> None:
         with suppress(ConnectionRefusedError):  # the daemon that sent the request may be gone
-            self.failfast.sendto(self.deadline.answer(datagram), sender)
+            self.failfast.sendto(self.deadline.handle_request(datagram), sender)
 
     def start(self) -> None:
         run = DaemonRun(self.paths, self.smf, {"task": Task}, self.name)

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from sundog.failfast import ending, server
-from sundog.failfast.server import FMRI, Deadline, Keeper, listen, now, serve
+from sundog.failfast.server import FMRI, FailfastState, MappedDeadline, listen, now, serve
 
 
 @pytest.fixture
@@ -21,29 +21,29 @@ def kept(tmp_path):
 
 
 def test_arm_and_disarm_are_acknowledged_by_their_id(kept):
-    keeper = Keeper(kept)
-    assert keeper.answer(b"arm 7 1234.500000") == b"ok 7"
+    keeper = FailfastState(kept)
+    assert keeper.handle_request(b"arm 7 1234.500000") == b"ok 7"
     assert keeper.at == 1234.5
-    assert keeper.answer(b"disarm 8") == b"ok 8"
+    assert keeper.handle_request(b"disarm 8") == b"ok 8"
     assert keeper.at is None
 
 
 def test_the_end_of_a_host_has_a_deadline_of_its_own_and_the_first_counts(kept):
-    keeper = Keeper(kept)
-    assert keeper.answer(b"stop x1 2000.000000") == b"ok x1"
-    assert keeper.answer(b"arm 2 1234.500000") == b"ok 2"
+    keeper = FailfastState(kept)
+    assert keeper.handle_request(b"stop x1 2000.000000") == b"ok x1"
+    assert keeper.handle_request(b"arm 2 1234.500000") == b"ok 2"
     assert keeper.at == 1234.5
-    keeper.answer(b"disarm 3")
-    assert keeper.at == 2000 and Keeper(kept).at == 2000
-    assert keeper.answer(b"stop x4 none") == b"ok x4"
-    assert keeper.at is None and Keeper(kept).at is None
+    keeper.handle_request(b"disarm 3")
+    assert keeper.at == 2000 and FailfastState(kept).at == 2000
+    assert keeper.handle_request(b"stop x4 none") == b"ok x4"
+    assert keeper.at is None and FailfastState(kept).at is None
 
 
 def test_how_it_ends_is_told_and_asked_for(kept):
-    keeper = Keeper(kept)
-    assert keeper.answer(b"expiry x1 panic") == b"ok x1"
-    assert keeper.answer(b"state x2") == b"ok x2 pid=%d expiry=panic watchdog=off" % os.getpid()
-    assert keeper.answer(b"expiry x3 halt") == b"bad expiry x3 halt"
+    keeper = FailfastState(kept)
+    assert keeper.handle_request(b"expiry x1 panic") == b"ok x1"
+    assert keeper.handle_request(b"state x2") == b"ok x2 pid=%d expiry=panic watchdog=off" % os.getpid()
+    assert keeper.handle_request(b"expiry x3 halt") == b"bad expiry x3 halt"
     assert keeper.expiry == "panic"
 
 
@@ -73,25 +73,25 @@ def test_how_it_ends_is_told_and_asked_for(kept):
     ],
 )
 def test_nonsense_is_not_acknowledged_and_changes_nothing(kept, nonsense):
-    keeper = Keeper(kept)
+    keeper = FailfastState(kept)
     keeper.lease.set(99.0)
-    assert keeper.answer(nonsense).startswith(b"bad")
+    assert keeper.handle_request(nonsense).startswith(b"bad")
     assert keeper.at == 99.0
-    assert keeper.watchdog.words == []
+    assert keeper.watchdog.argv == []
 
 
 def test_a_restarted_failfast_holds_the_deadline_again(kept):
-    Deadline(kept).set(1234.5)
-    assert Deadline(kept).at == 1234.5
-    Deadline(kept).set(None)
-    assert Deadline(kept).at is None
+    MappedDeadline(kept).set(1234.5)
+    assert MappedDeadline(kept).at == 1234.5
+    MappedDeadline(kept).set(None)
+    assert MappedDeadline(kept).at is None
 
 
 def test_a_record_cut_short_is_read_as_a_short_deadline(kept):
-    Deadline(kept).set(now() + 3600)
+    MappedDeadline(kept).set(now() + 3600)
     with open(kept, "r+b") as file:
         file.write(b"\x41")
-    assert Deadline(kept).at <= now() + 1.0
+    assert MappedDeadline(kept).at <= now() + 1.0
 
 
 class Clock:
@@ -104,7 +104,7 @@ class Clock:
 
 def test_a_host_that_wakes_after_its_deadline_is_reset_before_a_longer_one_is_read(tmp_path, kept):
     sock = listen(str(tmp_path / "failfast"))
-    keeper = Keeper(kept)
+    keeper = FailfastState(kept)
     keeper.lease.set(100.0)
     asker = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     asker.sendto(b"arm 2 900.000000", str(tmp_path / "failfast"))
@@ -244,8 +244,8 @@ def test_a_refusal_of_the_system_call_is_told_with_its_reason(monkeypatch):
         ctypes.set_errno(errno.EPERM)
         return -1
 
-    monkeypatch.setattr(ending, "_call", refuses)
-    assert os.strerror(errno.EPERM) in ending.flush_nothing_in_a_panic()
+    monkeypatch.setattr(ending, "_uadmin_call", refuses)
+    assert os.strerror(errno.EPERM) in ending.disable_sync_on_panic()
 
 
 def test_it_is_made_of_the_standard_library_and_a_few_files(tmp_path):
@@ -275,7 +275,7 @@ class Host:
     def __init__(self, monkeypatch) -> None:
         self.calls = []
         self.pid = os.getpid()
-        monkeypatch.setattr(ending, "_call", self.uadmin)
+        monkeypatch.setattr(ending, "_uadmin_call", self.uadmin)
         monkeypatch.setattr(ending, "run_uadmin", lambda *words: self.calls.append(("uadmin", *words)))
 
     def uadmin(self, command, function, mdep):
@@ -286,10 +286,10 @@ class Host:
 
 def test_a_reset_that_waits_for_a_device_becomes_a_panic_at_once(monkeypatch):
     host = Host(monkeypatch)
-    ready = ending.Ready()
+    ready = ending.ResetChild()
     began = now()
-    monkeypatch.setattr(ending, "_TRY_AGAIN_S", 0.0)
-    ending.reset("reset", ready)
+    monkeypatch.setattr(ending, "_RETRY_DELAY_S", 0.0)
+    ending.reset_host("reset", ready)
     assert host.calls == [(5, 1), ("uadmin", 5, 1)] and now() - began < 0.5
     os.kill(ready.pid, 9)
     os.waitpid(ready.pid, 0)
@@ -299,9 +299,9 @@ def test_who_comes_second_leaves_a_reset_to_failfast(monkeypatch):
     host = Host(monkeypatch)
     waited = []
     monkeypatch.setattr(ending.time, "sleep", waited.append)
-    ending.reset("reset")
+    ending.reset_host("reset")
     assert waited == [0.1] and host.calls[0] == (5, 1)
-    ending.reset("panic")
+    ending.reset_host("panic")
     assert waited == [0.1]
 
 
@@ -311,13 +311,13 @@ def test_while_the_host_is_rebooted_past_smf_sigterm_is_the_deadline(kept, tmp_p
     expired = []
     monkeypatch.setattr(server, "RESETTING", str(resetting))
     monkeypatch.setattr(server, "is_disabled", lambda wait_s: True)
-    keeper = Keeper(kept)
+    keeper = FailfastState(kept)
     keeper.lease.set(now() + 3600)
-    server.asked_to_end(keeper, expired.append)
-    assert expired == [] and keeper.ending and keeper.at > now() + 3000
+    server.handle_sigterm(keeper, expired.append)
+    assert expired == [] and keeper.is_stopping and keeper.at > now() + 3000
     resetting.touch()
-    server.asked_to_end(keeper, expired.append)
-    assert expired == ["reset"] and Keeper(kept).at <= now()
+    server.handle_sigterm(keeper, expired.append)
+    assert expired == ["reset"] and FailfastState(kept).at <= now()
 
 
 GROUPS = """

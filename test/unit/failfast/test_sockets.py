@@ -71,7 +71,7 @@ def test_a_failfast_that_starts_while_the_coordinator_hides_the_earlier_one_is_r
 
     with bound_as_before(f"{run}/failfast") as earlier:
         monkeypatch.setattr(os, before, interrupted)
-        sockets.hide_earlier(f"{run}/failfast")
+        sockets.hide_legacy_socket(f"{run}/failfast")
         with closing(started[0]) as failfast:
             earlier.sendto(b"state 1", f"{run}/failfast")
             assert failfast.recv(100) == b"state 1"

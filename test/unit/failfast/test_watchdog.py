@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from sundog.failfast import server
-from sundog.failfast.server import Keeper, Watchdog, _wait_ms, listen, now, serve
+from sundog.failfast.server import BmcWatchdog, FailfastState, _wait_ms, listen, now, serve
 from unit.failfast.test_failfast import Clock, kept
 
 __all__ = ["kept"]  # fixtures
@@ -25,12 +25,12 @@ class Controller:
         self.program.write_text(f"#!/bin/sh\ntest -e {self.down} && exit 1\necho $* >> {self.calls}\n")
         self.program.chmod(0o755)
 
-    def run(self, watchdog: Watchdog, at: float, held: bool) -> "list[str]":
+    def run(self, watchdog: BmcWatchdog, at: float, held: bool) -> "list[str]":
         """Step the watchdog at the time `at` until nothing more is due, and return the calls."""
         before = len(self.lines())
         watchdog.step(at, held)
         until = time.monotonic() + 10
-        while watchdog.busy and time.monotonic() < until:
+        while watchdog.is_busy and time.monotonic() < until:
             watchdog.step(at, held)
         return self.lines()[before:]
 
@@ -45,50 +45,50 @@ STROKE = "raw 0x06 0x22"
 
 def test_the_watchdog_counts_while_a_deadline_is_held_and_is_stroked_four_times_in_its_period(tmp_path):
     controller = Controller(tmp_path)
-    watchdog = Watchdog()
-    watchdog.follow(30.0, 0, [str(controller.program)])
+    watchdog = BmcWatchdog()
+    watchdog.configure(30.0, 0, [str(controller.program)])
     assert controller.run(watchdog, 90.0, False) == [NONE]
     assert controller.run(watchdog, 99.0, False) == []
     assert controller.run(watchdog, 101.0, True) == [SET, STROKE]
-    assert watchdog.said == "counting"
+    assert watchdog.state == "counting"
     assert controller.run(watchdog, 108.0, True) == []
     assert controller.run(watchdog, 108.5, True) == [STROKE]
     assert controller.run(watchdog, 116.0, False) == [NONE]
-    assert watchdog.said == "stopped"
+    assert watchdog.state == "stopped"
     assert controller.run(watchdog, 200.0, False) == []
 
 
 def test_a_controller_that_does_not_answer_is_set_anew_when_it_does(tmp_path):
     controller = Controller(tmp_path)
-    watchdog = Watchdog()
-    watchdog.follow(30.0, 0, [str(controller.program)])
+    watchdog = BmcWatchdog()
+    watchdog.configure(30.0, 0, [str(controller.program)])
     controller.run(watchdog, 100.0, True)
     controller.down.touch()
     assert controller.run(watchdog, 108.0, True) == []
-    assert watchdog.said == "failing"
+    assert watchdog.state == "failing"
     controller.down.unlink()
     assert controller.run(watchdog, 109.0, True) == []
     assert controller.run(watchdog, 111.0, True) == [SET, STROKE]
-    assert watchdog.said == "counting"
+    assert watchdog.state == "counting"
 
 
 def test_a_watchdog_that_is_taken_out_of_the_configuration_is_stopped_however_often_it_takes(tmp_path):
     controller = Controller(tmp_path)
-    watchdog = Watchdog()
-    watchdog.follow(30.0, 0, [str(controller.program)])
+    watchdog = BmcWatchdog()
+    watchdog.configure(30.0, 0, [str(controller.program)])
     controller.run(watchdog, 100.0, True)
     controller.down.touch()
-    watchdog.follow(0.0, 0, [])
+    watchdog.configure(0.0, 0, [])
     controller.run(watchdog, 101.0, True)
     controller.down.unlink()
     assert controller.run(watchdog, 104.0, True) == [NONE]
-    assert controller.run(watchdog, 200.0, True) == [] and watchdog.said == "off"
+    assert controller.run(watchdog, 200.0, True) == [] and watchdog.state == "off"
 
 
 def test_an_interrupt_of_the_last_second_is_set_with_the_countdown(tmp_path):
     controller = Controller(tmp_path)
-    keeper = Keeper(str(tmp_path / "kept"))
-    assert keeper.answer(b"watchdog x1 30.0\0" + b"3\0" + str(controller.program).encode()) == b"ok x1"
+    keeper = FailfastState(str(tmp_path / "kept"))
+    assert keeper.handle_request(b"watchdog x1 30.0\0" + b"3\0" + str(controller.program).encode()) == b"ok x1"
     assert controller.run(keeper.watchdog, 101.0, True) == ["raw 0x06 0x24 0x04 49 1 0x10 44 1", STROKE]
 
 
@@ -97,22 +97,22 @@ def test_an_interrupt_of_the_last_second_is_set_with_the_countdown(tmp_path):
     [(0.05, True, 51), (0.05, False, 51), (5.0, True, 101), (5.0, False, 1001), (-0.02, True, 1), (-0.02, False, 1)],
 )
 def test_it_waits_until_the_deadline_and_no_longer_than_until_a_child_is_looked_at(kept, left_s, busy, wait_ms):
-    keeper = Keeper(kept)
+    keeper = FailfastState(kept)
     keeper.lease.set(4096.0)
-    keeper.watchdog._todo = ["stroke"] if busy else []
+    keeper.watchdog._pending = ["stroke"] if busy else []
     assert _wait_ms(keeper, 4096.0 - left_s) in (wait_ms - 1, wait_ms)
 
 
 def test_it_waits_for_a_request_alone_when_nothing_is_held_and_no_child_runs(kept):
-    keeper = Keeper(kept)
+    keeper = FailfastState(kept)
     assert _wait_ms(keeper, 100.0) is None
-    keeper.watchdog._todo = ["stop"]
+    keeper.watchdog._pending = ["stop"]
     assert _wait_ms(keeper, 100.0) == 100
 
 
 def test_the_time_that_starting_a_child_takes_is_not_waited_again(tmp_path, kept, monkeypatch):
     sock = listen(str(tmp_path / "failfast"))
-    keeper = Keeper(kept)
+    keeper = FailfastState(kept)
     waits = []
     keeper.lease.set(100.0)
     monkeypatch.setattr(server, "_wait_ms", lambda keeper, instant: waits.append(instant) or 0)
@@ -124,9 +124,9 @@ def test_the_time_that_starting_a_child_takes_is_not_waited_again(tmp_path, kept
 
 def test_a_host_is_reset_in_time_while_the_controller_keeps_ipmitool_waiting(tmp_path, kept):
     sock = listen(str(tmp_path / "failfast"))
-    keeper = Keeper(kept)
+    keeper = FailfastState(kept)
     late_s = []
-    keeper.watchdog.follow(20.0, 0, ["sh", "-c", "exec sleep 5"])
+    keeper.watchdog.configure(20.0, 0, ["sh", "-c", "exec sleep 5"])
     at = now() + 0.23
     keeper.lease.set(at)
     serve(sock, keeper, lambda how: late_s.append(now() - at), once=True)
@@ -139,7 +139,7 @@ def test_a_host_is_reset_in_time_while_the_controller_keeps_ipmitool_waiting(tmp
 
 CLASS = """
 import os, time
-from sundog.failfast.server import Watchdog
+from sundog.failfast.server import BmcWatchdog as Watchdog
 try:
     os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
 except OSError:

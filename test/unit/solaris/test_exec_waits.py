@@ -42,14 +42,14 @@ def hanging(tmp_path: Path, source: str = "/bin/true") -> Iterator[str]:
 
 
 def test_failfast_keeps_its_deadline_though_ipmitool_cannot_be_read(tmp_path: Path) -> None:
-    keeper = server.Keeper(str(tmp_path / "deadline"))
+    keeper = server.FailfastState(str(tmp_path / "deadline"))
     ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
     ours.setblocking(False)
     ended: list[float] = []
     with hanging(tmp_path) as ipmitool, ours, theirs:
         deadline = server.now() + 0.3
-        assert keeper.answer(f"arm 1 {deadline:.6f}".encode()) == b"ok 1"
-        assert keeper.answer(b"watchdog 2 20\0" + b"0\0" + ipmitool.encode()) == b"ok 2"
+        assert keeper.handle_request(f"arm 1 {deadline:.6f}".encode()) == b"ok 1"
+        assert keeper.handle_request(b"watchdog 2 20\0" + b"0\0" + ipmitool.encode()) == b"ok 2"
         server.serve(ours, keeper, lambda how: ended.append(server.now()), once=True)
         assert ended[0] < deadline + HANGS_S / 2
     os.waitpid(keeper.watchdog._pid, 0)

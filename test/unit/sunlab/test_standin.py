@@ -12,9 +12,9 @@ from sunlab.standin import abi
 
 def test_the_product_uses_the_numbers_and_layouts_of_the_headers():
     ours = {
-        "A_REBOOT": ending.EXPIRIES["reset"][0],
-        "A_DUMP": ending.EXPIRIES["panic"][0],
-        "AD_BOOT": ending.EXPIRIES["panic"][1],
+        "A_REBOOT": ending.EXPIRY_ACTIONS["reset"][0],
+        "A_DUMP": ending.EXPIRY_ACTIONS["panic"][0],
+        "AD_BOOT": ending.EXPIRY_ACTIONS["panic"][1],
         "AD_NOSYNC": ending.NOSYNC[1],
         "GLOBAL_ZONEID": ending.GLOBAL_ZONEID,
         "MCL_CURRENT | MCL_FUTURE": server.LOCK_ALL_MEMORY,

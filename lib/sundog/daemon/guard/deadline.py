@@ -4,7 +4,7 @@ import asyncio
 from typing import Callable, Optional
 
 from sundog.failfast import sockets
-from sundog.failfast.ending import reset
+from sundog.failfast.ending import reset_host
 
 _RETRY_S = 0.25
 
@@ -28,7 +28,7 @@ class DeadlineKeeper:
         peer: str,
         first_id: int,
         log: LogFunction,
-        expire: Callable[[], None] = reset,
+        expire: Callable[[], None] = reset_host,
     ) -> None:
         self.loop = loop
         self.own = own
@@ -44,8 +44,8 @@ class DeadlineKeeper:
         self._retry: Optional[asyncio.TimerHandle] = None
         self._waiting: list["asyncio.Future[bool]"] = []
         self._sock, _ = sockets.bind_privately(own)
-        sockets.remove(own)  # an earlier release bound the socket there
-        sockets.hide_earlier(peer)
+        sockets.remove_if_exists(own)  # an earlier release bound the socket there
+        sockets.hide_legacy_socket(peer)
 
     def set(self, at: Optional[float]) -> None:
         """Move the deadline (seconds on the loop's clock), or disarm it with None.
