@@ -16,7 +16,7 @@ from sundog.config.load import validate
 from sundog.config.model import Resource
 from sundog.config.schema import PluginSections
 from sundog.errors import ConfigProblem
-from sundog.fence.parts.sequence import device_of
+from sundog.fence.parts.sequence import create_device
 from sundog.kinds import ALERTS, FENCES, MONITORS, Family
 from sundog.resource import RESOURCES
 from sundog.resource.parts.instances import property_value
@@ -88,7 +88,7 @@ def test_the_example_of_a_fence_device_is_accepted_and_gives_a_device(name: str)
     text = CLUSTER.format(example=RESOURCES.module("zpool").EXAMPLE) + f"fence: {{n1: [{FENCES.module(name).EXAMPLE}]}}"
     result = validate(text, name=name, types=RESOURCES.parameters(), fetch=str)
     assert result.cluster is not None, [str(problem) for problem in result.problems]
-    assert device_of(result.cluster.fence["n1"][0], "n1", "n2").bars == FENCES.trait(name, "BARS")
+    assert create_device(result.cluster.fence["n1"][0], "n1", "n2").bars == FENCES.trait(name, "BARS")
 
 
 def test_reading_a_configuration_loads_no_monitor_alert_or_device_that_it_does_not_name() -> None:

@@ -20,7 +20,7 @@ from sundog.core.ledger.events import Event, FenceDone
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.fence.parts.device import OFF, Device, FenceFailed, NoAnswer
-from sundog.fence.parts.sequence import Off, device_of, reading, switch_off, switch_on
+from sundog.fence.parts.sequence import PowerOffResult, create_device, read_power_state, switch_off, switch_on
 from sundog.json_types import Plain
 from sundog.kinds import FENCES
 
@@ -73,7 +73,7 @@ class Fencer:
         self.submit = submit
         self.log = log
         self.start_task = start_task
-        self.open_device = open_device or (lambda level, node: device_of(level, node, name))
+        self.open_device = open_device or (lambda level, node: create_device(level, node, name))
         self._test_results: dict[tuple[str, FenceLevel], DeviceTestResult] = {}
         self._distrusted: set[tuple[str, FenceLevel]] = set()  # devices that reported "off" for a node that was heard
         self._last_logged: dict[tuple[str, int], tuple[str, str]] = {}  # (node, level) -> boot ID and last logged text
@@ -118,12 +118,12 @@ class Fencer:
                 errors.append(str(error))
                 self._log_once(order, number + 1, "FENCE-LEVEL", f"{order.node}, level {number + 1}: {error}")
                 continue
-            self.submit(FenceDone(order.node, order.boot_id, True, result.said, result.barred))
+            self.submit(FenceDone(order.node, order.boot_id, True, result.message, result.barred))
             await self._power_on_again(level, order.node, result)
             return
         self.submit(FenceDone(order.node, order.boot_id, False, "; ".join(errors) or "no fence device is configured"))
 
-    async def _power_on_again(self, level: FenceLevel, node: str, result: Off) -> None:
+    async def _power_on_again(self, level: FenceLevel, node: str, result: PowerOffResult) -> None:
         """Power the node on again, but only if this node powered it off: a host that was already off may be under
         repair.
         """
@@ -203,7 +203,7 @@ class Fencer:
         before = self._test_results.get((node, level), DeviceTestResult())
         at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         try:
-            state = await self._call_device(level, node, reading)
+            state = await self._call_device(level, node, read_power_state)
             # A node that has no reservation keys yet can still be heard.
             if state == OFF and not FENCES.trait(level.type, "BARS") and await self._is_still_heard(node):
                 self._distrusted.add((node, level))

@@ -16,7 +16,7 @@ from sundog.config.sections.agents import (
     unsafe_reason,
 )
 from sundog.config.shape import ParsedSection
-from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, NoAnswer, installed, secret
+from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, NoAnswer, find_executable, read_password
 from sundog.solaris.run import Done, Run, run
 
 TITLE = "ClusterLabs fence agent"
@@ -25,8 +25,8 @@ Params = Agent
 KEYS = agents.KEYS
 check = agents.check
 
-PLACES = ("/usr/sbin", "/usr/local/sbin", "/opt/local/sbin", "/opt/sundog/sbin")
-_SAYS_OFF = "Status: OFF"
+AGENT_DIRECTORIES = ("/usr/sbin", "/usr/local/sbin", "/opt/local/sbin", "/opt/sundog/sbin")
+_OFF_LINE = "Status: OFF"
 
 
 def build(spec: ParsedSection, cluster: str) -> Agent:
@@ -64,34 +64,34 @@ class AgentDevice(Device):
         self.resumes = level.params.agent in REPORT_PAUSED_AS_OFF
 
     def ready(self) -> None:
-        self._tool()
-        self._secrets()
+        self._find_agent()
+        self._read_secrets()
 
     def status(self, timeout_s: float) -> str:
-        result = self._ask("status", timeout_s)
+        result = self._run_agent("status", timeout_s)
         if result.ok:
             return ON
         if result.rc != 2:
-            raise self._failure(result)
-        if _SAYS_OFF not in result.out.splitlines():
-            raise self._failure(result, f" without '{_SAYS_OFF}'")
+            raise self._to_error(result)
+        if _OFF_LINE not in result.out.splitlines():
+            raise self._to_error(result, f" without '{_OFF_LINE}'")
         return OFF
 
     def off(self, timeout_s: float) -> None:
-        self._do("off", timeout_s)
+        self._run_checked("off", timeout_s)
 
     def on(self, timeout_s: float) -> None:
-        self._do("on", timeout_s)
+        self._run_checked("on", timeout_s)
 
-    def _do(self, action: str, timeout_s: float) -> None:
-        result = self._ask(action, timeout_s)
+    def _run_checked(self, action: str, timeout_s: float) -> None:
+        result = self._run_agent(action, timeout_s)
         if not result.ok:
-            raise self._failure(result)
+            raise self._to_error(result)
 
-    def _ask(self, action: str, timeout_s: float) -> Done:
+    def _run_agent(self, action: str, timeout_s: float) -> Done:
         params = self.params
-        tool = self._tool()
-        options = [("action", action), *params.options, *self._secrets()]
+        tool = self._find_agent()
+        options = [("action", action), *params.options, *self._read_secrets()]
         if (
             params.agent in HAVE_POWER_TIMEOUT
             and self.level.timeout_s > agent_timeout_s(params.agent, dict(params.options))
@@ -99,19 +99,19 @@ class AgentDevice(Device):
         ):
             # Otherwise the agent gives up before the configured timeout.
             options.append(("power_timeout", f"{self.level.timeout_s:.0f}"))
-        lines = [f"{name}={_kept(value)}" for name, value in options]
+        lines = [f"{name}={_quote_value(value)}" for name, value in options]
         result = self.run([tool], timeout_s=timeout_s, input="\n".join(lines) + "\n")
         if result.timed_out:
             raise NoAnswer(
-                f"{self.name} did not end within {result.took_s:.0f} s", self._by_hand(action), result.last_line or None
+                f"{self.name} did not end within {result.took_s:.0f} s", self._remedy(action), result.last_line or None
             )
         return result
 
-    def _secrets(self) -> list[tuple[str, str]]:
+    def _read_secrets(self) -> list[tuple[str, str]]:
         files = (*self.params.secrets, ("password", self.params.password_file))
-        return [(name, secret(path)) for name, path in files if path]
+        return [(name, read_password(path)) for name, path in files if path]
 
-    def _tool(self) -> str:
+    def _find_agent(self) -> str:
         """Return the path of the agent.
 
         Raises FenceFailed, also for an unreliable agent that an earlier version accepted.
@@ -119,23 +119,23 @@ class AgentDevice(Device):
         problem = unsafe_reason(self.params.agent, dict(self.params.options))
         if problem:
             raise FenceFailed(problem, "replace it with a fence device that cuts the power")
-        tool = installed(*(f"{directory}/{self.params.agent}" for directory in PLACES))
+        tool = find_executable(*(f"{directory}/{self.params.agent}" for directory in AGENT_DIRECTORIES))
         if tool is None:
             raise FenceFailed(
-                f"{self.params.agent} is in none of {', '.join(PLACES)}",
+                f"{self.params.agent} is in none of {', '.join(AGENT_DIRECTORIES)}",
                 "install the package fence-agents, or put the agent into one of them",
             )
         return tool
 
-    def _failure(self, result: Done, detail: str = "") -> FenceFailed:
+    def _to_error(self, result: Done, detail: str = "") -> FenceFailed:
         return FenceFailed(
-            f"{self.name} failed with status {result.rc}{detail}", self._by_hand("status"), result.last_line or None
+            f"{self.name} failed with status {result.rc}{detail}", self._remedy("status"), result.last_line or None
         )
 
-    def _by_hand(self, action: str) -> str:
+    def _remedy(self, action: str) -> str:
         return f"try '{self.params.agent}' by hand with action={action} and the options on its standard input"
 
 
-def _kept(value: str) -> str:
+def _quote_value(value: str) -> str:
     """Quote a value if necessary: the agents' library strips spaces and one pair of quotes from each value."""
     return f'"{value}"' if value != value.strip() or value[:1] == value[-1:] == '"' else value

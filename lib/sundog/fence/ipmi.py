@@ -9,20 +9,20 @@ from typing import Annotated, NamedTuple, Optional
 from sundog.config.fields import AbsPath, Address, quoted
 from sundog.config.model import FenceLevel
 from sundog.config.shape import ParsedSection, ProblemCollector
-from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, secret
+from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, read_password
 from sundog.solaris.run import Done, Run, run
 from sundog.solaris.watchdog import program, unread
 
 TITLE = "controller by IPMI"
 EXAMPLE = "{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc}"
 
-_USER_BYTES = 16  # IPMI 2.0, 22.28
+_MAX_USER_BYTES = 16  # IPMI 2.0, 22.28
 #: How long ipmitool waits for one reply, in seconds, and how many attempts it makes (-N, -R).
-_ONE_ANSWER_S = 1
-_TIMES = 3
+_REPLY_TIMEOUT_S = 1
+_ATTEMPTS = 3
 #: The messages of ipmitool for a refused login, and for a BMC that does not even report its login methods.
-_REFUSED = ("rakp 2 hmac", "rakp 2 message indicates", "rakp 4 message", "unauthorized", "password")
-_SILENT = ("Get Auth Capabilities error", "Get Channel Authentication Capabilities")
+_LOGIN_REFUSED_MESSAGES = ("rakp 2 hmac", "rakp 2 message indicates", "rakp 4 message", "unauthorized", "password")
+_NO_RESPONSE_MESSAGES = ("Get Auth Capabilities error", "Get Channel Authentication Capabilities")
 
 
 class Cipher(int):
@@ -38,10 +38,10 @@ class Params(NamedTuple):
 
 def check(node: str, spec: ParsedSection, report: ProblemCollector) -> None:
     user = str(spec.value("user", ""))
-    if len(user.encode()) > _USER_BYTES:
+    if len(user.encode()) > _MAX_USER_BYTES:
         report.refuse(
             spec["user"].mark,
-            f"fence.{node}: user {quoted(user)} is longer than the {_USER_BYTES} bytes that IPMI takes",
+            f"fence.{node}: user {quoted(user)} is longer than the {_MAX_USER_BYTES} bytes that IPMI takes",
             "use a BMC user with a shorter name",
         )
 
@@ -58,22 +58,22 @@ class IpmiDevice(Device):
         self.run = run
 
     def ready(self) -> None:
-        self._tool()
+        self._check_prerequisites()
 
     def status(self, timeout_s: float) -> str:
-        output = self._ask("status", timeout_s).out.lower()
+        output = self._run_power_command("status", timeout_s).out.lower()
         if "power is off" in output:
             return OFF
         return ON if "power is on" in output else UNKNOWN
 
     def off(self, timeout_s: float) -> None:
-        self._ask("off", timeout_s)
+        self._run_power_command("off", timeout_s)
 
     def on(self, timeout_s: float) -> None:
-        self._ask("on", timeout_s)
+        self._run_power_command("on", timeout_s)
 
-    def _ask(self, verb: str, timeout_s: float) -> Done:
-        tool = self._tool()
+    def _run_power_command(self, verb: str, timeout_s: float) -> Done:
+        tool = self._check_prerequisites()
         params = self.params
         cipher_args = [] if params.cipher is None else ["-C", str(params.cipher)]
         # By default ipmitool requests an administrator session. An operator account may switch the power, but is
@@ -93,9 +93,9 @@ class IpmiDevice(Device):
             params.password_file,
             *cipher_args,
             "-N",
-            str(_ONE_ANSWER_S),
+            str(_REPLY_TIMEOUT_S),
             "-R",
-            str(_TIMES),
+            str(_ATTEMPTS),
             "chassis",
             "power",
             verb,
@@ -103,27 +103,32 @@ class IpmiDevice(Device):
         result = self.run(argv, timeout_s=timeout_s)
         if result.ok:
             return result
-        raise self._failure(result)
+        raise self._to_error(result)
 
-    def _tool(self) -> str:
+    def _check_prerequisites(self) -> str:
         """Check that ipmitool and the password file are usable, and return the path of ipmitool. Raises FenceFailed."""
         tool = program()
         if tool is None:
             raise FenceFailed("this host has no ipmitool", "pkg install ipmitool")
         path = self.params.password_file
-        secret(path)  # checks the file's mode, which ipmitool ignores
+        read_password(path)  # checks the file's mode, which ipmitool ignores
         problem = unread(path)
         if problem:
             raise FenceFailed(f"password file {path} {problem}", "")
         return tool
 
-    def _failure(self, result: Done) -> FenceFailed:
+    def _to_error(self, result: Done) -> FenceFailed:
         output = result.last_line or None
         remedy = f"try: {' '.join(result.argv)}"
         if result.timed_out:
             return NoAnswer(f"{self.name} did not answer within {result.took_s:.0f} s", remedy, output)
         refusal = next(
-            (line for line in result.said.splitlines() if any(phrase in line.lower() for phrase in _REFUSED)), ""
+            (
+                line
+                for line in result.said.splitlines()
+                if any(phrase in line.lower() for phrase in _LOGIN_REFUSED_MESSAGES)
+            ),
+            "",
         )
         if refusal:
             return LoginRefused(
@@ -131,7 +136,7 @@ class IpmiDevice(Device):
                 remedy,
                 refusal.strip("> "),
             )
-        if any(phrase in result.said for phrase in _SILENT):
+        if any(phrase in result.said for phrase in _NO_RESPONSE_MESSAGES):
             return NoAnswer(f"{self.name} does not answer", remedy, output)
         if "Unable to establish" in result.said:
             return NoAnswer(f"{self.name} does not answer, or refuses the login of {self.params.user}", remedy, output)

@@ -16,7 +16,7 @@ from urllib.parse import urljoin, urlsplit
 
 from sundog.config.fields import AbsPath, Address, Field
 from sundog.config.model import FenceLevel
-from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, secret
+from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, read_password
 from sundog.link import pinned
 from sundog.text import clean
 
@@ -29,9 +29,9 @@ ROOT = "/redfish/v1/"
 SYSTEMS = ROOT + "Systems"
 SESSIONS = ROOT + "SessionService/Sessions"
 RESET = "#ComputerSystem.Reset"
-_LARGEST = 1 << 20
-_MOVED = (301, 302, 307, 308)
-_GOODBYE_S = 5.0
+_MAX_RESPONSE_BYTES = 1 << 20
+_REDIRECT_STATUSES = (301, 302, 307, 308)
+_LOGOUT_TIMEOUT_S = 5.0
 #: The values of PowerState in the schema. Only "Off" counts as off: a system that is powering off still has power.
 _STATES: Mapping[str, str] = {"On": ON, "PoweringOn": ON, "PoweringOff": ON, "Paused": ON, "Off": OFF}
 
@@ -75,7 +75,7 @@ class Params(NamedTuple):
     port: Annotated[Port, "TCP port"] = Port(443)
 
 
-class Answer(NamedTuple):
+class RedfishResponse(NamedTuple):
     """An HTTP response. `location` is the target of a redirect or a new resource, and `token` belongs to a
     new session.
     """
@@ -101,15 +101,15 @@ class RedfishDevice(Device):
         self._token = self._session = ""  # set once Basic authentication has been refused
 
     def ready(self) -> None:
-        secret(self.params.password_file)
-        self._context()
+        read_password(self.params.password_file)
+        self._tls_context()
 
     def status(self, timeout_s: float) -> str:
         deadline = time.monotonic() + timeout_s
-        system = self._get(self._system(deadline), deadline)
+        system = self._get(self._system_path(deadline), deadline)
         state = _STATES.get(str(system.get("PowerState")), UNKNOWN)
         if state == OFF:
-            self.resumes = self._suspends(system, deadline)
+            self.resumes = self._may_be_suspended(system, deadline)
         return state
 
     def off(self, timeout_s: float) -> None:
@@ -124,18 +124,22 @@ class RedfishDevice(Device):
             with contextlib.suppress(RuntimeError):  # without a thread, the session expires by itself
                 threading.Thread(target=self._log_out, daemon=True, name="redfish").start()
 
-    def _suspends(self, system: Mapping[str, Any], deadline: float) -> bool:
+    def _may_be_suspended(self, system: Mapping[str, Any], deadline: float) -> bool:
         """Return whether "Off" may mean suspended to disk: True unless the service lists its reset types without
         Suspend.
         """
-        action = _mapping(_mapping(system.get("Actions")).get(RESET))
+        action = _as_mapping(_as_mapping(system.get("Actions")).get(RESET))
         reset_types = action.get("ResetType@Redfish.AllowableValues")
         info_path = action.get("@Redfish.ActionInfo")
         if not isinstance(reset_types, list) and isinstance(info_path, str):
             parameters = self._get(info_path, deadline).get("Parameters")
             reset_types = (
                 next(
-                    (item.get("AllowableValues") for item in parameters if _mapping(item).get("Name") == "ResetType"),
+                    (
+                        item.get("AllowableValues")
+                        for item in parameters
+                        if _as_mapping(item).get("Name") == "ResetType"
+                    ),
                     None,
                 )
                 if isinstance(parameters, list)
@@ -143,7 +147,7 @@ class RedfishDevice(Device):
             )
         return not isinstance(reset_types, list) or "Suspend" in reset_types
 
-    def _system(self, deadline: float) -> str:
+    def _system_path(self, deadline: float) -> str:
         """Return the path of the system: the configured one, or the only one that the service has."""
         if self.params.system:
             return self.params.system
@@ -161,41 +165,45 @@ class RedfishDevice(Device):
 
     def _reset(self, reset_type: str, timeout_s: float) -> None:
         deadline = time.monotonic() + timeout_s
-        path = self._system(deadline)
-        action = _mapping(_mapping(self._get(path, deadline).get("Actions")).get(RESET))
+        path = self._system_path(deadline)
+        action = _as_mapping(_as_mapping(self._get(path, deadline).get("Actions")).get(RESET))
         target = action.get("target") or f"{path}/Actions/ComputerSystem.Reset"
-        self._exchange("POST", str(target), deadline, {"ResetType": reset_type})
+        self._request_json("POST", str(target), deadline, {"ResetType": reset_type})
 
     def _get(self, path: str, deadline: float) -> dict[str, Any]:
-        return self._exchange("GET", path, deadline)
+        return self._request_json("GET", path, deadline)
 
-    def _exchange(
+    def _request_json(
         self, method: str, path: str, deadline: float, body: Optional[dict[str, str]] = None
     ) -> dict[str, Any]:
         """Send a request, logging in if necessary, and return the JSON object in the response.
 
         One redirect is followed, because some BMCs redirect /redfish/v1/Systems to /redfish/v1/Systems/.
         """
-        response = self._asked(method, path, deadline, body)
+        response = self._send_request(method, path, deadline, body)
         if response.status == 401 and not self._token:
             login = self._log_in(deadline)
             if self._token:
-                response = self._asked(method, path, deadline, body)
+                response = self._send_request(method, path, deadline, body)
             elif login.status == 403:
                 response = login  # this response gives the reason; the 401 may concern only Basic authentication
-        if response.status in _MOVED and response.location:
-            path = self._moved(method, path, response.location)
-            response = self._asked(method, path, deadline, body)
-        return self._understood(method, path, response.status, response.text)
+        if response.status in _REDIRECT_STATUSES and response.location:
+            path = self._redirect_path(method, path, response.location)
+            response = self._send_request(method, path, deadline, body)
+        return self._parse_response(method, path, response.status, response.text)
 
-    def _log_in(self, deadline: float) -> Answer:
+    def _log_in(self, deadline: float) -> RedfishResponse:
         """Create a session, for a service that does not accept Basic authentication."""
-        links = _mapping(_mapping(_read(self._asked("GET", ROOT, deadline, None, login=False).text)).get("Links"))
-        path = str(_mapping(links.get("Sessions")).get("@odata.id") or SESSIONS)
-        login = {"UserName": self.params.user, "Password": secret(self.params.password_file)}
-        response = self._asked("POST", path, deadline, login, login=False)
-        if response.status in _MOVED and response.location:
-            response = self._asked("POST", self._moved("POST", path, response.location), deadline, login, login=False)
+        links = _as_mapping(
+            _as_mapping(_parse_json(self._send_request("GET", ROOT, deadline, None, login=False).text)).get("Links")
+        )
+        path = str(_as_mapping(links.get("Sessions")).get("@odata.id") or SESSIONS)
+        login = {"UserName": self.params.user, "Password": read_password(self.params.password_file)}
+        response = self._send_request("POST", path, deadline, login, login=False)
+        if response.status in _REDIRECT_STATUSES and response.location:
+            response = self._send_request(
+                "POST", self._redirect_path("POST", path, response.location), deadline, login, login=False
+            )
         if 200 <= response.status < 300 and response.token:
             self._token = response.token
             self._session = urlsplit(response.location).path
@@ -203,9 +211,9 @@ class RedfishDevice(Device):
 
     def _log_out(self) -> None:
         with contextlib.suppress(FenceFailed):
-            self._asked("DELETE", self._session, time.monotonic() + _GOODBYE_S, None)
+            self._send_request("DELETE", self._session, time.monotonic() + _LOGOUT_TIMEOUT_S, None)
 
-    def _moved(self, method: str, path: str, location: str) -> str:
+    def _redirect_path(self, method: str, path: str, location: str) -> str:
         """Return the path that a redirect names.
 
         Raises FenceFailed for another host, which would receive the password.
@@ -216,63 +224,63 @@ class RedfishDevice(Device):
         except ValueError:
             is_other_host = True
         if is_other_host:
-            raise FenceFailed(f"{self.name} redirects {method} {path} to another host", self._by_hand(path), location)
+            raise FenceFailed(f"{self.name} redirects {method} {path} to another host", self._remedy(path), location)
         return target._replace(scheme="", netloc="").geturl()
 
-    def _asked(
+    def _send_request(
         self, method: str, path: str, deadline: float, body: Optional[dict[str, str]], login: bool = True
-    ) -> Answer:
+    ) -> RedfishResponse:
         params = self.params
         remaining_s = deadline - time.monotonic()
         if remaining_s <= 0:
-            raise NoAnswer(f"{self.name} did not answer in time", self._by_hand(path))
+            raise NoAnswer(f"{self.name} did not answer in time", self._remedy(path))
         headers = {"Accept": "application/json", "Content-Type": "application/json"}
         if login and self._token:
             headers["X-Auth-Token"] = self._token
         elif login:
-            basic = base64.b64encode(f"{params.user}:{secret(params.password_file)}".encode()).decode()
+            basic = base64.b64encode(f"{params.user}:{read_password(params.password_file)}".encode()).decode()
             headers["Authorization"] = f"Basic {basic}"
         # getaddrinfo refuses a subclass of int.
         connection = http.client.HTTPSConnection(
-            params.address, int(params.port), timeout=remaining_s, context=self._context()
+            params.address, int(params.port), timeout=remaining_s, context=self._tls_context()
         )
         try:
             connection.request(method, path, None if body is None else json.dumps(body), headers)
             response = connection.getresponse()
-            return Answer(
+            return RedfishResponse(
                 response.status,
-                response.read(_LARGEST),
+                response.read(_MAX_RESPONSE_BYTES),
                 response.getheader("Location") or "",
                 response.getheader("X-Auth-Token") or "",
             )
         except ssl.SSLCertVerificationError as error:
             raise FenceFailed(
                 f"{self.name} presents a certificate that does not match {params.certificate}",
-                f"if it has a new one: openssl s_client -connect {self._place()} < /dev/null | "
+                f"if it has a new one: openssl s_client -connect {self._host_and_port()} < /dev/null | "
                 f"openssl x509 > {params.certificate}",
                 error.verify_message,
             ) from None
         except (OSError, http.client.HTTPException) as error:
-            raise NoAnswer(f"{self.name} does not answer {method} {path}", self._by_hand(path), str(error)) from None
+            raise NoAnswer(f"{self.name} does not answer {method} {path}", self._remedy(path), str(error)) from None
         finally:
             connection.close()
 
-    def _understood(self, method: str, path: str, status: int, text: bytes) -> dict[str, Any]:
-        detail = f"status {status} {_told(text)}".strip()
+    def _parse_response(self, method: str, path: str, status: int, text: bytes) -> dict[str, Any]:
+        detail = f"status {status} {_error_message(text)}".strip()
         if status == 401:
             raise LoginRefused(
                 f"{self.name} rejects user {self.params.user} or the password in {self.params.password_file}",
-                self._by_hand(path),
+                self._remedy(path),
                 detail,
             )
         if status == 403:
             # A password that must be changed first also gives 403. Only the BMC's message shows the difference.
             raise LoginRefused(
-                f"{self.name} does not let user {self.params.user} {method} {path}", self._by_hand(path), detail
+                f"{self.name} does not let user {self.params.user} {method} {path}", self._remedy(path), detail
             )
         if not 200 <= status < 300:
-            raise FenceFailed(f"{self.name} refused {method} {path}", self._by_hand(path), detail)
-        document = _read(text or b"{}")
+            raise FenceFailed(f"{self.name} refused {method} {path}", self._remedy(path), detail)
+        document = _parse_json(text or b"{}")
         if not isinstance(document, dict):
             raise FenceFailed(
                 f"{self.name} answers {path} with something that is not a JSON object",
@@ -281,14 +289,14 @@ class RedfishDevice(Device):
             )
         return document
 
-    def _by_hand(self, path: str) -> str:
-        return f"try: curl -k -u {self.params.user} https://{self._place()}{path}"
+    def _remedy(self, path: str) -> str:
+        return f"try: curl -k -u {self.params.user} https://{self._host_and_port()}{path}"
 
-    def _place(self) -> str:
+    def _host_and_port(self) -> str:
         address = self.params.address
         return f"{f'[{address}]' if ':' in address else address}:{self.params.port}"
 
-    def _context(self) -> ssl.SSLContext:
+    def _tls_context(self) -> ssl.SSLContext:
         file = self.params.certificate
         try:
             return pinned.context("" if file == "unchecked" else file)
@@ -296,24 +304,24 @@ class RedfishDevice(Device):
             raise FenceFailed(f"certificate {file}: {error}", "write the BMC's certificate into it, as PEM") from None
 
 
-def _read(text: bytes) -> Any:
+def _parse_json(text: bytes) -> Any:
     try:
         return json.loads(text)
     except (ValueError, RecursionError):
         return None
 
 
-def _mapping(value: Any) -> Mapping[str, Any]:
+def _as_mapping(value: Any) -> Mapping[str, Any]:
     """Return `value` if it is a mapping, else an empty one. Not all services follow the schema."""
     return value if isinstance(value, dict) else {}
 
 
-def _told(text: bytes) -> str:
+def _error_message(text: bytes) -> str:
     """Return the service's own error message (DSP0266, 8.6)."""
-    error = _mapping(_mapping(_read(text)).get("error"))
+    error = _as_mapping(_as_mapping(_parse_json(text)).get("error"))
     extended_info = error.get("@Message.ExtendedInfo")
     parts: list[Any] = (
-        [_mapping(item).get("Message") for item in extended_info] if isinstance(extended_info, list) else []
+        [_as_mapping(item).get("Message") for item in extended_info] if isinstance(extended_info, list) else []
     )
     messages = [item for item in (*parts, error.get("message")) if isinstance(item, str) and item]
     return clean(" ".join(messages[: len(parts)] or messages), 400) or clean(text, 200)

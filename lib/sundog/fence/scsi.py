@@ -10,7 +10,7 @@ import time
 from sundog.config.model import FenceLevel
 from sundog.config.sections import scsi
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed
-from sundog.fence.parts.disks import all_of, left, refuse_strangers, translated
+from sundog.fence.parts.disks import call_on_all_disks, check_no_foreign_keys, seconds_until, with_fence_errors
 from sundog.solaris.run import Run, run
 from sundog.solaris.sgpersist import Disk, tool
 
@@ -40,13 +40,13 @@ class ScsiDevice(Device):
         assert isinstance(level.params, scsi.Scsi)
         self.params = level.params
         self.me = me
-        self.victim = scsi.reservation_key(self.params.cluster, node)
-        self.own = scsi.reservation_key(self.params.cluster, me)
+        self.victim_key = scsi.reservation_key(self.params.cluster, node)
+        self.own_key = scsi.reservation_key(self.params.cluster, me)
         self.disks = [Disk(path, run) for path in self.params.on(me)]
 
     def ready(self) -> None:
-        translated(tool)
-        self._must_have_disks()
+        with_fence_errors(tool)
+        self._require_disks()
         missing = [disk.path for disk in self.disks if not os.path.exists(disk.path)]
         if missing:
             raise FenceFailed(f"disk {', '.join(missing)} is not on this host", "list its disks: format")
@@ -56,17 +56,17 @@ class ScsiDevice(Device):
 
         Every disk must be reserved, have this node's key, and have no key from outside the cluster.
         """
-        self._must_have_disks()
+        self._require_disks()
         deadline = time.monotonic() + timeout_s
-        has_key = all_of(self.disks, lambda disk: self._has_key(disk, deadline), deadline)
+        has_key = call_on_all_disks(self.disks, lambda disk: self._has_victim_key(disk, deadline), deadline)
         return ON if any(has_key) else OFF
 
     def off(self, timeout_s: float) -> None:
-        self._must_have_disks()
+        self._require_disks()
         deadline = time.monotonic() + timeout_s
-        all_of(self.disks, lambda disk: self._bar(disk, deadline), deadline)
+        call_on_all_disks(self.disks, lambda disk: self._preempt_victim(disk, deadline), deadline)
 
-    def _must_have_disks(self) -> None:
+    def _require_disks(self) -> None:
         """Raise FenceFailed if there are no disks, because an empty list would look like a fenced node."""
         if not self.disks:
             raise FenceFailed(
@@ -74,13 +74,13 @@ class ScsiDevice(Device):
                 "add them to its devices in the configuration",
             )
 
-    def _has_key(self, disk: Disk, deadline: float) -> bool:
-        keys = disk.keys(left(deadline))
-        reservation = disk.reservation(left(deadline))
-        refuse_strangers(disk, self.params.cluster, keys, reservation)
-        if self.own not in keys:
+    def _has_victim_key(self, disk: Disk, deadline: float) -> bool:
+        keys = disk.keys(seconds_until(deadline))
+        reservation = disk.reservation(seconds_until(deadline))
+        check_no_foreign_keys(disk, self.params.cluster, keys, reservation)
+        if self.own_key not in keys:
             raise FenceFailed(
-                f"disk {disk.path} has no key of this node, {self.me} ({self.own:#x})",
+                f"disk {disk.path} has no key of this node, {self.me} ({self.own_key:#x})",
                 "the key is registered when no group runs here; 'sundog log' shows what it waits for",
             )
         if reservation is None:
@@ -88,8 +88,10 @@ class ScsiDevice(Device):
                 f"disk {disk.path} is not reserved: a node without a key can write to it",
                 "the disk is reserved once every node of the cluster has registered its key",
             )
-        return self.victim in keys
+        return self.victim_key in keys
 
-    def _bar(self, disk: Disk, deadline: float) -> None:
-        if self.victim in disk.keys(left(deadline)):
-            disk.preempt(self.own, self.victim, self.params.method == scsi.PREEMPT_ABORT, left(deadline))
+    def _preempt_victim(self, disk: Disk, deadline: float) -> None:
+        if self.victim_key in disk.keys(seconds_until(deadline)):
+            disk.preempt(
+                self.own_key, self.victim_key, self.params.method == scsi.PREEMPT_ABORT, seconds_until(deadline)
+            )

@@ -158,7 +158,7 @@ def test_a_device_that_does_not_tell_on_from_off_fails_its_test() -> None:
 
 def test_an_agent_that_cannot_be_started_is_passed_over(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The agent's file exists but its interpreter does not, which shows only when the agent is run."""
-    monkeypatch.setattr(agent, "PLACES", (str(tmp_path),))
+    monkeypatch.setattr(agent, "AGENT_DIRECTORIES", (str(tmp_path),))
     (tmp_path / "fence_x").write_text("#!/usr/bin/python9\n")
     (tmp_path / "fence_x").chmod(0o755)
 

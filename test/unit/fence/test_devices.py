@@ -21,9 +21,9 @@ from sundog.fence.parts.device import (
     LoginRefused,
     NoAnswer,
     OperatorNeeded,
-    secret,
+    read_password,
 )
-from sundog.fence.parts.sequence import device_of, reading, switch_off
+from sundog.fence.parts.sequence import create_device, read_power_state, switch_off
 from sundog.fence.redfish import Params as Redfish
 from sundog.fence.redfish import RedfishDevice
 from sundog.solaris.run import Done
@@ -135,7 +135,7 @@ def test_a_tool_that_hangs_is_no_answer(ipmi: Any) -> None:
 
 def test_an_agent_is_told_by_its_standard_input(password: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "fence_x").touch(0o755)
-    monkeypatch.setattr(agents, "PLACES", (str(tmp_path),))
+    monkeypatch.setattr(agents, "AGENT_DIRECTORIES", (str(tmp_path),))
     level = FenceLevel("agent", Agent("fence_x", (("ip", "10.9.0.1"),), password))
     tool = Tool(2, "Status: OFF\n")
     assert AgentDevice(level, "n1", tool).status(5) == OFF
@@ -161,7 +161,7 @@ def test_an_agent_that_fails_with_the_status_of_off_does_not_say_off(
     out: str, err: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "fence_x").touch(0o755)
-    monkeypatch.setattr(agents, "PLACES", (str(tmp_path),))
+    monkeypatch.setattr(agents, "AGENT_DIRECTORIES", (str(tmp_path),))
     with pytest.raises(FenceFailed, match="status 2 without 'Status: OFF'") as raised:
         switch_off(AgentDevice(FenceLevel("agent", Agent("fence_x")), "n1", Tool(2, out, err)))
     assert raised.value.said == (err or out).strip()
@@ -171,7 +171,7 @@ def agent_with(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, tool: Any, agent: Agent, timeout_s: float = 20.0
 ) -> AgentDevice:
     (tmp_path / agent.agent).touch(0o755)
-    monkeypatch.setattr(agents, "PLACES", (str(tmp_path),))
+    monkeypatch.setattr(agents, "AGENT_DIRECTORIES", (str(tmp_path),))
     return AgentDevice(FenceLevel("agent", agent, timeout_s), "n1", tool)
 
 
@@ -198,7 +198,7 @@ def test_an_agent_whose_off_proves_nothing_is_not_asked(
     """An earlier version accepted the agent, so it may still be in a cluster's configuration."""
     tool = Tool(2, "Status: OFF\n")
     device = agent_with(tmp_path, monkeypatch, tool, agent)
-    for call in (device.ready, lambda: switch_off(device), lambda: reading(device)):
+    for call in (device.ready, lambda: switch_off(device), lambda: read_power_state(device)):
         with pytest.raises(FenceFailed, match="replace it with a fence device that cuts the power"):
             call()
     assert not tool.asked
@@ -227,7 +227,7 @@ def test_a_redfish_service_that_is_not_there_is_no_answer(password: str) -> None
 def test_what_redfish_answers_becomes_an_error(password: str, status: int, text: bytes, kind: type, word: str) -> None:
     device = RedfishDevice(FenceLevel("redfish", Redfish("10.9.0.1", "sundog", password, "unchecked")), "n1")
     with pytest.raises(kind) as raised:
-        device._understood("GET", "/redfish/v1/Systems/1", status, text)
+        device._parse_response("GET", "/redfish/v1/Systems/1", status, text)
     assert word in str(raised.value)
 
 
@@ -252,24 +252,24 @@ def test_a_host_is_off_only_when_redfish_says_just_that(
     assert device.status(5) == state
     if state == UNKNOWN:
         with pytest.raises(FenceFailed, match="redfish 10.9.0.1 does not report whether n1 is on or off; .*'system'"):
-            reading(device)
+            read_power_state(device)
     else:
-        assert reading(device) == state
+        assert read_power_state(device) == state
 
 
 def test_a_password_may_be_saved_with_a_byte_order_mark(password: str) -> None:
     Path(password).write_bytes("\ufeffs3cret\r\n".encode())
-    assert secret(password) == "s3cret"
+    assert read_password(password) == "s3cret"
 
 
 def test_a_password_that_cannot_be_used_is_a_failure_of_the_device(password: str) -> None:
-    assert secret(password) == "s3cret"
+    assert read_password(password) == "s3cret"
     with pytest.raises(FenceFailed, match="No such file or directory; write the password into it"):
-        secret(password + ".not")
+        read_password(password + ".not")
 
 
 def test_manual_asks_for_an_operator_and_never_says_off() -> None:
-    device = device_of(FenceLevel("manual", Manual()), "n1")
+    device = create_device(FenceLevel("manual", Manual()), "n1")
     assert isinstance(device, ManualDevice)
     with pytest.raises(OperatorNeeded, match="sundog fence confirm n1"):
         switch_off(device)
@@ -283,4 +283,4 @@ def test_each_type_has_its_device(password: str) -> None:
         "redfish": Redfish("10.9.0.1", "x", password, "unchecked"),
     }
     for kind, params in kinds.items():
-        assert device_of(FenceLevel(kind, params), "n1").level.type == kind
+        assert create_device(FenceLevel(kind, params), "n1").level.type == kind

@@ -13,9 +13,9 @@ import pytest
 from sundog.config.model import FenceLevel
 from sundog.config.sections.scsi import PREEMPT, Scsi, is_cluster_key, reservation_key, whole_disk
 from sundog.errors import SundogError
-from sundog.fence.parts.claim import BARRED, HELD, KEYLESS, OPEN, Claim, Claimant, claim_all
+from sundog.fence.parts.claim import BARRED, HELD, KEYLESS, OPEN, DiskRegistration, Registrant, register_on_disks
 from sundog.fence.parts.device import OFF, ON, FenceFailed, NoAnswer
-from sundog.fence.parts.sequence import device_of, switch_off
+from sundog.fence.parts.sequence import create_device, switch_off
 from sundog.fence.scsi import ScsiDevice
 from sundog.solaris import sgpersist, unended
 from sundog.solaris.run import CommandNotRun, Done
@@ -50,14 +50,14 @@ def device(array: Array, me: str = "n2", **more: Any) -> ScsiDevice:
 def claimed(
     array: Array, me: str, may: bool = True, members: Any = ("n1", "n2", "n3"), known: Any = ()
 ) -> dict[str, Any]:
-    by = Claimant(
+    by = Registrant(
         "shop",
         reservation_key("shop", me),
         {node: reservation_key("shop", node) for node in members},
         lambda: may,
         frozenset(known),
     )
-    return dict(claim_all((A, B), by, 5.0, array.run_on(me)))
+    return dict(register_on_disks((A, B), by, 5.0, array.run_on(me)))
 
 
 # ---- keys and sg_persist output
@@ -161,7 +161,7 @@ def test_a_fenced_node_writes_to_no_disk_and_the_others_go_on(array: Array) -> N
     assert (off.acted, off.barred) == (
         True,
         True,
-    ) and off.said == "scsi c0t3d0, c0t4d0 removed the node's key from every disk"
+    ) and off.message == "scsi c0t3d0, c0t4d0 removed the node's key from every disk"
     assert not array.may_write("n1", A) and not array.may_write("n1", B)
     assert array.may_write("n2", A) and array.may_write("n3", B)
     assert array.held == {A: "n2", B: "n2"}
@@ -226,7 +226,7 @@ def test_every_disk_that_fails_is_named(array: Array) -> None:
 
 
 def test_a_level_of_type_scsi_has_this_device() -> None:
-    assert isinstance(device_of(FenceLevel("scsi", Scsi((A,), "shop")), "n1", "n2"), ScsiDevice)
+    assert isinstance(create_device(FenceLevel("scsi", Scsi((A,), "shop")), "n1", "n2"), ScsiDevice)
 
 
 # ---- key registration
@@ -243,8 +243,8 @@ def test_the_last_of_the_nodes_reserves_the_disks() -> None:
 
 
 def test_a_node_that_has_its_key_changes_nothing(array: Array) -> None:
-    assert claimed(array, "n2", known=(A, B))[A] == Claim(HELD)
-    assert claimed(array, "n2", may=False)[A] == Claim(HELD)
+    assert claimed(array, "n2", known=(A, B))[A] == DiskRegistration(HELD)
+    assert claimed(array, "n2", may=False)[A] == DiskRegistration(HELD)
     assert not [words for words in array.asked if "--out" in words]
 
 
@@ -255,7 +255,7 @@ def test_a_key_from_before_is_put_there_again_as_it_may_be_of_another_port(array
         "n3": reservation_key("shop", "n3"),
     }
     assert not array.may_write("n1", A)
-    assert claimed(array, "n1")[A] == Claim(HELD, "", True)
+    assert claimed(array, "n1")[A] == DiskRegistration(HELD, "", True)
     assert array.may_write("n1", A)
 
 
@@ -309,12 +309,12 @@ def test_a_tool_that_cannot_be_run_fails_and_is_no_silent_disk(array: Array, mon
     def no_thread(thread: threading.Thread) -> None:
         raise RuntimeError("can't start new thread")
 
-    by = Claimant("shop", reservation_key("shop", "n1"), {}, lambda: True)
-    for one in claim_all([A, B], by, 5.0, run).values():
+    by = Registrant("shop", reservation_key("shop", "n1"), {}, lambda: True)
+    for one in register_on_disks([A, B], by, 5.0, run).values():
         assert type(one) is FenceFailed and "sg_persist cannot be run" in str(one)
     with monkeypatch.context() as patch:
         patch.setattr(threading.Thread, "start", no_thread)
-        for one in claim_all([A, B], by, 5.0, array.run_on("n1")).values():
+        for one in register_on_disks([A, B], by, 5.0, array.run_on("n1")).values():
             assert type(one) is FenceFailed and "cannot start a thread" in str(one)
         with pytest.raises(FenceFailed, match="cannot start a thread"):
             device(array).status(5.0)
@@ -342,21 +342,21 @@ def end_what_asks(disk: str, pid: str) -> None:
 def test_a_disk_that_still_hangs_is_not_asked_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     begun = tmp_path / "begun"
     begun.touch()
-    monkeypatch.setattr("sundog.fence.parts.claim.left", lambda until: 0.3)
+    monkeypatch.setattr("sundog.fence.parts.claim.seconds_until", lambda until: 0.3)
     tool = tmp_path / "sg_persist"
     tool.write_text(f"#!/bin/sh\necho $$ >> {begun}\nexec sleep 77\n")
     tool.chmod(0o755)
     monkeypatch.setattr(sgpersist, "PATHS", (str(tool),))
     monkeypatch.setattr(os, "killpg", lambda pid, number: None)
-    by = Claimant("shop", reservation_key("shop", "n1"), {"n1": reservation_key("shop", "n1")}, lambda: True)
-    first = claim_all((A,), by, 0.3)[A]
+    by = Registrant("shop", reservation_key("shop", "n1"), {"n1": reservation_key("shop", "n1")}, lambda: True)
+    first = register_on_disks((A,), by, 0.3)[A]
     wait_until_it_hangs(A, begun, 1)
-    again = claim_all((A,), by, 30.0)[A]
+    again = register_on_disks((A,), by, 30.0)[A]
     assert isinstance(first, NoAnswer) and isinstance(again, NoAnswer)
     pids = begun.read_text().split()
     assert len(pids) == 1 and f"ps -fp {pids[0]}" in str(again)
     end_what_asks(A, pids[0])
-    claim_all((A,), by, 0.3)
+    register_on_disks((A,), by, 0.3)
     wait_until_it_hangs(A, begun, 2)
     later = begun.read_text().split()[1:]
     assert len(later) == 1, "it is asked again when that has ended"
@@ -370,8 +370,8 @@ def test_what_goes_wrong_here_is_not_called_the_disks_silence() -> None:
     def full(argv: Any, timeout_s: float) -> Done:
         raise CommandNotRun("sg_persist cannot be run: Too many open files", "pfiles 1")
 
-    by = Claimant("shop", reservation_key("shop", "n1"), {}, lambda: True)
+    by = Registrant("shop", reservation_key("shop", "n1"), {}, lambda: True)
     for run, said in ((broken, "not be queried: OSError.*Too many open files"), (full, "cannot be run.*; pfiles 1")):
-        found = claim_all((A,), by, 5.0, run)[A]
+        found = register_on_disks((A,), by, 5.0, run)[A]
         assert isinstance(found, FenceFailed) and not isinstance(found, NoAnswer)
         assert re.search(said, str(found))

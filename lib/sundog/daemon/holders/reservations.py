@@ -11,7 +11,7 @@ from sundog.config.model import Cluster
 from sundog.config.sections import scsi
 from sundog.daemon.tasks import in_thread
 from sundog.errors import NoThread, NotPermitted
-from sundog.fence.parts.claim import BARRED, HELD, OPEN, Claim, Claimant, claim_all
+from sundog.fence.parts.claim import BARRED, HELD, OPEN, DiskRegistration, Registrant, register_on_disks
 from sundog.fence.parts.device import FenceFailed, NoAnswer
 from sundog.solaris.run import Run, run
 
@@ -137,7 +137,7 @@ class ScsiReservations:
             raise NotPermitted(
                 f"group {group}: {'; '.join(problems)}", "run 'sundog fence test' to see the state of the disks"
             )
-        if any(claim.put for claim in claims.values()):
+        if any(claim.is_new for claim in claims.values()):
             await self._wait_for_renewal(group)
         self._writers.add(group)
         return bool(disks)
@@ -161,7 +161,7 @@ class ScsiReservations:
         finally:
             self._renewals.remove(renewal)
 
-    async def _check_disks(self, disks: Sequence[str]) -> dict[str, Claim]:
+    async def _check_disks(self, disks: Sequence[str]) -> dict[str, DiskRegistration]:
         """Claim the disks, log changes, and reset the host if it was fenced. Return the claims by disk."""
         async with self._claim_lock:
             claims = await self._claim_disks(disks)
@@ -173,29 +173,29 @@ class ScsiReservations:
                 self._reset_fenced_host(disk)
         return claims
 
-    async def _claim_disks(self, disks: Sequence[str]) -> dict[str, Claim]:
+    async def _claim_disks(self, disks: Sequence[str]) -> dict[str, DiskRegistration]:
         name = self.cluster().name
-        claimant = Claimant(
+        claimant = Registrant(
             name,
             scsi.reservation_key(name, self.name),
             {node: scsi.reservation_key(name, node) for node in self.members()},
             lambda: self.has_lease and not self._writers,
             frozenset(self._registered),
         )
-        outcomes: Mapping[str, Union[Claim, FenceFailed]]
+        outcomes: Mapping[str, Union[DiskRegistration, FenceFailed]]
         try:
-            outcomes = await in_thread(self.loop, lambda: claim_all(disks, claimant, CLAIM_TIMEOUT_S, self.run))
+            outcomes = await in_thread(self.loop, lambda: register_on_disks(disks, claimant, CLAIM_TIMEOUT_S, self.run))
         except NoThread as error:
             outcomes = dict.fromkeys(disks, FenceFailed(error.what, error.remedy, error.said))
         claims = {}
         for disk, outcome in outcomes.items():
-            if isinstance(outcome, Claim):
+            if isinstance(outcome, DiskRegistration):
                 claims[disk] = outcome
             else:
-                claims[disk] = Claim(SILENT if isinstance(outcome, NoAnswer) else FAILED, str(outcome))
+                claims[disk] = DiskRegistration(SILENT if isinstance(outcome, NoAnswer) else FAILED, str(outcome))
         return claims
 
-    def _record_state(self, disk: str, claim: Claim) -> None:
+    def _record_state(self, disk: str, claim: DiskRegistration) -> None:
         before = self._states.get(disk)
         self._states[disk] = (claim.state, claim.text)
         if self._states[disk] == before:

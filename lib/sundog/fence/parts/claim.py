@@ -9,7 +9,7 @@ import time
 from typing import Callable, Mapping, NamedTuple, Optional, Sequence, Union
 
 from sundog.fence.parts.device import FenceFailed
-from sundog.fence.parts.disks import each, left, refuse_strangers
+from sundog.fence.parts.disks import call_on_each_disk, check_no_foreign_keys, seconds_until
 from sundog.solaris.run import Run, run
 from sundog.solaris.sgpersist import REGISTRANTS_ONLY, Conflict, Disk, Reservation
 
@@ -19,7 +19,7 @@ BARRED = "barred"
 KEYLESS = "keyless"
 
 
-class Claim(NamedTuple):
+class DiskRegistration(NamedTuple):
     """The state of this node's key on one disk.
 
     * `HELD`: the key is registered, and the disk is reserved.
@@ -30,55 +30,64 @@ class Claim(NamedTuple):
 
     state: str
     text: str = ""
-    put: bool = False  # True if the key was registered by this call
+    is_new: bool = False  # True if the key was registered by this call
 
 
-class Claimant(NamedTuple):
+class Registrant(NamedTuple):
     """The node that registers its key. `members` maps the nodes of the cluster to their keys."""
 
     cluster: str
     key: int
     members: Mapping[str, int]
-    may: Callable[[], bool]  # returns True if the node is a member, has a lease and runs nothing
-    known: frozenset[str] = frozenset()  # the disks on which this run of the daemon has registered its key
+    may_register: Callable[[], bool]  # returns True if the node is a member, has a lease and runs nothing
+    registered_disks: frozenset[str] = frozenset()  # the disks on which this run of the daemon has registered its key
 
 
-def claim_all(
-    paths: Sequence[str], registrant: Claimant, within_s: float, run: Run = run
-) -> Mapping[str, Union[Claim, FenceFailed]]:
-    """Call `claim` for all disks in parallel, for at most `within_s`. Map each path to its result or its error."""
+def register_on_disks(
+    paths: Sequence[str], registrant: Registrant, within_s: float, run: Run = run
+) -> Mapping[str, Union[DiskRegistration, FenceFailed]]:
+    """Call `register_on_disk` for all disks in parallel, for at most `within_s`. Map each path to its result or its
+    error.
+    """
     deadline = time.monotonic() + within_s
     return dict(
-        zip(paths, each([Disk(path, run) for path in paths], lambda disk: claim(disk, registrant, deadline), deadline))
+        zip(
+            paths,
+            call_on_each_disk(
+                [Disk(path, run) for path in paths], lambda disk: register_on_disk(disk, registrant, deadline), deadline
+            ),
+        )
     )
 
 
-def claim(disk: Disk, registrant: Claimant, deadline: float) -> Claim:
+def register_on_disk(disk: Disk, registrant: Registrant, deadline: float) -> DiskRegistration:
     """Register the key on one disk and reserve the disk, as far as that is allowed now.
 
     Blocks at most until the monotonic time `deadline`. Raises FenceFailed, ReservationFailed.
     """
-    keys = disk.keys(left(deadline))
-    reservation = disk.reservation(left(deadline))
-    refuse_strangers(disk, registrant.cluster, keys, reservation)
+    keys = disk.keys(seconds_until(deadline))
+    reservation = disk.reservation(seconds_until(deadline))
+    check_no_foreign_keys(disk, registrant.cluster, keys, reservation)
     # An existing key may belong to another path or another port of this host, so it is registered again.
-    must_register = (registrant.key not in keys or disk.path not in registrant.known) and registrant.may()
+    must_register = (
+        registrant.key not in keys or disk.path not in registrant.registered_disks
+    ) and registrant.may_register()
     if must_register:
-        disk.register(registrant.key, _lasting(disk, deadline), left(deadline))
-        keys = disk.keys(left(deadline))
+        disk.register(registrant.key, _check_capabilities(disk, deadline), seconds_until(deadline))
+        keys = disk.keys(seconds_until(deadline))
     elif registrant.key not in keys:
-        return Claim(BARRED if reservation else KEYLESS, _lost(disk, reservation))
+        return DiskRegistration(BARRED if reservation else KEYLESS, _describe_missing_key(disk, reservation))
     missing = sorted(node for node, key in registrant.members.items() if key not in keys)
     if reservation is None and not missing:
-        reservation = _reserved(disk, registrant, deadline)
+        reservation = _reserve(disk, registrant, deadline)
     if reservation is None:
-        return Claim(
+        return DiskRegistration(
             OPEN, f"disk {disk.path} is not reserved: it waits for the key of {', '.join(missing)}", must_register
         )
-    return Claim(HELD, "", must_register)
+    return DiskRegistration(HELD, "", must_register)
 
 
-def _lost(disk: Disk, reservation: Optional[Reservation]) -> str:
+def _describe_missing_key(disk: Disk, reservation: Optional[Reservation]) -> str:
     detail = "which is reserved for others" if reservation else "which is not reserved either"
     return (
         f"this node has no key on disk {disk.path}, {detail}; it registers one when no group runs here: sundog "
@@ -86,9 +95,9 @@ def _lost(disk: Disk, reservation: Optional[Reservation]) -> str:
     )
 
 
-def _lasting(disk: Disk, deadline: float) -> bool:
+def _check_capabilities(disk: Disk, deadline: float) -> bool:
     """Check that the disk supports our reservation type. Return whether it keeps keys after a power loss."""
-    capabilities = disk.abilities(left(deadline))
+    capabilities = disk.abilities(seconds_until(deadline))
     if not capabilities.registrants_only:
         raise FenceFailed(
             f"disk {disk.path} has no reservations of type '{REGISTRANTS_ONLY}'",
@@ -97,12 +106,12 @@ def _lasting(disk: Disk, deadline: float) -> bool:
     return capabilities.lasting
 
 
-def _reserved(disk: Disk, registrant: Claimant, deadline: float) -> Optional[Reservation]:
+def _reserve(disk: Disk, registrant: Registrant, deadline: float) -> Optional[Reservation]:
     try:
-        disk.reserve(registrant.key, left(deadline))
+        disk.reserve(registrant.key, seconds_until(deadline))
     except Conflict:
         # Another node was first. Its reservation is checked below like any other.
         pass
-    reservation = disk.reservation(left(deadline))
-    refuse_strangers(disk, registrant.cluster, disk.keys(left(deadline)), reservation)
+    reservation = disk.reservation(seconds_until(deadline))
+    check_no_foreign_keys(disk, registrant.cluster, disk.keys(seconds_until(deadline)), reservation)
     return reservation

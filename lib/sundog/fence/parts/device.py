@@ -68,7 +68,7 @@ class Device:
         """Release any session on the device, without waiting. No further calls follow."""
 
 
-def secret(path: str) -> str:
+def read_password(path: str) -> str:
     """Return the password in a file. Raises FenceFailed."""
     try:
         return password_of(path)
@@ -76,6 +76,6 @@ def secret(path: str) -> str:
         raise FenceFailed(error.what, error.remedy) from None
 
 
-def installed(*candidates: str) -> Optional[str]:
+def find_executable(*candidates: str) -> Optional[str]:
     """Return the first of these paths that is executable on this host, or None."""
     return next((path for path in candidates if os.access(path, os.X_OK)), None)

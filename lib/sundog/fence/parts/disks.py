@@ -15,7 +15,7 @@ from sundog.solaris.sgpersist import REGISTRANTS_ONLY, Disk, DiskSilent, Reserva
 T = TypeVar("T")
 
 
-def refuse_strangers(disk: Disk, cluster: str, keys: frozenset[int], reservation: Optional[Reservation]) -> None:
+def check_no_foreign_keys(disk: Disk, cluster: str, keys: frozenset[int], reservation: Optional[Reservation]) -> None:
     """Raise FenceFailed if the disk has a key from outside the cluster, or a reservation of another type.
 
     An all-registrants reservation has the key 0.
@@ -41,7 +41,7 @@ def refuse_strangers(disk: Disk, cluster: str, keys: frozenset[int], reservation
     )
 
 
-def left(deadline: float) -> float:
+def seconds_until(deadline: float) -> float:
     """Return the seconds until a time of the monotonic clock. Raises NoAnswer if that time has passed."""
     remaining_s = deadline - time.monotonic()
     if remaining_s <= 0:
@@ -49,7 +49,7 @@ def left(deadline: float) -> float:
     return remaining_s
 
 
-def each(disks: Sequence[Disk], call: Callable[[Disk], T], deadline: float) -> list[Union[T, FenceFailed]]:
+def call_on_each_disk(disks: Sequence[Disk], call: Callable[[Disk], T], deadline: float) -> list[Union[T, FenceFailed]]:
     """Run `call` on all disks in parallel, at most until `deadline`. Return each disk's result or error.
 
     A disk that hangs in the kernel blocks only its own thread. It gets no new command until the previous one has
@@ -64,12 +64,12 @@ def each(disks: Sequence[Disk], call: Callable[[Disk], T], deadline: float) -> l
 
     def call_on_disk(disk: Disk) -> None:
         try:
-            _refuse_hanging(disk)
-            outcomes[disk.path] = translated(lambda: call(disk))
+            _check_not_stuck(disk)
+            outcomes[disk.path] = with_fence_errors(lambda: call(disk))
         except FenceFailed as error:
             outcomes[disk.path] = error
         except Exception as error:  # noqa: BLE001  # a defect must not be reported as a disk timeout
-            outcomes[disk.path] = _not_asked(disk, error)
+            outcomes[disk.path] = _unexpected_error(disk, error)
 
     threads = []
     for disk in disks:
@@ -85,7 +85,7 @@ def each(disks: Sequence[Disk], call: Callable[[Disk], T], deadline: float) -> l
     return [outcomes[disk.path] for disk in disks]
 
 
-def _refuse_hanging(disk: Disk) -> None:
+def _check_not_stuck(disk: Disk) -> None:
     """Raise NoAnswer if an earlier command still hangs on the disk. Each further command would hang as well."""
     pids = unended.about(disk.path)
     if pids:
@@ -95,22 +95,22 @@ def _refuse_hanging(disk: Disk) -> None:
         )
 
 
-def _not_asked(disk: Disk, error: Exception) -> FenceFailed:
+def _unexpected_error(disk: Disk, error: Exception) -> FenceFailed:
     if isinstance(error, SundogError):
         return FenceFailed(f"disk {disk.path} could not be queried: {error.what}", error.remedy, error.said)
     return FenceFailed(f"disk {disk.path} could not be queried: {type(error).__name__}: {error}", "sundog fence test")
 
 
-def all_of(disks: Sequence[Disk], call: Callable[[Disk], T], deadline: float) -> list[T]:
-    """Like `each`, but return only results. Raises FenceFailed, which names every disk that failed."""
-    outcomes = each(disks, call, deadline)
+def call_on_all_disks(disks: Sequence[Disk], call: Callable[[Disk], T], deadline: float) -> list[T]:
+    """Like `call_on_each_disk`, but return only results. Raises FenceFailed, which names every disk that failed."""
+    outcomes = call_on_each_disk(disks, call, deadline)
     errors = [outcome for outcome in outcomes if isinstance(outcome, FenceFailed)]
     if errors:
         raise type(errors[0])("; ".join(outcome.what for outcome in errors), errors[0].remedy, errors[0].said)
     return [outcome for outcome in outcomes if not isinstance(outcome, FenceFailed)]
 
 
-def translated(call: Callable[[], T]) -> T:
+def with_fence_errors(call: Callable[[], T]) -> T:
     """Return the result of `call`, and convert a disk's errors into those of a fence device."""
     try:
         return call()

@@ -10,29 +10,29 @@ from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, NoA
 from sundog.kinds import FENCES
 
 #: The interval between two status readings. A BMC sends no event when the power changes.
-_AGAIN_S = 0.2
+_POLL_INTERVAL_S = 0.2
 #: The interval between two power-on requests.
-_ON_AGAIN_S = 1.0
+_POWER_ON_RETRY_S = 1.0
 
 
-class Off(NamedTuple):
+class PowerOffResult(NamedTuple):
     """The proof that a node is off, or `barred` from its disks, with a message for the journal.
 
     `acted` is True if this call fenced the node.
     """
 
     acted: bool
-    said: str
+    message: str
     barred: bool = False
 
 
-def device_of(level: FenceLevel, node: str, me: str = "") -> Device:
+def create_device(level: FenceLevel, node: str, me: str = "") -> Device:
     """Create the device of one fence level of `node`, for use by the node `me`."""
     device: Device = FENCES.module(level.type).device(level, node, me)
     return device
 
 
-def reading(device: Device) -> str:
+def read_power_state(device: Device) -> str:
     """Return ON or OFF. Raises FenceFailed, CommandNotRun.
 
     A device that reports neither state fails too, because a power-off through it could never be verified.
@@ -49,7 +49,7 @@ def switch_off(
     sleep: Callable[[float], None] = time.sleep,
     wanted: Callable[[], bool] = lambda: True,
     doubted: bool = False,
-) -> Off:
+) -> PowerOffResult:
     """Power the node off within the level's timeout, or twice that if the device `resumes`.
 
     A node that is already off is left alone, unless it may only be suspended. Such a node is powered on first, which is
@@ -68,7 +68,7 @@ def switch_off(
             f"check that the device belongs to {device.node}: sundog fence test {device.node}",
         )
     if was_off and not device.resumes:
-        return Off(False, f"{device.name} {device.found}", device.bars)
+        return PowerOffResult(False, f"{device.name} {device.found}", device.bars)
     if not wanted():
         # Reading a device may take its whole timeout, and the node may have booted meanwhile.
         raise FenceFailed("fencing is no longer needed", "")
@@ -77,19 +77,19 @@ def switch_off(
         deadline = clock() + device.level.timeout_s  # a cloud may need the whole timeout for each step
     last_error: Optional[SundogError] = None
     try:
-        device.off(_left(device, deadline, clock, last_error))
+        device.off(_remaining_time(device, deadline, clock, last_error))
     except NoAnswer as error:
         last_error = error  # the request may have arrived, and only the reply been lost
     while True:
         try:
-            state = device.status(_left(device, deadline, clock, last_error))
+            state = device.status(_remaining_time(device, deadline, clock, last_error))
         except SundogError as error:
             state = UNKNOWN
             last_error = error
         if state == OFF:
-            return Off(not was_off, f"{device.name} {device.done}", device.bars)
-        _left(device, deadline, clock, last_error)
-        sleep(_AGAIN_S)
+            return PowerOffResult(not was_off, f"{device.name} {device.done}", device.bars)
+        _remaining_time(device, deadline, clock, last_error)
+        sleep(_POLL_INTERVAL_S)
 
 
 def switch_on(
@@ -106,19 +106,19 @@ def _switch_on(device: Device, deadline: float, clock: Callable[[], float], slee
     last_error: Optional[SundogError] = None
     while True:
         try:
-            device.on(_left(device, deadline, clock, last_error, ON))
+            device.on(_remaining_time(device, deadline, clock, last_error, ON))
             last_error = None
         except SundogError as error:
             last_error = error
         # Read the state even after a refusal: some devices refuse because the power is already on.
         with contextlib.suppress(SundogError):
-            if device.status(_left(device, deadline, clock, last_error, ON)) == ON:
+            if device.status(_remaining_time(device, deadline, clock, last_error, ON)) == ON:
                 return
-        _left(device, deadline, clock, last_error, ON)
-        sleep(_ON_AGAIN_S)
+        _remaining_time(device, deadline, clock, last_error, ON)
+        sleep(_POWER_ON_RETRY_S)
 
 
-def _left(
+def _remaining_time(
     device: Device, deadline: float, clock: Callable[[], float], last_error: Optional[SundogError], wanted: str = OFF
 ) -> float:
     """Return the seconds until the deadline. After the deadline, raise the last error or NoAnswer."""

@@ -172,13 +172,13 @@ def unreached(what: str, address: str, port: int) -> str:
 def fence_objections(cluster: Cluster, name: str) -> list[str]:
     """Return the missing password files, ipmitool and agents that the fence devices need. No device is contacted."""
     from sundog.fence.parts.device import FenceFailed
-    from sundog.fence.parts.sequence import device_of
+    from sundog.fence.parts.sequence import create_device
 
     problems = []
     for node, levels in cluster.fence.items():
         for level in levels:
             try:
-                device_of(level, node, name).ready()
+                create_device(level, node, name).ready()
             except FenceFailed as error:
                 problems.append(f"fence device of {node}: {error}")
     return list(dict.fromkeys(problems)) + controller_objections(cluster, name)
