@@ -23,7 +23,7 @@ from sundog.core.vote import voters
 from sundog.health import checks, model, observe
 from sundog.health.catalogue import OK
 from sundog.health.evidence import Evidence, FenceTest, NodeReport
-from sundog.health.problem import Problem, verdict
+from sundog.health.problem import Problem, overall_health
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -101,7 +101,7 @@ class Truthful:
         # A node without a leader never reports ok, and followers report the leader's result.
         for machine in world.machines.values():
             if world.is_up(machine.key) and machine.leads:
-                health = verdict(problems_of(world, machine))
+                health = overall_health(problems_of(world, machine))
                 self.verdicts[health] = self.verdicts.get(health, 0) + 1
                 weakness = next(weaknesses(world), "") if health == OK else ""
                 if weakness:
@@ -120,7 +120,7 @@ def problems_of(world: "World", leader: "Machine") -> list[Problem]:
         for machine in world.machines.values()
         if world.is_up(machine.key) and machine.node is not None and machine.node.leader == leader.name
     }
-    return model.assess(
+    return model.assess_health(
         Evidence(
             node.cluster,
             _with_stale_pools(world, node.ledger),
@@ -163,7 +163,7 @@ def _report(world: "World", machine: "Machine") -> NodeReport:
             }
             for resource in states
         }
-        problems += checks.of_group(node.cluster.groups[group], name, node.ledger, states, rows, 0.0)
+        problems += checks.find_group_check_problems(node.cluster.groups[group], name, node.ledger, states, rows, 0.0)
     tests = tuple(
         FenceTest(target, levels[0].type, "" if _can_fence(world, name, target) else "no answer")
         for target, levels in node.cluster.fence.items()

@@ -10,12 +10,12 @@ from sundog.health.problem import Problem
 Row = Mapping[str, Any]
 
 #: A first result is overdue this long after the check's interval and timeout have passed.
-_SPARE_S = 15.0
+_GRACE_S = 15.0
 #: SMF restarts an instance in any other state on its own, for example after `svcadm restart`.
 _STOPPED_STATES = ("maintenance", "disabled")
 
 
-def of_group(
+def find_group_check_problems(
     group: Group, node: str, ledger: Ledger, states: Mapping[str, str], rows: Mapping[str, Row], online_s: float
 ) -> Iterator[Problem]:
     """Yield the problems of a group that has been online on `node` for `online_s` seconds.
@@ -43,7 +43,7 @@ def of_group(
             if isinstance(check, Monitor)
             else f"see 'sundog status {group.name}' on {node}"
         )
-        problem = _of_row(name, node, check, {**row, "for_s": min(row["for_s"], online_s)}, remedy)
+        problem = _problem_of_result(name, node, check, {**row, "for_s": min(row["for_s"], online_s)}, remedy)
         if problem is not None:
             is_planned = is_paused or (is_starting and problem.code == "check-unknown")
             yield problem._replace(group=group.name, planned=is_planned)
@@ -67,7 +67,9 @@ def of_group(
         )
 
 
-def of_host(cluster: Cluster, node: str, ledger: Ledger, rows: Mapping[str, Row]) -> Iterator[Problem]:
+def find_host_monitor_problems(
+    cluster: Cluster, node: str, ledger: Ledger, rows: Mapping[str, Row]
+) -> Iterator[Problem]:
     """Yield the problems that the host monitors report."""
     frozen = upkeep.suspended_parts(ledger.maintenance, "")
     members = {name for monitor in cluster.monitors for name in monitor.members}
@@ -80,12 +82,14 @@ def of_host(cluster: Cluster, node: str, ledger: Ledger, rows: Mapping[str, Row]
                 "host-monitor-failed", name, node, f"host monitor {name} failed on {node}: {row['said']}", remedy
             )
             continue
-        problem = _of_row(name, node, monitor, row, remedy)
+        problem = _problem_of_result(name, node, monitor, row, remedy)
         if problem is not None:
             yield problem._replace(planned=name in frozen)
 
 
-def _of_row(name: str, node: str, check: Union[Resource, Monitor], row: Row, remedy: str) -> Optional[Problem]:
+def _problem_of_result(
+    name: str, node: str, check: Union[Resource, Monitor], row: Row, remedy: str
+) -> Optional[Problem]:
     """Return the problem in one check result, if any.
 
     A check that is waiting for its first result has no problem yet, because the start has just succeeded.
@@ -98,7 +102,7 @@ def _of_row(name: str, node: str, check: Union[Resource, Monitor], row: Row, rem
         return Problem(
             "check-unknown", name, node, f"{subject} has no result: {row.get('warning') or row['said']}", remedy
         )
-    if state == "waiting" and row["for_s"] > check.watch.every_s + check.watch.within_s + _SPARE_S:
+    if state == "waiting" and row["for_s"] > check.watch.every_s + check.watch.within_s + _GRACE_S:
         return Problem("check-unknown", name, node, f"{subject} has no result: the first one is overdue", remedy)
     if row.get("warning"):
         return Problem("check-warning", name, node, f"{subject} warns: {row['warning']}", remedy)

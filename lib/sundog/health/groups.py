@@ -9,17 +9,17 @@ from sundog.core.group.objections import violated_constraint
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
 from sundog.health.evidence import Evidence
-from sundog.health.problem import Problem, listed
+from sundog.health.problem import Problem, join_names
 
 #: An owner's report of these problems is valid only while the group is online on that node.
-_OF_ONLINE_GROUPS = ("group-unhealthy", "group-in-transition", "check-failed", "check-warning", "check-unknown")
-_HIDE_THE_CHECKS = ("monitord-down", "monitord-hung", "report-missing", "node-detached")
+_ONLINE_GROUP_PROBLEMS = ("group-unhealthy", "group-in-transition", "check-failed", "check-warning", "check-unknown")
+_PROBLEMS_HIDING_CHECKS = ("monitord-down", "monitord-hung", "report-missing", "node-detached")
 _PLANNED = codes.PLANNED | {codes.NONE, codes.FIRST_START, codes.CLUSTER_STARTED, codes.FAILBACK}
 
 
 def is_current(problem: Problem, evidence: Evidence) -> bool:
     """Return whether a problem from a node's report still matches the ledger, which may be newer than the report."""
-    if problem.group is None or problem.code not in _OF_ONLINE_GROUPS:
+    if problem.group is None or problem.code not in _ONLINE_GROUP_PROBLEMS:
         return True
     entry = evidence.ledger.groups.get(problem.group, NEW_ENTRY)
     return entry.state == ONLINE and entry.owner == problem.node
@@ -35,13 +35,13 @@ def is_owner_down(entry: GroupEntry, evidence: Evidence) -> bool:
     return not evidence.is_up(entry.owner) and not evidence.ledger.is_detached(entry.owner, entry.boot_id)
 
 
-def serving(evidence: Evidence, known_problems: Sequence[Problem]) -> dict[str, Optional[bool]]:
+def availability_by_group(evidence: Evidence, known_problems: Sequence[Problem]) -> dict[str, Optional[bool]]:
     """Return for each group whether it is available, or None if the evidence is missing or old."""
     interrupted = {
         problem.group for problem in known_problems if problem.code in ("group-unhealthy", "group-in-transition")
     }
     unchecked = {problem.group for problem in known_problems if problem.code == "check-unknown"}
-    unchecked_nodes = {problem.node for problem in known_problems if problem.code in _HIDE_THE_CHECKS}
+    unchecked_nodes = {problem.node for problem in known_problems if problem.code in _PROBLEMS_HIDING_CHECKS}
     is_incomplete = any(problem.code == "health-failed" for problem in known_problems)
     states: dict[str, Optional[bool]] = {}
     for name in evidence.cluster.groups:
@@ -55,19 +55,19 @@ def serving(evidence: Evidence, known_problems: Sequence[Problem]) -> dict[str, 
     return states
 
 
-def problems(evidence: Evidence) -> Iterator[Problem]:
+def find_group_problems(evidence: Evidence) -> Iterator[Problem]:
     """Yield the problems of all groups."""
     load = LoadIndex(evidence.cluster).update(evidence.ledger.groups)
     for name, group in evidence.cluster.groups.items():
         entry = evidence.ledger.groups.get(name, NEW_ENTRY)
-        outage = _outage(name, entry, evidence)
+        outage = _find_outage(name, entry, evidence)
         if outage is not None:
             yield outage
         yield from _placement_problems(group, entry, evidence, load)
         yield from _recorded_problems(name, entry)
 
 
-def _outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Problem]:
+def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Problem]:
     """Return the problem of a group that should be available and is not."""
     owner = entry.owner
     explain = f"see 'sundog explain {name}'"
@@ -94,7 +94,7 @@ def _outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Proble
             return None
         return Problem("group-unhealthy", name, owner, f"group {name} is unhealthy: {entry.reason}", explain, name)
     if entry.wanted != ONLINE and not entry.restarter:
-        return _unwanted(name, entry)
+        return _find_offline_problem(name, entry)
     node = None if entry.state == OFFLINE else owner
     state = f"{entry.state} on {node}" if node else entry.state
     message = f"group {name} is {state}: {entry.reason or 'it has not been started yet'}"
@@ -105,7 +105,7 @@ def _outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Proble
     return Problem("group-recovering", name, None, message, f"if this lasts, {explain}", name)
 
 
-def _unwanted(name: str, entry: GroupEntry) -> Optional[Problem]:
+def _find_offline_problem(name: str, entry: GroupEntry) -> Optional[Problem]:
     """Return a problem if the cluster keeps the group offline. A group that an operator took offline has none."""
     message = f"group {name} is {entry.state}: {entry.reason}"
     remedy = f"run 'sundog group online {name}'"
@@ -161,7 +161,7 @@ def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
             "failure-recorded",
             name,
             last.node if len(nodes) == 1 else None,
-            f"group {name} failed on {listed(nodes)}{times}: {last.reason or 'no reason given'}",
+            f"group {name} failed on {join_names(nodes)}{times}: {last.reason or 'no reason given'}",
             f"to clear the failure, run 'sundog group clear {name}'",
             name,
         )

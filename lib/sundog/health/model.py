@@ -6,7 +6,7 @@ from sundog.core.lead import whole
 from sundog.core.ledger import timeouts, upkeep
 from sundog.health import groups, redundancy
 from sundog.health.evidence import Evidence
-from sundog.health.problem import Problem, listed, worst_first
+from sundog.health.problem import Problem, join_names, sort_worst_first
 
 
 class Assessment(NamedTuple):
@@ -14,7 +14,7 @@ class Assessment(NamedTuple):
     problems: list[Problem]
 
 
-def assess(evidence: Evidence) -> list[Problem]:
+def assess_health(evidence: Evidence) -> list[Problem]:
     """Return the problems, worst first.
 
     Without quorum the ledger may be out of date, so nothing is concluded from it about groups or standbys.
@@ -31,11 +31,11 @@ def assess(evidence: Evidence) -> list[Problem]:
         *_cluster_problems(evidence),
         *_node_problems(evidence),
         *_layout_problems(evidence),
-        *_maintenance(evidence),
+        *_maintenance_problems(evidence),
     ]
     if evidence.has_quorum:
-        problems += groups.problems(evidence)
-    return worst_first([*problems, *redundancy.problems(evidence)])
+        problems += groups.find_group_problems(evidence)
+    return sort_worst_first([*problems, *redundancy.find_redundancy_problems(evidence)])
 
 
 def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
@@ -134,7 +134,7 @@ def _layout_problems(evidence: Evidence) -> Iterator[Problem]:
     for node in {failure["node"] for failure in evidence.layout_failures}:
         failures = [failure for failure in evidence.layout_failures if failure["node"] == node]
         names = [failure["group"] for failure in failures if failure["group"]]
-        what = f"set up the SMF instances of {listed(names)}" if names else "take the configuration"
+        what = f"set up the SMF instances of {join_names(names)}" if names else "take the configuration"
         yield Problem(
             "layout-failed",
             node,
@@ -144,7 +144,7 @@ def _layout_problems(evidence: Evidence) -> Iterator[Problem]:
         )
 
 
-def _maintenance(evidence: Evidence) -> Iterator[Problem]:
+def _maintenance_problems(evidence: Evidence) -> Iterator[Problem]:
     for key, entry in evidence.ledger.maintenance.items():
         subject = upkeep.describe_subject(key)
         node = next((name for name in evidence.cluster.nodes if key == upkeep.record_key(node=name)), None)

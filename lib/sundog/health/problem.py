@@ -5,7 +5,7 @@ from typing import Any, Iterable, NamedTuple, Optional, Sequence
 from sundog.health.catalogue import CRITICAL, DEGRADED, OK, PROBLEM_TYPES, STOPPED
 
 _RANKS = {code: rank for rank, code in enumerate(PROBLEM_TYPES)}
-_MOST_NAMES = 6
+_MAX_NAMES = 6
 
 #: Code, name of the subject, and node or "". It identifies a problem while the problem lasts.
 Key = tuple[str, str, str]
@@ -52,7 +52,7 @@ class Problem(NamedTuple):
         }
 
 
-def worst_first(problems: Iterable[Problem]) -> list[Problem]:
+def sort_worst_first(problems: Iterable[Problem]) -> list[Problem]:
     """Sort the problems in the order of the catalogue. Of several with the same key, only the first is kept."""
     unique: dict[Key, Problem] = {}
     for problem in problems:
@@ -60,7 +60,7 @@ def worst_first(problems: Iterable[Problem]) -> list[Problem]:
     return sorted(unique.values(), key=lambda problem: (_RANKS[problem.code], problem.key))
 
 
-def verdict(problems: Sequence[Problem]) -> str:
+def overall_health(problems: Sequence[Problem]) -> str:
     """Return ok, degraded, critical or stopped. Only a cluster without any problem is ok."""
     if any(problem.severity == CRITICAL for problem in problems):
         return CRITICAL
@@ -69,8 +69,8 @@ def verdict(problems: Sequence[Problem]) -> str:
     return DEGRADED if problems else OK
 
 
-def listed(names: Sequence[str]) -> str:
+def join_names(names: Sequence[str]) -> str:
     """Join names for a message. A long list is cut off, and ends with the number of omitted names."""
-    if len(names) <= _MOST_NAMES:
+    if len(names) <= _MAX_NAMES:
         return ", ".join(names)
-    return f"{', '.join(names[: _MOST_NAMES - 1])} and {len(names) - _MOST_NAMES + 1} more"
+    return f"{', '.join(names[: _MAX_NAMES - 1])} and {len(names) - _MAX_NAMES + 1} more"

@@ -16,7 +16,7 @@ from sundog.health.evidence import (
     FenceTest,
     NodeReport,
 )
-from sundog.health.problem import Problem, listed
+from sundog.health.problem import Problem, join_names
 
 Reports = Mapping[str, NodeReport]
 
@@ -30,18 +30,18 @@ _VOTE_REASONS = {
 _KINDS = {"disk": "quorum disk", "witness": "witness", "zookeeper": "ZooKeeper ensemble"}
 
 
-def problems(evidence: Evidence) -> Iterator[Problem]:
+def find_redundancy_problems(evidence: Evidence) -> Iterator[Problem]:
     view = evidence.view or ClusterView()
     reports = {node: report for node, report in sorted(evidence.reports.items()) if evidence.is_up(node)}
-    yield from _votes(evidence, view, reports)
+    yield from _vote_problems(evidence, view, reports)
     if not evidence.has_quorum:
         return
-    yield from _links(evidence, reports)
-    yield from _fence_devices(reports)
-    yield from _standbys(evidence, view)
+    yield from _link_problems(evidence, reports)
+    yield from _fence_device_problems(reports)
+    yield from _standby_problems(evidence, view)
 
 
-def _votes(evidence: Evidence, view: ClusterView, reports: Reports) -> Iterator[Problem]:
+def _vote_problems(evidence: Evidence, view: ClusterView, reports: Reports) -> Iterator[Problem]:
     """Yield the problems of voters.
 
     A node that is down has its own problem. If only some nodes reach a device, the problem is assigned to the other
@@ -68,7 +68,7 @@ def _votes(evidence: Evidence, view: ClusterView, reports: Reports) -> Iterator[
                 "vote-unreachable",
                 name,
                 node,
-                f"{node} cannot reach {_voter(evidence, name)}",
+                f"{node} cannot reach {_describe_voter(evidence, name)}",
                 f"check the path from {node} to it; see 'sundog log --local' on {node}",
             )
 
@@ -79,12 +79,12 @@ def _vote_lost(evidence: Evidence, name: str, reason: str) -> Problem:
         "vote-lost",
         name,
         node,
-        f"{_voter(evidence, name)} has no vote: it {_VOTE_REASONS.get(reason, reason)}",
+        f"{_describe_voter(evidence, name)} has no vote: it {_VOTE_REASONS.get(reason, reason)}",
         "the next failure may stop every group; see 'sundog quorum status'",
     )
 
 
-def _voter(evidence: Evidence, name: str) -> str:
+def _describe_voter(evidence: Evidence, name: str) -> str:
     if name == voters.ARBITER:
         return "the ping tie-breaker"
     if name in evidence.cluster.holders:
@@ -92,7 +92,7 @@ def _voter(evidence: Evidence, name: str) -> str:
     return f"node {name}" if name in evidence.cluster.nodes else f"voter {name}"
 
 
-def _links(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
+def _link_problems(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
     """Yield one problem for each broken link.
 
     The problem names a node if all broken pairs have only that node in common.
@@ -108,7 +108,7 @@ def _links(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
     for link, broken in pairs.items():
         common = frozenset.intersection(*broken)
         culprit = min(common) if len(common) == 1 else None
-        nodes = listed(sorted(frozenset.union(*broken)))
+        nodes = join_names(sorted(frozenset.union(*broken)))
         where = f"on {culprit}" if culprit else f"between {nodes}"
         yield Problem(
             "link-lost",
@@ -128,7 +128,7 @@ def _is_disk_unreached(link: str, reports: Reports, *nodes: str) -> bool:
     return link != name and any(node in reports and name not in reports[node].reached for node in nodes)
 
 
-def _fence_devices(reports: Reports) -> Iterator[Problem]:
+def _fence_device_problems(reports: Reports) -> Iterator[Problem]:
     """Yield the problems of fence devices.
 
     A device must work from every node, because any node may become the leader.
@@ -145,7 +145,7 @@ def _fence_devices(reports: Reports) -> Iterator[Problem]:
                 device,
                 target,
                 f"fence device {device} of {target} does not work: {tests[failing[0]].error}",
-                f"repair it, then run 'sundog fence test {target}' on {listed(failing)}",
+                f"repair it, then run 'sundog fence test {target}' on {join_names(failing)}",
             )
         elif not any(test.is_done for test in tests.values()):
             yield Problem(
@@ -157,7 +157,7 @@ def _fence_devices(reports: Reports) -> Iterator[Problem]:
             )
 
 
-def _standbys(evidence: Evidence, view: ClusterView) -> Iterator[Problem]:
+def _standby_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem]:
     for name, reasons in view.no_standby.items():
         group = evidence.cluster.groups.get(name)
         entry = evidence.ledger.groups.get(name, NEW_ENTRY)

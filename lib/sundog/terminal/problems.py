@@ -3,7 +3,7 @@
 from itertools import groupby
 from typing import Any, Callable, Iterable, Mapping
 
-from sundog.health.problem import listed
+from sundog.health.problem import join_names
 from sundog.language import local
 from sundog.terminal import show
 
@@ -27,6 +27,6 @@ def lines(problems: Iterable[Problem], every: bool, prefix: Callable[[Problem], 
         shown = len(alike) if every or len(alike) <= MOST_OF_A_CODE else MOST_OF_A_CODE - 1
         result += [prefix(problem) + describe(problem) for problem in alike[:shown]]
         if alike[shown:]:
-            names = listed(list(dict.fromkeys(problem["subject"]["name"] for problem in alike[shown:])))
+            names = join_names(list(dict.fromkeys(problem["subject"]["name"] for problem in alike[shown:])))
             result.append(prefix(alike[0]) + local(f"{len(alike) - shown} more of this kind: {names}"))
     return result

@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 
 from lab.console.stand_in import standing_in, status_of
 from lab.console.window import opened
-from sundog.health.problem import Problem, verdict
+from sundog.health.problem import Problem, overall_health
 from sunlab.demo.shop import PARTS
 from unit.console.served import serve, until
 
@@ -156,7 +156,7 @@ def show(window, annex):
 
 
 def with_problems(*problems):
-    return {**STATUS, "health": verdict(problems), "problems": [one.as_json(1767225600, 5) for one in problems]}
+    return {**STATUS, "health": overall_health(problems), "problems": [one.as_json(1767225600, 5) for one in problems]}
 
 
 def test_the_problems_are_shown_with_their_remedies_as_text_and_in_japanese(window, show):

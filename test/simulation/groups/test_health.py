@@ -23,14 +23,14 @@ from sundog.core.ledger.requests import (
 )
 from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.health import checks, groups, redundancy
-from sundog.health.problem import verdict
+from sundog.health.problem import overall_health
 
 SETTLES_S = 8.0
 
 
 def health(world: World) -> tuple[str, set[tuple[str, str, str]]]:
     problems = problems_of(world, world.machines[world.leader() or ""])
-    return verdict(problems), {problem.key for problem in problems}
+    return overall_health(problems), {problem.key for problem in problems}
 
 
 def pair() -> World:
@@ -140,7 +140,7 @@ def test_planned_work_is_never_critical_and_every_problem_of_it_is_planned() -> 
 
     def is_planned_until(done: Callable[[], object]) -> bool:
         problems = problems_of(world, world.machines["n1"])
-        assert verdict(problems) != "critical" and all(problem.planned for problem in problems), problems
+        assert overall_health(problems) != "critical" and all(problem.planned for problem in problems), problems
         seen.update(problem.code for problem in problems)
         return bool(done())
 

@@ -7,7 +7,7 @@ import socket
 import pytest
 
 from sundog.control.rights import Rights, filter_status
-from sundog.health.problem import Problem, verdict, worst_first
+from sundog.health.problem import Problem, overall_health, sort_worst_first
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.coordinator import group, status
 
@@ -20,10 +20,10 @@ PERFORMANCE_DATUM = r"\w+=\d+;;;0(;\d+)?"
 
 
 def having(*problems, **groups):
-    found = worst_first(problems)
+    found = sort_worst_first(problems)
     return {
         **status(**(groups or {"web": group(serving=DOWN not in found)})),
-        "health": verdict(found),
+        "health": overall_health(found),
         "problems": [one.as_json(1_700_000_000, 300.0) for one in found],
         "reports": {},
     }
@@ -46,7 +46,7 @@ def test_the_exit_status_and_first_line_are_a_plugins(coordinator, sundog, probl
     assert (code, err) == (exit_status, "") and first.startswith(start)
     assert out.count("|") == 1 and "\x1b" not in out
     assert all(re.fullmatch(PERFORMANCE_DATUM, one) for one in first.partition("|")[2].split())
-    assert [line.split()[1] for line in details] == [f"{one.code}:" for one in worst_first(problems)]
+    assert [line.split()[1] for line in details] == [f"{one.code}:" for one in sort_worst_first(problems)]
     code, out, _ = sundog("health", "--json")
     assert code == exit_status and json.loads(out)["problems"] == coordinator.status["problems"]
 

@@ -1,7 +1,7 @@
 """A coordinator's replies with one group, one alert, a group monitor and a host monitor, and their metric samples."""
 
 from sundog.console.metrics import ScrapeCollector
-from sundog.health.problem import Problem, verdict
+from sundog.health.problem import Problem, overall_health
 from unit.coordinator import group, status
 
 
@@ -15,7 +15,7 @@ def answers(*problems, age_s=0.0, page="good", waiting=0, held=0, **changes):
     return {
         "status": {
             **status(web=web),
-            "health": verdict(problems),
+            "health": overall_health(problems),
             "monitors": {"disk": {"state": "good"}},
             "problems": [one.as_json(1e9, age_s) for one in problems],
             "reports": {

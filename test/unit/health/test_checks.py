@@ -43,7 +43,7 @@ def paused(*names):
     ],
 )
 def test_the_problems_of_an_online_group(state, page, maintenance, online_s, expected):
-    found = checks.of_group(WEB, "n1", paused(*maintenance), {"app": state}, {"page": page}, online_s)
+    found = checks.find_group_check_problems(WEB, "n1", paused(*maintenance), {"app": state}, {"page": page}, online_s)
     assert [(one.code, one.planned) for one in found] == expected
 
 
@@ -58,7 +58,7 @@ def test_the_problems_of_an_online_group(state, page, maintenance, online_s, exp
 )
 def test_the_problems_of_a_monitor_of_the_host(state, maintenance, expected):
     cluster = Cluster("shop", "key", {}, {}, {}, monitors=(PAGE,))
-    found = checks.of_host(cluster, "n1", paused(*maintenance), {"page": row(state)})
+    found = checks.find_host_monitor_problems(cluster, "n1", paused(*maintenance), {"page": row(state)})
     assert [(one.code, one.planned) for one in found] == expected
 
 

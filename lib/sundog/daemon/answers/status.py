@@ -48,7 +48,7 @@ def build_status(
     ledger = node.ledger
     lease_until = node.lease_until
     load = LoadIndex(daemon.rollout.cluster).update(ledger.groups)
-    serving = groups.serving(assessment.evidence, assessment.problems)
+    serving = groups.availability_by_group(assessment.evidence, assessment.problems)
     return {
         "cluster": daemon.cluster.name,
         "node": daemon.name,

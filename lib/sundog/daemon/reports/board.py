@@ -22,7 +22,7 @@ from sundog.health import model, observe, wire
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
 from sundog.health.model import Assessment
 from sundog.health.onsets import Onset, Onsets
-from sundog.health.problem import Problem, verdict, worst_first
+from sundog.health.problem import Problem, overall_health, sort_worst_first
 from sundog.json_types import Plain
 
 #: An unchanged report is repeated at this interval, and counts as missing after three were lost.
@@ -112,10 +112,10 @@ class HealthAggregator:
             )
         problems: list[Problem] = []
         with self._defects.suppress(HEALTH):
-            problems = model.assess(evidence)
+            problems = model.assess_health(evidence)
         defects = self._defects.problems()
         if defects:
-            problems = worst_first([*problems, *defects])
+            problems = sort_worst_first([*problems, *defects])
         is_complete = node.leader is not None and not any(item.code == "health-failed" for item in problems)
         self._onsets.follow((item.key for item in problems), Onset(now, int(time.time())), is_complete)
         self._latest = Assessment(evidence, problems)
@@ -176,7 +176,7 @@ class HealthAggregator:
         now = self._clock()
         onsets = self._onsets.by_key
         return {
-            "health": verdict(assessment.problems),
+            "health": overall_health(assessment.problems),
             "problems": [
                 cast(HealthProblem, item.as_json(onsets[item.key].since, max(now - onsets[item.key].at, 0.0)))
                 for item in assessment.problems

@@ -10,7 +10,7 @@ from sundog.daemon.groups.track import ACTIVE, RESTARTING
 from sundog.daemon.reports import space
 from sundog.health import checks, observe
 from sundog.health.evidence import FenceTest, NodeReport
-from sundog.health.problem import Problem, worst_first
+from sundog.health.problem import Problem, sort_worst_first
 from sundog.text import clean
 
 #: The coordinator asks failfast for its state every 2 s.
@@ -61,7 +61,7 @@ class LocalReportBuilder:
     def _limit_problems(self, problems: list[Problem]) -> tuple[Problem, ...]:
         """Keep the worst problems, as many as this node's share, and make their texts safe."""
         share = MAX_PROBLEMS // len(self._daemon.cluster.nodes)
-        kept = worst_first(problems)
+        kept = sort_worst_first(problems)
         if len(kept) > share:
             kept[share:] = [
                 Problem(
@@ -101,7 +101,7 @@ class LocalReportBuilder:
                 else {}
             )
             online_s = daemon.group_timestamps.status_fields(now, name)["since_s"] or 0.0
-            yield from checks.of_group(group, self._name, ledger, states, rows, online_s)
+            yield from checks.find_group_check_problems(group, self._name, ledger, states, rows, online_s)
 
     def _interruption_problem(self, group: str, phase: str) -> Problem:
         """Return the problem of a group whose owner restarts a resource or pauses it for a change.
@@ -141,7 +141,7 @@ class LocalReportBuilder:
         daemon = self._daemon
         name = self._name
         if self._is_checking():
-            yield from checks.of_host(
+            yield from checks.find_host_monitor_problems(
                 daemon.rollout.cluster, name, daemon.node.ledger, daemon.health_tracker.host_rows()
             )
         reasons = [
