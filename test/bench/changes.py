@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from lab.site import Site, layout
-from sundog.incident.story import seconds
+from sundog.incident.story import parse_timestamp
 from sunlab.lab import Lab
 from sunlab.measure import cost
 
@@ -58,7 +58,7 @@ def in_force_at(site, node, version):
     """Return when the configuration became active on the node, or None. The lab's hosts share one wall clock."""
     return next(
         (
-            seconds(entry["time"])
+            parse_timestamp(entry["time"])
             for entry in site.control(node).log(1000, False)
             if f"configuration {version} is active on this node" in entry["text"]
         ),

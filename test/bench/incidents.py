@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 from sundog.incident import queries
-from sundog.incident.story import instant
+from sundog.incident.story import format_timestamp
 
 FAILOVER = (
     ("MOVE", "n1", "moves from n1 to n2"),
@@ -21,7 +21,7 @@ def write_chronicle(folder: Path, count: int) -> None:
         for number in range(count):
             for step, (code, node, text) in enumerate(FAILOVER):
                 entry = {
-                    "time": instant(1.7e9 + 100 * number + step),
+                    "time": format_timestamp(1.7e9 + 100 * number + step),
                     "code": code,
                     "severity": "notice",
                     "group": "db",

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from sundog.incident import entries, reader
-from sundog.incident.reader import Damage, NoJournal, stream
+from sundog.incident.reader import NoJournal, SkippedData, stream_entries
 
 GOOD = {
     "time": "2026-12-21T10:00:00.000Z",
@@ -45,23 +45,23 @@ BAD = {
 @pytest.mark.parametrize("kind", BAD)
 def test_a_damaged_line_is_skipped_and_counted(tmp_path, kind):
     (tmp_path / "journal").write_bytes(LINE + BAD[kind] + b"\n\n" + LINE)
-    damage = Damage()
-    assert list(stream(str(tmp_path / "journal"), damage)) == [GOOD, GOOD]
-    assert damage == Damage(lines=1, first_line=2)
+    damage = SkippedData()
+    assert list(stream_entries(str(tmp_path / "journal"), damage)) == [GOOD, GOOD]
+    assert damage == SkippedData(lines=1, first_line=2)
 
 
 def test_an_entry_after_a_gap_of_nul_bytes_is_read(tmp_path):
     (tmp_path / "journal").write_bytes(b"\0" * 4096 + LINE)
-    assert entries.read(str(tmp_path / "journal")) == [GOOD]
+    assert entries.read_journal_file(str(tmp_path / "journal")) == [GOOD]
 
 
 @pytest.mark.parametrize("device", ["/dev/zero", "/dev/urandom"])
 def test_an_endless_file_is_refused_at_a_stated_limit(device):
     with pytest.raises(NoJournal, match=r"reading ends after (64 MiB|100000 lines) without an entry"):
-        entries.read(device)
+        entries.read_journal_file(device)
 
 
 def test_a_damaged_older_journal_hides_nothing_of_the_present_one(tmp_path):
     (tmp_path / "journal.1").write_bytes(b"\xff\xfe garbage")
     (tmp_path / "journal").write_bytes(LINE)
-    assert entries.here(str(tmp_path / "journal")) == [GOOD]
+    assert entries.read_local_journal(str(tmp_path / "journal")) == [GOOD]

@@ -8,8 +8,8 @@ from sundog.alert import Message
 from sundog.alert.parts.outgoing import sanitized
 from sundog.config.model import Alert
 from sundog.incident import words
-from sundog.incident.model import Finding, Incident
-from sundog.incident.times import instant
+from sundog.incident.model import Incident, NodeFinding
+from sundog.incident.times import format_timestamp
 from sundog.text import clean
 
 _LONGEST_HEADLINE = 400
@@ -30,17 +30,20 @@ def digest(text: str) -> str:
 
 
 def incident_message(cluster: str, incident: Incident, number: int) -> Message:
-    text = f"{words.text(incident)}\n\nCluster {cluster}, incident {incident.id}: sundog incident show {incident.id}\n"
+    text = (
+        f"{words.render_text(incident)}\n\nCluster {cluster}, incident {incident.id}: sundog incident show "
+        f"{incident.id}\n"
+    )
     # A message without a kind would be taken for a test.
-    kinds = tuple(sorted(words.kinds(incident, number > 0))) or (words.WELL,)
+    kinds = tuple(sorted(words.incident_kinds(incident, number > 0))) or (words.WELL,)
     return sanitized(
         Message(
             cluster,
             incident.id,
             number,
             kinds,
-            words.severity(incident),
-            clean(words.headline(incident), _LONGEST_HEADLINE),
+            words.incident_severity(incident),
+            clean(words.render_headline(incident), _LONGEST_HEADLINE),
             text,
             words.as_json(incident),
         )
@@ -75,12 +78,12 @@ def problem_message(cluster: str, problem: Mapping[str, Any], ended: Optional[fl
     else:
         severity = "warning"
     todo = [problem["remedy"]] if is_open and problem["remedy"] else []
-    lines = [problem["message"], "", f"Since: {words.clock(instant(began))}"]
+    lines = [problem["message"], "", f"Since: {words.format_local_time(format_timestamp(began))}"]
     if ended is not None:
-        lines.append(f"Resolved: {words.clock(instant(ended))}")
+        lines.append(f"Resolved: {words.format_local_time(format_timestamp(ended))}")
     lines += [f"To do: {remedy}" for remedy in todo]
     lines += ["", f"Cluster {cluster}, problem {problem['code']}: sundog health", ""]
-    finding = Finding(problem.get("node") or "", problem.get("group") or "", problem["subject"]["name"], False)
+    finding = NodeFinding(problem.get("node") or "", problem.get("group") or "", problem["subject"]["name"], False)
     facts = {
         **_plain_facts(name, headline, began, ended),
         "kinds": [kind],
@@ -130,6 +133,8 @@ def is_wanted_by(config: Alert, message: Message) -> bool:
 
 def _plain_facts(name: str, headline: str, began: float, ended: Optional[float]) -> dict[str, Any]:
     """Return the fields of an empty incident, so that a receiver can parse every message in the same way."""
-    end = "" if ended is None else instant(ended)
-    incident = Incident(name, instant(began), end, end or instant(began), False, "", (), (), "", False, False, ())
+    end = "" if ended is None else format_timestamp(ended)
+    incident = Incident(
+        name, format_timestamp(began), end, end or format_timestamp(began), False, "", (), (), "", False, False, ()
+    )
     return {**words.as_json(incident), "headline": headline}

@@ -12,7 +12,7 @@ from sundog.alertd.files import parse_rows, read_object, write_object
 from sundog.alertd.messages import DueMessage, closing_message, digest, incident_message
 from sundog.incident import words
 from sundog.incident.model import Incident
-from sundog.incident.times import Reading, seconds
+from sundog.incident.times import ClusterClockReading, parse_timestamp
 
 FILE = "incidents"
 EARLIER_FILE = "notes"
@@ -35,14 +35,14 @@ class IncidentRecord(NamedTuple):
 class CurrentTime(NamedTuple):
     """The clock readings from which the age of an entry is computed."""
 
-    reading: Optional[Reading]  # of the cluster's monotonic clock
+    reading: Optional[ClusterClockReading]  # of the cluster's monotonic clock
     walls: tuple[float, ...]  # the wall clock now and in the previous pass, because it may have been set since
 
     def is_old(self, incident: Incident) -> bool:
         clock, shown = incident.entries[-1].get("clock", (None, 0.0))
         if self.reading is not None and clock == self.reading.id:
             return bool(self.reading.seconds - shown >= OLD_S)
-        return all(abs(wall - seconds(incident.changed)) >= OLD_S for wall in self.walls)
+        return all(abs(wall - parse_timestamp(incident.changed)) >= OLD_S for wall in self.walls)
 
 
 class IncidentTracker:
@@ -122,7 +122,7 @@ class IncidentTracker:
             opened = None if message.resolved else _summary(incident)
             self._notes[incident.id] = IncidentRecord(state, now, note.messages + 1, opened)
             del self._changed[incident.id]
-            yield DueMessage(message, state, note.only, json.dumps(words.news(incident)))
+            yield DueMessage(message, state, note.only, json.dumps(words.state_signature(incident)))
         yield from self._close_vanished(cluster, wall)
 
     def _is_due(self, incident: Incident, now: float) -> bool:
@@ -151,7 +151,7 @@ class IncidentTracker:
 
 
 def _state(incident: Incident) -> str:
-    return digest(json.dumps(words.news(incident)))
+    return digest(json.dumps(words.state_signature(incident)))
 
 
 def _is_about_quorum(incident: Incident) -> bool:
@@ -159,11 +159,11 @@ def _is_about_quorum(incident: Incident) -> bool:
 
 
 def _is_unresolved(incident: Incident) -> bool:
-    return not words.kinds(incident).isdisjoint((words.AWAY, words.HOST_LOST))
+    return not words.incident_kinds(incident).isdisjoint((words.AWAY, words.HOST_LOST))
 
 
 def _summary(incident: Incident) -> dict[str, Any]:
-    return {"headline": words.headline(incident), "groups": [one.group for one in incident.groups]}
+    return {"headline": words.render_headline(incident), "groups": [one.group for one in incident.groups]}
 
 
 def _parse(row: Any, now: float) -> IncidentRecord:

@@ -23,8 +23,8 @@ from sundog.alertd.repeats import RepeatLimiter
 from sundog.alertd.state import build_state_message
 from sundog.config.model import Alert, Cluster
 from sundog.errors import SundogError
-from sundog.incident.read import FILE, entries
-from sundog.incident.story import incidents
+from sundog.incident.read import FILE, read_history
+from sundog.incident.story import build_incidents
 
 #: While a message waits, other nodes are asked at this interval whether they have delivered it.
 POLL_INTERVAL_S = 3.0
@@ -154,7 +154,7 @@ class AlertDispatcher:
         mark = file.st_ino, file.st_size, file.st_mtime_ns
         if mark != self._history_mark or self._notes.has_due(now):
             try:
-                history = entries(self._var)
+                history = read_history(self._var)
             except SundogError as error:
                 if str(error) != self._error:
                     log_line(str(error))
@@ -162,7 +162,7 @@ class AlertDispatcher:
                 return
             self._history_mark = mark
             self._error = ""
-            all_incidents = incidents(history, wall, warnings=True)
+            all_incidents = build_incidents(history, wall, warnings=True)
             self._notes.follow(all_incidents, now, CurrentTime(history.now, (wall, self._last_wall)))
         self._last_wall = wall
 

@@ -17,7 +17,7 @@ from sundog.config.shape import closest_match
 from sundog.control.client import Control
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import read, words
-from sundog.incident.story import Incident, incidents, instant
+from sundog.incident.story import Incident, build_incidents, format_timestamp
 from sundog.kinds import ALERTS
 from sundog.resource import parameters
 
@@ -81,7 +81,7 @@ def with_senders(results: list[dict[str, Any]], senders: Optional[Mapping[str, s
 
 
 def build_test_message(cluster: str, name: str, now: float) -> alert.Message:
-    at = instant(now)
+    at = format_timestamp(now)
     test = Incident(f"test-{int(now)}", at, at, at, True, "an operator tests the alerts", (), (), "", False, True, ())
     headline = f"this is a test of alert {name}, from {os.uname().nodename}"
     return alert.Message(
@@ -100,7 +100,7 @@ def _current_state_message(cluster: Cluster, config: Alert, folder: str, control
     all_incidents = []
     status = {}
     with contextlib.suppress(SundogError):  # An alert may be tested before the cluster runs.
-        all_incidents = incidents(read.entries(folder), time.time())
+        all_incidents = build_incidents(read.read_history(folder), time.time())
         status = Control(control).status()
     return build_state_message(cluster.name, all_incidents, status, config.groups)
 

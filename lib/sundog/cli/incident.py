@@ -92,7 +92,7 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
         raise ConfigProblem("no incidents are recorded", "see 'sundog log' for the journal")
     details = answer["incidents"][0]
     session.print_result(
-        f"{details['headline']}\n\n{words.told(details, local)}".rstrip(),
+        f"{details['headline']}\n\n{words.render_report(details, local)}".rstrip(),
         {"ok": True, "incident": details, "skipped": answer["skipped"]},
     )
 

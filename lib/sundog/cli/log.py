@@ -13,7 +13,7 @@ from sundog.cli.parts.session import EXITS, Session, json_option, pass_session, 
 from sundog.config.fields import BadValue
 from sundog.errors import SundogError
 from sundog.incident import entries
-from sundog.incident.entries import SEVERITIES, Choice
+from sundog.incident.entries import SEVERITIES, EntryFilter
 from sundog.language import local as local_words
 from sundog.support import journals
 from sundog.terminal import show
@@ -23,7 +23,7 @@ _MAX_NAMES = 10000
 
 def parse_time_option(context: click.Context, option: click.Parameter, value: str) -> str:
     try:
-        return entries.instant(value, datetime.now().astimezone()) if value else ""
+        return entries.parse_time_argument(value, datetime.now().astimezone()) if value else ""
     except BadValue as error:
         raise click.BadParameter(str(error), context, option) from error
 
@@ -64,7 +64,7 @@ def parse_time_option(context: click.Context, option: click.Parameter, value: st
     default="",
     metavar="TIME",
     callback=parse_time_option,
-    help=f"Only entries from this time on: {entries.TIMES}.",
+    help=f"Only entries from this time on: {entries.TIME_EXAMPLES}.",
 )
 @click.option("--until", default="", metavar="TIME", callback=parse_time_option, help="Only entries up to this time.")
 @click.option(
@@ -138,8 +138,8 @@ def command(
         raise click.UsageError("give --local or --host, not both")
     has_default_limit = lines is None and not follow
     if lines is None:
-        lines = entries.MOST_LINES if since else 20
-    choice = Choice(
+        lines = entries.MAX_LINES if since else 20
+    choice = EntryFilter(
         tuple(groups),
         tuple(nodes),
         tuple(code.upper() for code in codes),
@@ -153,7 +153,7 @@ def command(
     selected = journals.of_files(files, lines, choice) if files else source(session, lines, follow, choice)
     printed = 0
     with until_interrupted():
-        for entry in map(entries.advised, selected) if advice else selected:
+        for entry in map(entries.with_remedy, selected) if advice else selected:
             printed += 1
             remedy = entry["remedy"] if advice else ""
             to_do = f"\n  {local_words('to do')}: {local_words(remedy)}" if remedy else ""
@@ -169,7 +169,7 @@ def command(
             )
 
 
-def unknown_name_hints(session: Session, choice: Choice, files: Sequence[str]) -> Iterator[str]:
+def unknown_name_hints(session: Session, choice: EntryFilter, files: Sequence[str]) -> Iterator[str]:
     """Yield a hint for each code, group or node in the filter that does not exist."""
     from sundog.codes import CODES
     from sundog.terminal.overview import named
@@ -203,7 +203,11 @@ def known_names(session: Session, files: Sequence[str]) -> tuple[str, dict[str, 
             return "the cluster has no", {"group": set(status["groups"]), "node": set(status["nodes"])}
     known: dict[str, set[str]] = {"group": set(), "node": set()}
     # A pipe cannot be read a second time.
-    sources = [entries.each(file) for file in files if os.path.isfile(file)] if files else [entries.each_here()]
+    sources = (
+        [entries.iter_journal_file(file) for file in files if os.path.isfile(file)]
+        if files
+        else [entries.iter_local_journal()]
+    )
     try:
         for entry in chain.from_iterable(sources):
             for kind, key in (("group", "group"), ("node", "node"), ("node", "host")):

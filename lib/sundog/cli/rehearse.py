@@ -12,7 +12,7 @@ from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.errors import ConfigProblem
 from sundog.incident import read
-from sundog.incident.experience import experience
+from sundog.incident.experience import measure_durations
 from sundog.support.host_check import IN_FORCE
 from sundog.terminal import show
 
@@ -85,7 +85,7 @@ def rehearse_file(
 
     cluster, _ = changes.load_file(session, file)
     try:
-        entries = read.entries(directory or read.DIRECTORY)
+        entries = read.read_history(directory or read.DIRECTORY)
     except ConfigProblem as error:
         if directory:
             raise
@@ -94,7 +94,7 @@ def rehearse_file(
     with Progress() as progress:
         return rehearse(
             cluster,
-            experience(entries, cluster.groups),
+            measure_durations(entries, cluster.groups),
             faults,
             within_s,
             seed,

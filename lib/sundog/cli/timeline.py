@@ -10,12 +10,12 @@ from sundog.cli.parts.causes import is_unknown_operation
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.client import NoDaemon, Refused
 from sundog.incident import queries
-from sundog.incident.moves import KINDS, Move, Phase, Step, from_plain
+from sundog.incident.moves import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
 from sundog.incident.read import DIRECTORY
 from sundog.support.journals import report_skipped
 from sundog.terminal import show
 
-COLUMNS = ("WHEN", "FROM", "TO", *(kind.upper() for kind in KINDS), "AWAY", "WHY")
+COLUMNS = ("WHEN", "FROM", "TO", *(kind.upper() for kind in PHASE_KINDS), "AWAY", "WHY")
 #: The width of the chart when the output is not a terminal.
 DEFAULT_WIDTH = 100
 _TIME_WIDTH = 9
@@ -86,7 +86,7 @@ def fetch_timeline(session: Session, group: str, count: int) -> Optional[dict[st
         raise
 
 
-def format_timeline(group: str, moves: Sequence[Move], width: int) -> str:
+def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:
     lines = [
         show.shortened(f"{group}, {format_start_time(moves[-1])}, {describe_route(moves[-1])}: {moves[-1].why}", width),
         *draw_bars(moves[-1], width),
@@ -96,7 +96,7 @@ def format_timeline(group: str, moves: Sequence[Move], width: int) -> str:
             format_start_time(move),
             move.source or "-",
             move.target or "-",
-            *(format_duration(move.lasted(kind)) for kind in KINDS),
+            *(format_duration(move.lasted(kind)) for kind in PHASE_KINDS),
             format_duration(move.away_s),
             move.why or "-",
         )
@@ -105,13 +105,13 @@ def format_timeline(group: str, moves: Sequence[Move], width: int) -> str:
     return "\n".join([*lines, "", show.table(COLUMNS, rows, cut=True)])
 
 
-def describe_route(move: Move) -> str:
+def describe_route(move: GroupMove) -> str:
     if not move.target:
         return f"stops on {move.source}"
     return f"from {move.source} to {move.target}" if move.source else f"starts on {move.target}"
 
 
-def format_start_time(move: Move) -> str:
+def format_start_time(move: GroupMove) -> str:
     return f"{datetime.fromtimestamp(move.phases[0].begin):%Y-%m-%d %H:%M:%S}"
 
 
@@ -121,12 +121,12 @@ def format_duration(seconds: Optional[float]) -> str:
     return f"{seconds:.2f} s" if seconds < 120 else show.age(seconds)
 
 
-def draw_bars(move: Move, width: int) -> list[str]:
+def draw_bars(move: GroupMove, width: int) -> list[str]:
     """Return the chart: a bar for each phase, followed by a bar for each of its resources."""
-    rows: list[Union[Phase, Step]] = []
+    rows: list[Union[TimelinePhase, TimelineStep]] = []
     for phase in move.phases:
         rows += [phase, *phase.steps]
-    names = ["  " * (1 + isinstance(row, Step)) + show.printable(row.text) for row in rows]
+    names = ["  " * (1 + isinstance(row, TimelineStep)) + show.printable(row.text) for row in rows]
     bar_width = max(width - max(map(len, names)) - _TIME_WIDTH - 3, show.LEAST)
     begin = move.phases[0].begin
     scale = bar_width / max(move.phases[-1].end - begin, 0.001)
@@ -134,7 +134,7 @@ def draw_bars(move: Move, width: int) -> list[str]:
     for name, row in zip(names, rows):
         left = min(max(int((row.begin - begin) * scale), 0), bar_width - 1)
         length = min(max(round(row.took_s * scale), 1), bar_width - left)
-        bar = " " * left + ("-" if isinstance(row, Step) else "=") * length
+        bar = " " * left + ("-" if isinstance(row, TimelineStep) else "=") * length
         lines.append(
             f"{name.ljust(max(map(len, names)))}  {bar.ljust(bar_width)} "
             f"{format_duration(row.took_s).rjust(_TIME_WIDTH)}"

@@ -20,14 +20,21 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOPPING, Grou
 from sundog.incident import facts
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.read import FILE
-from sundog.incident.times import instant
+from sundog.incident.times import format_timestamp
 from sundog.journal.writer import Entry, Journal, stamped
 
 MAX_FILE_BYTES = 1 << 20
 #: A cluster without a leader is reported after this time.
 NO_LEADER_DELAY_S = 30.0
 _IGNORED_CODES = ("VOTERS", "VOTERS-CHANGE", "CONFIG-VERSION", "FORMAT", "VOTE-DISTRUSTED")
-_LOCAL_CODES = (*facts.CHECKS, "ADOPTED", "HOST-MONITOR-BAD", "HOST-MONITOR-GOOD", "LAST-WORDS", *facts.WARNINGS)
+_LOCAL_CODES = (
+    *facts.HEALTH_CHECK_CODES,
+    "ADOPTED",
+    "HOST-MONITOR-BAD",
+    "HOST-MONITOR-GOOD",
+    "LAST-WORDS",
+    *facts.WARNING_SOURCES,
+)
 #: A node was cut off if it hears no leader for this long, and then finds that it has missed ledger versions.
 _ISOLATION_S = 5.0
 
@@ -83,7 +90,7 @@ class HistoryRecorder:
         code = entry["code"]
         if code not in _LOCAL_CODES:
             return
-        key = entry["group"], facts.finding(entry).resource
+        key = entry["group"], facts.entry_check_result(entry).resource
         if code in ("RESOURCE-ILL", "RESOURCE-WELL"):
             self._withheld.pop(key, None)
         if code in ("RESOURCE-ILL", "STARTED-AGAIN") and _is_suspended(entry, self._ledger().maintenance):
@@ -141,7 +148,7 @@ class HistoryRecorder:
     def _write(self, entry: Entry) -> Entry:
         entry = {
             **entry,
-            "time": instant(self.clock.time_of_day()),
+            "time": format_timestamp(self.clock.time_of_day()),
             "ledger": self._version,
             "by": self._node,
             "cluster": self._cluster,
@@ -162,11 +169,11 @@ class HistoryRecorder:
         self._orders[author] = max(self._orders.get(author, 0.0), record.get("order", 0.0))
         if record["code"] == "RESOURCE-ILL":
             failed = self._failed_checks.setdefault(record["group"], {})
-            resource = facts.finding(record).resource
+            resource = facts.entry_check_result(record).resource
             if resource not in failed or failed[resource].get("epoch") != record.get("epoch"):
                 failed[resource] = record
         elif record["code"] == "RESOURCE-WELL":
-            self._failed_checks.get(record["group"], {}).pop(facts.finding(record).resource, None)
+            self._failed_checks.get(record["group"], {}).pop(facts.entry_check_result(record).resource, None)
         elif record["code"] == "ADOPTED":
             self._failed_checks = {
                 group: {name: failure for name, failure in failed.items() if failure["node"] != author}
@@ -390,7 +397,7 @@ def _describe_offline(name: str, entry: GroupEntry, cause: Cause) -> Line:
 def _is_suspended(entry: Entry, entries: upkeep.MaintenanceRecords) -> bool:
     """Return whether the cluster, or the group, resource or monitor of this entry, is suspended."""
     group = entry["group"]
-    finding = facts.finding(entry)
+    finding = facts.entry_check_result(entry)
     return upkeep.find_suspension(entries, group) is not None or not upkeep.suspended_parts(entries, group).isdisjoint(
         (finding.resource, finding.monitor)
     )

@@ -59,7 +59,7 @@ class HistoryStore:
         """
         skipped: list[str] = []
         with self._lock:
-            kept = [record for record in read.of_file(self._path, skipped) if records.is_shared(record)]
+            kept = [record for record in read.read_history_file(self._path, skipped) if records.is_shared(record)]
             if any(
                 self._is_foreign(record) or (new_ledger_at is not None and records.version(record) > new_ledger_at)
                 for record in kept
@@ -70,10 +70,10 @@ class HistoryStore:
             self._lines = len(kept)
             self._is_file_complete = bool(kept) and not skipped
             loaded = self._insert(kept)
-            _, local = records.split(read.chronicle(self._directory, []))
-            added = self._insert(records.from_chronicle(local))
+            _, local = records.split_at_current_ledger(read.read_local_history(self._directory, []))
+            added = self._insert(records.records_from_local_history(local))
             self._write(added)
-        return sorted([*loaded, *added], key=records.position)
+        return sorted([*loaded, *added], key=records.record_position)
 
     def add(self, entries: Iterable[Entry]) -> None:
         """Add entries that this node has written."""
@@ -82,7 +82,7 @@ class HistoryStore:
 
     def merge(self, lines: Iterable[Any]) -> list[Entry]:
         """Add the lines that another node has sent. Return the records that are new."""
-        parsed = (reader.parse(line.encode(errors="replace")) for line in lines if isinstance(line, str))
+        parsed = (reader.parse_entry(line.encode(errors="replace")) for line in lines if isinstance(line, str))
         usable = [
             record for record in parsed if record is not None and records.is_valid(record) and records.is_shared(record)
         ]
@@ -116,19 +116,23 @@ class HistoryStore:
     def _insert(self, entries: Iterable[Entry]) -> list[Entry]:
         added: dict[Order, Entry] = {}
         for entry in entries:
-            key = records.key(entry)
-            rank = records.rank(entry)
+            key = records.record_key(entry)
+            rank = records.record_rank(entry)
             if not self._is_foreign(entry) and (key not in self._records or rank < self._records[key].rank):
                 digest = int.from_bytes(hashlib.sha256(repr((key, rank)).encode()).digest()[:8], "big")
                 self._drop(key)
                 self._records[key] = HistoryItem(
-                    records.position(entry), rank, bucket_of(entry), digest, json.dumps(entry, separators=(",", ":"))
+                    records.record_position(entry),
+                    rank,
+                    bucket_of(entry),
+                    digest,
+                    json.dumps(entry, separators=(",", ":")),
                 )
                 self._toggle_digest(self._records[key])
                 added[key] = entry
-        if len(self._records) > records.MOST:
+        if len(self._records) > records.MAX_RECORDS:
             for key in sorted(self._records, key=lambda stored_key: self._records[stored_key].position)[
-                : -records.MOST
+                : -records.MAX_RECORDS
             ]:
                 self._drop(key)
         return [entry for key, entry in added.items() if key in self._records]
@@ -146,14 +150,18 @@ class HistoryStore:
     def _write(self, added: Sequence[Entry]) -> None:
         """Append the new records, or rewrite the file. A full disk only postpones the write."""
         try:
-            if not self._is_file_complete or self._lines > records.MOST * 5 // 4 or not os.path.isfile(self._path):
+            if (
+                not self._is_file_complete
+                or self._lines > records.MAX_RECORDS * 5 // 4
+                or not os.path.isfile(self._path)
+            ):
                 write_atomically(self._path, _encode_lines(sorted(self._records.values())))
                 self._lines = len(self._records)
                 self._is_file_complete = True
             elif added:
                 self._lines += len(added)
                 with open(self._path, "ab") as file:
-                    file.write(_encode_lines(self._records[records.key(record)] for record in added))
+                    file.write(_encode_lines(self._records[records.record_key(record)] for record in added))
         except (OSError, SundogError):
             self._is_file_complete = False
             with contextlib.suppress(OSError):  # The ledger needs the space more.

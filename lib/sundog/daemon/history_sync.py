@@ -19,7 +19,7 @@ from sundog.daemon.history_store import HistoryStore, bucket_of, total_digest
 from sundog.daemon.reports.defects import HISTORY, InternalErrors
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.incident.times import Reading
+from sundog.incident.times import ClusterClockReading
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
 from sundog.peers import PeerClient, PeerTooOld
@@ -190,7 +190,7 @@ class HistorySync:
         request = {"op": "history-records", "buckets": buckets, "start": start, "digest": digest}
         reply = await self._peers.ask(node, request, _REPLY_TIMEOUT_S)
         if node == self._leader():
-            self._recorder.clock.follow(Reading(*reply["clock"]), reply["time_of_day"])
+            self._recorder.clock.follow(ClusterClockReading(*reply["clock"]), reply["time_of_day"])
         added = await self._in_thread(partial(self._store.merge, reply["records"])) if reply["records"] else []
         for record in added:
             self._recorder.track_record(record)

@@ -16,11 +16,11 @@ _DRIFT = 0.001
 LARGEST_STEP_S = 25 * 3600.0
 #: Entries whose numbers differ by more than this come from different journals that were joined in one file.
 _LARGEST_GAP = 50
-_MOST_HOSTS = 100
+_MAX_HOSTS = 100
 _EPOCH = datetime(1970, 1, 1)
 
 
-class Reading(NamedTuple):
+class HostClockReading(NamedTuple):
     """A host's clocks at one entry. `peak_s` is the latest time that the wall clock had shown by then."""
 
     seq: int
@@ -29,7 +29,7 @@ class Reading(NamedTuple):
     peak_s: float
 
 
-def seconds(time: str) -> float:
+def parse_entry_time(time: str) -> float:
     """Return an entry's time as seconds since the epoch, or 0 if the time is invalid."""
     try:
         return (datetime.fromisoformat(time[:-1]) - _EPOCH).total_seconds()
@@ -37,7 +37,7 @@ def seconds(time: str) -> float:
         return 0.0
 
 
-def time_of(wall_s: float) -> str:
+def format_entry_time(wall_s: float) -> str:
     return datetime.fromtimestamp(max(wall_s, 0), timezone.utc).isoformat(timespec="milliseconds")[:-6] + "Z"
 
 
@@ -47,15 +47,15 @@ def seq_of(entry: Entry) -> int:
     return seq if type(seq) is int else 0
 
 
-def with_peaks(entries: Iterable[Entry]) -> Iterator[tuple[float, Entry]]:
+def with_peak_times(entries: Iterable[Entry]) -> Iterator[tuple[float, Entry]]:
     """Yield each entry with the latest time that its host's clock had shown when it was written.
 
     That is the entry's own time, except after the clock was set back. `entries` are in the order of their writing.
     """
-    last: dict[object, Reading] = {}
+    last: dict[object, HostClockReading] = {}
     for entry in entries:
         host = entry.get("host")
-        wall_s = seconds(entry.get("time", ""))
+        wall_s = parse_entry_time(entry.get("time", ""))
         seq = seq_of(entry)
         at = entry.get("at") or 0.0
         peak_s = wall_s
@@ -68,19 +68,19 @@ def with_peaks(entries: Iterable[Entry]) -> Iterator[tuple[float, Entry]]:
             earlier_s = max(before.peak_s, expected_s if is_set_back else before.wall_s)
             if wall_s < earlier_s <= wall_s + LARGEST_STEP_S:
                 peak_s = earlier_s
-        if seq and (before is not None or len(last) < _MOST_HOSTS):
-            last[host] = Reading(seq, at, wall_s, peak_s)
+        if seq and (before is not None or len(last) < _MAX_HOSTS):
+            last[host] = HostClockReading(seq, at, wall_s, peak_s)
         yield peak_s, entry
 
 
-def present_times(entries: Sequence[Entry], now_s: float, now_at: float) -> list[float]:
+def adjust_to_current_clock(entries: Sequence[Entry], now_s: float, now_at: float) -> list[float]:
     """Return the times of one host's entries, oldest first, by its clock as it is set now. They never decrease."""
     times: list[float] = []
     later_s = now_s
     later_at = now_at
     step_s = 0.0
     for entry in reversed(entries):
-        wall_s = seconds(entry.get("time", ""))
+        wall_s = parse_entry_time(entry.get("time", ""))
         at = entry.get("at") or later_at
         if wall_s <= later_s:
             step_s = 0.0

@@ -11,7 +11,7 @@ import os
 import time
 from typing import Callable, Optional
 
-from sundog.incident.times import Reading
+from sundog.incident.times import ClusterClockReading
 
 #: The file is in a directory that is emptied at boot, when the monotonic clock restarts too.
 FILE = "history-clock"
@@ -32,13 +32,13 @@ class ClusterClock:
         self._monotonic = monotonic
         self._wall = wall
         self._leader_wall_offset: Optional[float] = None
-        kept = _kept_offset(path)
-        self._offset = kept or Reading(os.urandom(4).hex(), wall() - monotonic())
+        kept = _load_offset(path)
+        self._offset = kept or ClusterClockReading(os.urandom(4).hex(), wall() - monotonic())
         if kept is None:
-            self._keep()
+            self._save_offset()
 
-    def reading(self) -> Reading:
-        return Reading(self._offset.id, round(self._monotonic() + self._offset.seconds, 3))
+    def reading(self) -> ClusterClockReading:
+        return ClusterClockReading(self._offset.id, round(self._monotonic() + self._offset.seconds, 3))
 
     def time_of_day(self) -> float:
         """Return the seconds since 1970 by the leader's wall clock."""
@@ -49,18 +49,18 @@ class ClusterClock:
     def lead(self) -> None:
         self._leader_wall_offset = None
 
-    def follow(self, reading: Reading, time_of_day: float) -> None:
+    def follow(self, reading: ClusterClockReading, time_of_day: float) -> None:
         """Adopt the clock readings from the leader's latest reply."""
         now = self._monotonic()
         self._leader_wall_offset = time_of_day - now
-        offset = Reading(reading.id, reading.seconds - now)
+        offset = ClusterClockReading(reading.id, reading.seconds - now)
         # A delayed reply makes the leader's clock look slow, so the highest offset is the most accurate.
         was_delayed = offset.id == self._offset.id and -_AGREE_S < offset.seconds - self._offset.seconds < 0.001
         if not was_delayed:
             self._offset = offset
-            self._keep()
+            self._save_offset()
 
-    def _keep(self) -> None:
+    def _save_offset(self) -> None:
         if not self._path:
             return
         with contextlib.suppress(OSError):  # Without the file, readers use the wall clock.
@@ -70,16 +70,16 @@ class ClusterClock:
             os.replace(f"{self._path}.new", self._path)
 
 
-def present(path: str) -> Optional[Reading]:
+def read_cluster_clock(path: str) -> Optional[ClusterClockReading]:
     """Return the current reading for a process other than the coordinator, or None if it is unknown."""
-    offset = _kept_offset(path)
-    return offset and Reading(offset.id, time.monotonic() + offset.seconds)
+    offset = _load_offset(path)
+    return offset and ClusterClockReading(offset.id, time.monotonic() + offset.seconds)
 
 
-def _kept_offset(path: str) -> Optional[Reading]:
+def _load_offset(path: str) -> Optional[ClusterClockReading]:
     try:
         with open(path, encoding="ascii") as file:
             clock, offset = json.load(file)
-        return Reading(str(clock), float(offset))
+        return ClusterClockReading(str(clock), float(offset))
     except (OSError, ValueError, TypeError):
         return None

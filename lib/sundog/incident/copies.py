@@ -10,10 +10,10 @@ from contextlib import suppress
 from typing import Any, Iterable, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.incident.clocks import seq_of
-from sundog.incident.reader import stream
+from sundog.incident.reader import stream_entries
 
 
-class Copy(NamedTuple):
+class AuditFile(NamedTuple):
     """One audit file. It is rotated at `largest` bytes, and its lines may fill the fraction `share` of a
     journal file.
     """
@@ -23,11 +23,11 @@ class Copy(NamedTuple):
     share: float
 
 
-AUDIT = Copy("audit", 4 << 20, 1 / 4)
-REFUSALS = Copy("refusals", 1 << 20, 1 / 8)
-NOTES = Copy("notes", 1 << 20, 1 / 8)
-LOGINS = Copy("logins", 1 << 20, 1 / 8)
-COPIES = (AUDIT, REFUSALS, NOTES, LOGINS)
+AUDIT = AuditFile("audit", 4 << 20, 1 / 4)
+REFUSALS = AuditFile("refusals", 1 << 20, 1 / 8)
+NOTES = AuditFile("notes", 1 << 20, 1 / 8)
+LOGINS = AuditFile("logins", 1 << 20, 1 / 8)
+AUDIT_FILES = (AUDIT, REFUSALS, NOTES, LOGINS)
 BY_CODE = {
     **dict.fromkeys(
         ("ASKED", "LOSS-ACCEPTED", "QUORUM-FORCED", "SECRET-CHANGED", "BACKUP-WRITTEN", "RESTORED", "CONSOLE-ACTION"),
@@ -39,7 +39,7 @@ BY_CODE = {
 }
 
 
-def copy_of(entry: Mapping[str, Any]) -> Optional[Copy]:
+def audit_file_for(entry: Mapping[str, Any]) -> Optional[AuditFile]:
     """Return the audit file that also stores this entry, if any.
 
     Any user can cause a refusal, so a refused request goes to the file of refusals whatever its code.
@@ -48,16 +48,16 @@ def copy_of(entry: Mapping[str, Any]) -> Optional[Copy]:
     return REFUSALS if copy and entry.get("fields", {}).get("refused") else copy
 
 
-def path_of(journal: str, copy: Copy) -> str:
+def path_of(journal: str, copy: AuditFile) -> str:
     return os.path.join(os.path.dirname(journal), copy.name)
 
 
-def with_copies(journal: str, entries: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
+def merge_audit_files(journal: str, entries: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
     """Yield the `entries` of the journal at that path, merged with the entries that only its audit files still have."""
-    return in_order([entries, *(_readable(path_of(journal, copy)) for copy in COPIES)])
+    return merge_in_order([entries, *(_read_if_possible(path_of(journal, copy)) for copy in AUDIT_FILES)])
 
 
-def in_order(files: Iterable[Iterable[Any]]) -> Iterator[dict[str, Any]]:
+def merge_in_order(files: Iterable[Iterable[Any]]) -> Iterator[dict[str, Any]]:
     """Merge the files of one host in the order of writing. An entry that is in two files is yielded once."""
     last: Optional[dict[str, Any]] = None
     for _, entry in heapq.merge(*map(_numbered, files), key=lambda pair: pair[0]):
@@ -74,7 +74,7 @@ def _numbered(entries: Iterable[dict[str, Any]]) -> Iterator[tuple[tuple[int, bo
         yield (seq, not seq_of(entry)), entry
 
 
-def _readable(path: str) -> Iterator[dict[str, Any]]:
+def _read_if_possible(path: str) -> Iterator[dict[str, Any]]:
     for one in (path + ".1", path):
         with suppress(OSError):
-            yield from stream(one)
+            yield from stream_entries(one)

@@ -10,9 +10,9 @@ from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
 from sundog.config.fields import BadValue, Duration
 from sundog.incident import clocks
-from sundog.incident.copies import with_copies
-from sundog.incident.reader import Damage, stream
+from sundog.incident.copies import merge_audit_files
 from sundog.incident.reader import NoJournal as NoJournal
+from sundog.incident.reader import SkippedData, stream_entries
 from sundog.text import shorten_message
 
 #: The coordinator's journal. The previous file is journal.1.
@@ -22,18 +22,18 @@ LAST_WORDS = "last-words"
 #: The maximum length of each such line, in characters.
 LONGEST_LAST_WORDS = 300
 #: The number of entries that a coordinator keeps in memory, and the maximum number in one reply.
-RECENT = 1000
-MOST_LINES = 10000
+RECENT_ENTRIES = 1000
+MAX_LINES = 10000
 #: Clocks that differ by less than this count as equal, because one node may reply this much later than another.
 OTHER_CLOCK_S = 60.0
 SEVERITIES = ("notice", "warning", "error")
-TIMES = "2h (that long ago), 14:30 or '2026-12-21 14:30'"
+TIME_EXAMPLES = "2h (that long ago), 14:30 or '2026-12-21 14:30'"
 
 Entry = Mapping[str, Any]
 
 
 @dataclass(frozen=True)
-class Choice:
+class EntryFilter:
     """A filter for journal entries.
 
     An entry must match every field that is not empty. `since` and `until` are UTC timestamps.
@@ -49,7 +49,7 @@ class Choice:
     hosts: Sequence[str] = ()  # the nodes that logged the entry
 
     def __bool__(self) -> bool:
-        return self != Choice()
+        return self != EntryFilter()
 
     def fits(self, entry: Entry) -> bool:
         severity = str(entry.get("severity"))
@@ -70,10 +70,12 @@ class Choice:
         `since` marks a position in the journal: every entry written after it matches, even if the clock was set back
         meanwhile.
         """
-        since_s = clocks.seconds(self.since) if self.since else float("-inf")
+        since_s = clocks.parse_entry_time(self.since) if self.since else float("-inf")
         others = replace(self, since="")
         return (
-            (peak_s, entry) for peak_s, entry in clocks.with_peaks(entries) if peak_s >= since_s and others.fits(entry)
+            (peak_s, entry)
+            for peak_s, entry in clocks.with_peak_times(entries)
+            if peak_s >= since_s and others.fits(entry)
         )
 
     def last(self, entries: Iterable[Entry], lines: int) -> list[Entry]:
@@ -88,7 +90,7 @@ class Choice:
         identities = set()
         fitting = (pair for journal in journals for pair in self.select(journal))
         for number, (peak_s, entry) in enumerate(fitting):
-            key = identity(entry)
+            key = entry_identity(entry)
             if key not in identities:
                 identities.add(key)
                 heapq.heappush(kept, (peak_s, entry["time"], number, key, entry))
@@ -110,20 +112,20 @@ class Choice:
         }
 
 
-def instant(text: str, now: datetime) -> str:
+def parse_time_argument(text: str, now: datetime) -> str:
     """Convert a time that an operator entered to a UTC timestamp. `now` must have a time zone. Raises BadValue."""
     word = " ".join(text.split())
     try:
         at = now - timedelta(seconds=Duration.parse(word).seconds)
     except (BadValue, OverflowError):
-        at = _by_the_clock(word, now)
+        at = _parse_clock_time(word, now)
     try:
         return at.astimezone(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
     except OverflowError:
-        raise BadValue(f"{word!r} is not a valid time: use {TIMES}") from None
+        raise BadValue(f"{word!r} is not a valid time: use {TIME_EXAMPLES}") from None
 
 
-def _by_the_clock(word: str, now: datetime) -> datetime:
+def _parse_clock_time(word: str, now: datetime) -> datetime:
     """Parse a date and time, or a time of day, which means its most recent occurrence. Raises BadValue."""
     for form in ("%H:%M", "%H:%M:%S"):
         try:
@@ -135,23 +137,23 @@ def _by_the_clock(word: str, now: datetime) -> datetime:
     try:
         return datetime.fromisoformat(word.replace("Z", "+00:00")).astimezone()
     except (ValueError, OverflowError, OSError):
-        raise BadValue(f"{word!r} is not a valid time: use {TIMES}") from None
+        raise BadValue(f"{word!r} is not a valid time: use {TIME_EXAMPLES}") from None
 
 
-def read(path: str) -> list[Entry]:
+def read_journal_file(path: str) -> list[Entry]:
     """Return all entries of a journal file, or of the output of 'sundog log --json'. Raises NoJournal."""
-    return list(each(path))
+    return list(iter_journal_file(path))
 
 
-def each(path: str, damage: Optional[Damage] = None) -> Iterator[Entry]:
+def iter_journal_file(path: str, damage: Optional[SkippedData] = None) -> Iterator[Entry]:
     """Yield the entries of a file that an operator has named.
 
     Raises NoJournal if the file is unreadable, or has only other lines.
     """
-    damage = Damage() if damage is None else damage
+    damage = SkippedData() if damage is None else damage
     is_journal = False
     try:
-        for entry in stream(path, damage):
+        for entry in stream_entries(path, damage):
             is_journal = True
             yield entry
     except OSError as error:
@@ -163,32 +165,32 @@ def each(path: str, damage: Optional[Damage] = None) -> Iterator[Entry]:
         )
 
 
-def merged(journals: Iterable[Sequence[Entry]]) -> list[Entry]:
+def merge_journals(journals: Iterable[Sequence[Entry]]) -> list[Entry]:
     """Merge journals by time, without duplicates."""
     seen: dict[tuple[str, ...], Entry] = {}
     for journal in journals:
         for entry in journal:
-            seen.setdefault(identity(entry), entry)
+            seen.setdefault(entry_identity(entry), entry)
     return sorted(seen.values(), key=lambda entry: str(entry["time"]))
 
 
-def identity(entry: Entry) -> tuple[str, ...]:
+def entry_identity(entry: Entry) -> tuple[str, ...]:
     """Return a key that is equal for an entry and for its shortened copy among a node's final log lines."""
     text = shorten_message(str(entry.get("text")), LONGEST_LAST_WORDS)
     return str(entry.get("time")), str(entry.get("code")), text, str(entry.get("at"))
 
 
-def of_cluster(answers: Mapping[str, Mapping[str, Any]], lines: int, each: int) -> dict[str, Any]:
-    """Merge the replies of the nodes, each of which was asked for `each` entries, into one reply."""
+def merge_node_replies(answers: Mapping[str, Mapping[str, Any]], lines: int, each: int) -> dict[str, Any]:
+    """Merge the replies of the nodes, each of which was asked for `iter_journal_file` entries, into one reply."""
     reached = {node: answer for node, answer in answers.items() if answer["ok"]}
     # The most advanced clock serves as the common clock. The choice does not affect the order.
     now_s = max((answer.get("clock", 0.0) for answer in reached.values()), default=0.0)
-    journals = [_timed(node, answer, now_s) for node, answer in reached.items()]
+    journals = [_with_common_times(node, answer, now_s) for node, answer in reached.items()]
     # If a node has more entries than it sent, the merged log would have gaps before its first one.
     starts = [one[0][:2] for one in journals if lines > len(one) >= each]
     once: dict[tuple[str, ...], tuple[float, str, Entry]] = {}
     for timed in (timed for journal in journals for timed in journal if not starts or timed[:2] >= max(starts)):
-        once.setdefault(identity(timed[2]), timed)
+        once.setdefault(entry_identity(timed[2]), timed)
     ordered = [entry for _, _, entry in sorted(once.values(), key=lambda timed: timed[:2])]
     return {
         "ok": True,
@@ -200,7 +202,7 @@ def of_cluster(answers: Mapping[str, Mapping[str, Any]], lines: int, each: int) 
     }
 
 
-def _timed(node: str, answer: Mapping[str, Any], now_s: float) -> list[tuple[float, str, Entry]]:
+def _with_common_times(node: str, answer: Mapping[str, Any], now_s: float) -> list[tuple[float, str, Entry]]:
     """Return a node's entries with their times on the common clock, which shows `now_s`.
 
     Earlier versions send no clock.
@@ -208,7 +210,7 @@ def _timed(node: str, answer: Mapping[str, Any], now_s: float) -> list[tuple[flo
     entries = answer["entries"]
     own = [entry for entry in entries if entry.get("host") == node] if "clock" in answer else []
     timed = [
-        (clocks.seconds(entry["time"]), entry["time"], entry)
+        (clocks.parse_entry_time(entry["time"]), entry["time"], entry)
         for entry in entries
         if not own or entry.get("host") != node
     ]
@@ -217,12 +219,12 @@ def _timed(node: str, answer: Mapping[str, Any], now_s: float) -> list[tuple[flo
         shift_s = behind_s if behind_s > OTHER_CLOCK_S else 0.0
         timed += [
             (time_s + shift_s, "", entry)
-            for time_s, entry in zip(clocks.present_times(own, answer["clock"], answer["at"]), own)
+            for time_s, entry in zip(clocks.adjust_to_current_clock(own, answer["clock"], answer["at"]), own)
         ]
     return sorted(timed, key=lambda one: one[:2])
 
 
-def advised(entry: Entry) -> Entry:
+def with_remedy(entry: Entry) -> Entry:
     """Return the entry with `remedy` as plain text.
 
     The remedy is empty if no action is needed, or if the code is unknown.
@@ -233,34 +235,36 @@ def advised(entry: Entry) -> Entry:
     return {**entry, "remedy": code.remedy.replace("`", "'") if code else ""}
 
 
-def last_words() -> list[Entry]:
+def read_final_log_lines() -> list[Entry]:
     """Return the final log lines that other nodes sent before they reset their hosts. Raises NoJournal."""
     path = os.path.join(os.path.dirname(JOURNAL), LAST_WORDS)
-    return here(path) if os.path.exists(path) else []
+    return read_local_journal(path) if os.path.exists(path) else []
 
 
-def here(path: str = "") -> list[Entry]:
+def read_local_journal(path: str = "") -> list[Entry]:
     """Return the entries of this node's journal, or of the journal at `path`, including the previous file.
 
     Raises NoJournal.
     """
-    return list(each_here(path))
+    return list(iter_local_journal(path))
 
 
-def each_here(path: str = "") -> Iterator[Entry]:
-    """Yield the entries that `here` returns. Damaged lines and an unreadable previous file are skipped."""
+def iter_local_journal(path: str = "") -> Iterator[Entry]:
+    """Yield the entries that `read_local_journal` returns. Damaged lines and an unreadable previous file are
+    skipped.
+    """
     path = path or JOURNAL
     with suppress(OSError):
-        yield from stream(path + ".1")
+        yield from stream_entries(path + ".1")
     try:
-        yield from stream(path)
+        yield from stream_entries(path)
     except OSError as error:
         raise NoJournal(f"{path}: {error.strerror}") from error
 
 
-def with_audit(path: str = "") -> Iterator[Entry]:
-    """Like `each_here`, but add the audit lines, refusals and notes that are no longer in the journal.
+def iter_journal_with_audit(path: str = "") -> Iterator[Entry]:
+    """Like `iter_local_journal`, but add the audit lines, refusals and notes that are no longer in the journal.
 
     Raises NoJournal.
     """
-    return with_copies(path or JOURNAL, each_here(path))
+    return merge_audit_files(path or JOURNAL, iter_local_journal(path))

@@ -3,13 +3,13 @@
 from typing import Iterable, NamedTuple, Optional, Sequence
 
 from sundog.incident import read
-from sundog.incident.moves import NOTICED, PASSED_ON, STARTED, STOPPED, Entry, moves
+from sundog.incident.moves import NOTICED, PASSED_ON, STARTED, STOPPED, Entry, find_moves
 
 #: The number of recent moves to use. Older ones say little about the group as it is now.
-RECENT = 20
+RECENT_MOVES = 20
 
 
-class Times(NamedTuple):
+class GroupDurations(NamedTuple):
     """The measured durations of one group.
 
     `fencings` run from declaring the owner down until the group was reassigned.
@@ -42,22 +42,22 @@ def median(values: Sequence[float]) -> Optional[float]:
     return round(sorted(values)[len(values) // 2], 3) if values else None
 
 
-def of_folder(folder: str, groups: Iterable[str]) -> dict[str, Times]:
+def read_durations(folder: str, groups: Iterable[str]) -> dict[str, GroupDurations]:
     """Measure the durations from the history in a directory. Raises ConfigProblem if there is no history."""
-    return experience(read.entries(folder), groups)
+    return measure_durations(read.read_history(folder), groups)
 
 
-def experience(entries: Iterable[Entry], groups: Iterable[str]) -> dict[str, Times]:
+def measure_durations(entries: Iterable[Entry], groups: Iterable[str]) -> dict[str, GroupDurations]:
     own: dict[str, list[Entry]] = {name: [] for name in groups}
     for entry in entries:
         for name in own if entry["code"] == "NODE-DOWN" else own.keys() & {entry.get("group")}:
             own[name].append(entry)
-    return {name: _times(found, name) for name, found in own.items()}
+    return {name: _durations_of_group(found, name) for name, found in own.items()}
 
 
-def _times(entries: Sequence[Entry], group: str) -> Times:
-    past = moves(entries, group)[-RECENT:]
-    return Times(
+def _durations_of_group(entries: Sequence[Entry], group: str) -> GroupDurations:
+    past = find_moves(entries, group)[-RECENT_MOVES:]
+    return GroupDurations(
         starts=[move.phases[-1].took_s for move in past if move.target and move.phases[-1].kind == STARTED],
         stops=[phase.took_s for move in past for phase in move.phases if phase.kind == STOPPED],
         fencings=[

@@ -9,7 +9,7 @@ Entry = Mapping[str, Any]
 
 #: The codes that alerts send as warnings, each with the source of the warning. "" means the entry's own resource or
 #: monitor.
-WARNINGS = {
+WARNING_SOURCES = {
     "RESOURCE-WARNING": "",
     "STANDBY-UNFIT": "standby",
     "PREFLIGHT-FAILED": "preflight",
@@ -20,10 +20,10 @@ WARNINGS = {
     "STRAY-EXPIRED": "standby",
 }
 #: The codes of the owner's health checks. A local restart of a resource changes nothing in the ledger.
-CHECKS = ("RESOURCE-ILL", "RESTARTING", "RESOURCE-WELL")
+HEALTH_CHECK_CODES = ("RESOURCE-ILL", "RESTARTING", "RESOURCE-WELL")
 
 
-def cause(entry: Entry) -> Cause:
+def entry_cause(entry: Entry) -> Cause:
     """Return why a group or node has changed its state."""
     given = entry.get("fields", {}).get("cause")
     if isinstance(given, dict):
@@ -31,28 +31,30 @@ def cause(entry: Entry) -> Cause:
     return legacy.cause_of_entry(str(entry["code"]), str(entry["text"]))
 
 
-def finding(entry: Entry) -> Cause:
+def entry_check_result(entry: Entry) -> Cause:
     """Return the resource and monitor that an owner's entry is about, and the check result."""
     if isinstance(entry.get("fields", {}).get("cause"), dict):
-        return cause(entry)
+        return entry_cause(entry)
     return legacy.finding_of_entry(str(entry["code"]), str(entry["text"]))
 
 
-def finding_fields(detail: str, resource: str = "", monitor: str = "") -> dict[str, Any]:
-    """Return the `fields` of a journal entry that records this check result. `finding` reads them back."""
+def check_result_fields(detail: str, resource: str = "", monitor: str = "") -> dict[str, Any]:
+    """Return the `fields` of a journal entry that records this check result. `entry_check_result` reads them back."""
     found = Cause(codes.RESOURCE_FAILED, resource=resource, monitor=monitor, detail=detail).as_json()
     return {"cause": found, **{name: found[name] for name in ("resource", "monitor") if name in found}}
 
 
-def reason(entry: Entry) -> str:
+def entry_reason(entry: Entry) -> str:
     """Return the reason in an entry about a group, as text for people."""
-    if entry["code"] in CHECKS:
-        return sentences.render_check_result(finding(entry))
+    if entry["code"] in HEALTH_CHECK_CODES:
+        return sentences.render_check_result(entry_check_result(entry))
     fields = entry.get("fields", {})
     if "cause" not in fields:
         return legacy.reason_of_entry(str(entry["text"]))
     further = fields["further_causes"] if isinstance(fields.get("further_causes"), list) else []
-    return sentences.render_reason((cause(entry), *(codes.from_json(one) for one in further if isinstance(one, dict))))
+    return sentences.render_reason(
+        (entry_cause(entry), *(codes.from_json(one) for one in further if isinstance(one, dict)))
+    )
 
 
 def silent_s(entry: Entry) -> float:

@@ -8,9 +8,9 @@ from typing import Optional
 
 from sundog.core.cause import sentences
 from sundog.incident import facts
-from sundog.incident.facts import WARNINGS
-from sundog.incident.model import Entry, Finding, Incident
-from sundog.incident.times import instant, seconds
+from sundog.incident.facts import WARNING_SOURCES
+from sundog.incident.model import Entry, Incident, NodeFinding
+from sundog.incident.times import format_timestamp, parse_timestamp
 
 #: An end time may be this much earlier than expected before the clock counts as set back.
 _CLOCK_SLACK_S = 1.0
@@ -18,8 +18,8 @@ _CLOCK_SLACK_S = 1.0
 
 def end_time(began: str, lasted_s: float, recorded: str) -> str:
     """Return the recorded end time, or the start plus the duration if the clock was set back in between."""
-    expected = seconds(began) + lasted_s
-    return instant(expected) if seconds(recorded) < expected - _CLOCK_SLACK_S else recorded
+    expected = parse_timestamp(began) + lasted_s
+    return format_timestamp(expected) if parse_timestamp(recorded) < expected - _CLOCK_SLACK_S else recorded
 
 
 class NodeIncidents:
@@ -36,13 +36,13 @@ class NodeIncidents:
         self._taken: dict[tuple[str, int], int] = {}  # node and number of a used ID -> the next number to try
         self._repeats: dict[str, int] = {}
 
-    def take(self, position: int, at: float, entry: Entry) -> None:
+    def add_entry(self, position: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
         node = str(entry["node"])
-        if code in WARNINGS or code in ("HOST-MONITOR-BAD", "HOST-MONITOR-GOOD"):
-            self._take_finding(position, at, entry)
+        if code in WARNING_SOURCES or code in ("HOST-MONITOR-BAD", "HOST-MONITOR-GOOD"):
+            self._add_finding(position, at, entry)
         elif code == "NO-LEADER" and entry.get("own"):
-            self._lose_quorum(position, at, entry)
+            self._record_quorum_loss(position, at, entry)
         elif code in ("LEADER-BACK", "NODE-LEAVES", "NODE-REMOVED"):
             self._close(self._no_quorum.pop(node, None), at, entry)
         for index in self._no_quorum.values() if code in ("NODE-DOWN", "LEADER-BACK") else ():
@@ -55,21 +55,21 @@ class NodeIncidents:
             for name in [name for name in monitors if name not in still_bad]:
                 self._close(monitors.pop(name), at, entry)
 
-    def _take_finding(self, position: int, at: float, entry: Entry) -> None:
+    def _add_finding(self, position: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
         node = str(entry["node"])
         time = str(entry["time"])
-        result = facts.finding(entry)
+        result = facts.entry_check_result(entry)
         monitors = self._monitors.setdefault(node, {})
         monitor = result.monitor or result.resource
         if code == "HOST-MONITOR-GOOD":
             self._close(monitors.pop(monitor, None), at, entry)
             return
-        is_warning = code in WARNINGS
+        is_warning = code in WARNING_SOURCES
         if not is_warning and monitor in monitors:
             return
-        if WARNINGS.get(code):
-            name = WARNINGS[code]
+        if WARNING_SOURCES.get(code):
+            name = WARNING_SOURCES[code]
             reason = str(entry["text"])
         elif result.resource:
             name = result.resource
@@ -83,7 +83,7 @@ class NodeIncidents:
             position,
             at,
             Incident(
-                self._free_id(node, int(seconds(time))),
+                self._allocate_id(node, int(parse_timestamp(time))),
                 time,
                 time if is_warning else "",
                 time,
@@ -95,13 +95,13 @@ class NodeIncidents:
                 False,
                 True,
                 (entry,),
-                Finding(node, str(entry.get("group") or ""), name, is_warning),
+                NodeFinding(node, str(entry.get("group") or ""), name, is_warning),
                 node,
                 0.0 if is_warning else None,
             ),
         )
 
-    def _lose_quorum(self, position: int, at: float, entry: Entry) -> None:
+    def _record_quorum_loss(self, position: int, at: float, entry: Entry) -> None:
         node = str(entry["node"])
         time = str(entry["time"])
         if node in self._no_quorum and not self.found[self._no_quorum[node]][1].ended:
@@ -150,7 +150,7 @@ class NodeIncidents:
             ),
         )
 
-    def _free_id(self, node: str, number: int) -> str:
+    def _allocate_id(self, node: str, number: int) -> str:
         """Return an ID made of the node and the second of the event, or the next unused second."""
         passed = []
         while (node, number) in self._taken:

@@ -11,7 +11,7 @@ _ID = re.compile(r"(?P<version>[0-9]{1,20})(?:-(?P<node>[^+]+))?(?:\+(?P<repeat>
 _ENDINGS = ("JOINED", "NODE-REMOVED", "LEADER-BACK", "RESOURCE-WELL", "ADOPTED")
 
 
-def find(incidents: Sequence[Incident], wanted: str) -> Optional[Incident]:
+def find_incident(incidents: Sequence[Incident], wanted: str) -> Optional[Incident]:
     """Return the incident with this ID, or else the incident that contains the entry from which the ID was made."""
     exact = next((one for one in incidents if one.id == wanted), None)
     parts = _ID.fullmatch(wanted)
@@ -19,7 +19,11 @@ def find(incidents: Sequence[Incident], wanted: str) -> Optional[Incident]:
         return exact
     version = int(parts["version"])
     node = parts["node"] or ""
-    named = [one for one in incidents if not one.finding and any(_names(entry, version, node) for entry in one.entries)]
+    named = [
+        one
+        for one in incidents
+        if not one.finding and any(_is_source_of_id(entry, version, node) for entry in one.entries)
+    ]
     # The loss of quorum was named after a version that belongs to the incident before it.
     named.sort(key=lambda one: not any(entry["code"] == "NO-LEADER" for entry in one.entries))
     if parts["repeat"]:
@@ -28,7 +32,7 @@ def find(incidents: Sequence[Incident], wanted: str) -> Optional[Incident]:
     return next(iter(named), None)
 
 
-def _names(entry: Entry, version: int, node: str) -> bool:
+def _is_source_of_id(entry: Entry, version: int, node: str) -> bool:
     if entry["code"] in _ENDINGS:
         return False
     if node:

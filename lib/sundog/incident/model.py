@@ -16,7 +16,7 @@ ILL = "ill"
 OFF = "off"
 
 
-class Fared(NamedTuple):
+class GroupOutcome(NamedTuple):
     """The outcome of an incident for one group.
 
     `away_s` is the downtime, up to now if the group is still down. It is None if no node saw the outage begin and end.
@@ -32,7 +32,7 @@ class Fared(NamedTuple):
     code: str  # the journal code that reported this state
 
 
-class Lost(NamedTuple):
+class LostNode(NamedTuple):
     """A node that left the cluster during an incident."""
 
     node: str
@@ -41,7 +41,7 @@ class Lost(NamedTuple):
     removed: bool = False
 
 
-class Finding(NamedTuple):
+class NodeFinding(NamedTuple):
     """An event that moves no group: a failed host monitor, or a warning from any monitor or resource."""
 
     node: str
@@ -62,12 +62,12 @@ class Incident(NamedTuple):
     changed: str  # the time of the last entry
     asked: bool  # it is planned work, and nothing went wrong
     cause: str
-    groups: tuple[Fared, ...]
-    nodes: tuple[Lost, ...]
+    groups: tuple[GroupOutcome, ...]
+    nodes: tuple[LostNode, ...]
     leaderless: str  # the node that has no quorum; "" if none
     late: bool  # no node saw it happen, only its result
     own: bool  # it changed nothing in the ledger, so the node `by` reports it instead of the leader
     entries: tuple[Entry, ...]
-    finding: Optional[Finding] = None  # set if the incident is only about this finding
+    finding: Optional[NodeFinding] = None  # set if the incident is only about this finding
     by: str = ""  # the node that has opened an `own` incident
     lasted_s: Optional[float] = None  # by a monotonic clock; None while it lasts

@@ -13,13 +13,13 @@ STOPPED = "stopped"
 PASSED_ON = "passed on"
 STARTED = "started"
 ANSWERED = "first answer"
-KINDS = (NOTICED, STOPPED, PASSED_ON, STARTED, ANSWERED)
+PHASE_KINDS = (NOTICED, STOPPED, PASSED_ON, STARTED, ANSWERED)
 #: A node's failure explains a group's start on another node for at most this many seconds.
 _RECENT_S = 600.0
 #: The clocks of two nodes may differ by this much when the steps of one are matched with a phase of the other.
 _SKEW_S = 5.0
 #: The codes that are only in the owner's journal, and not in the cluster history.
-DONE = frozenset(
+OWNER_CODES = frozenset(
     (
         "GROUP-STOPPING",
         "GROUP-STOPPED",
@@ -35,7 +35,7 @@ DONE = frozenset(
 Entry = Mapping[str, Any]
 
 
-class Step(NamedTuple):
+class TimelineStep(NamedTuple):
     """One step within a phase, such as the start of a resource. Times are in seconds since 1970."""
 
     text: str
@@ -47,20 +47,20 @@ class Step(NamedTuple):
         return self.end - self.begin
 
 
-class Phase(NamedTuple):
+class TimelinePhase(NamedTuple):
     kind: str
     text: str
     begin: float
     end: float
-    steps: tuple[Step, ...] = ()
+    steps: tuple[TimelineStep, ...] = ()
 
-    def shifted(self, by_s: float) -> "Phase":
-        return Phase(
+    def shifted(self, by_s: float) -> "TimelinePhase":
+        return TimelinePhase(
             self.kind,
             self.text,
             self.begin + by_s,
             self.end + by_s,
-            tuple(Step(one.text, one.begin + by_s, one.end + by_s) for one in self.steps),
+            tuple(TimelineStep(one.text, one.begin + by_s, one.end + by_s) for one in self.steps),
         )
 
     @property
@@ -68,7 +68,7 @@ class Phase(NamedTuple):
         return self.end - self.begin
 
 
-class Move(NamedTuple):
+class GroupMove(NamedTuple):
     """One failover, switchover, start or stop of a group.
 
     `source` is empty if the group was offline before, and `target` if it is offline afterwards. `away_s` is the
@@ -78,7 +78,7 @@ class Move(NamedTuple):
     source: str
     target: str
     why: str
-    phases: tuple[Phase, ...]
+    phases: tuple[TimelinePhase, ...]
     away_s: Optional[float]
 
     def lasted(self, kind: str) -> Optional[float]:
@@ -105,41 +105,41 @@ class Move(NamedTuple):
         }
 
 
-def from_plain(data: Mapping[str, Any]) -> Move:
-    """Rebuild a move from the result of `Move.plain`."""
+def from_plain(data: Mapping[str, Any]) -> GroupMove:
+    """Rebuild a move from the result of `GroupMove.plain`."""
 
-    def span(one: Mapping[str, Any]) -> Step:
-        return Step(one["text"], data["begin"] + one["at_s"], data["begin"] + one["at_s"] + one["took_s"])
+    def span(one: Mapping[str, Any]) -> TimelineStep:
+        return TimelineStep(one["text"], data["begin"] + one["at_s"], data["begin"] + one["at_s"] + one["took_s"])
 
-    phases = tuple(Phase(one["kind"], *span(one), tuple(map(span, one["steps"]))) for one in data["phases"])
-    return Move(data["from"] or "", data["to"] or "", data["why"], phases, data["away_s"])
+    phases = tuple(TimelinePhase(one["kind"], *span(one), tuple(map(span, one["steps"]))) for one in data["phases"])
+    return GroupMove(data["from"] or "", data["to"] or "", data["why"], phases, data["away_s"])
 
 
-def with_steps(move: Move, node_entries: Sequence[Entry]) -> Move:
+def with_steps(move: GroupMove, node_entries: Sequence[Entry]) -> GroupMove:
     """Add the steps that other nodes logged.
 
     The phases keep this node's times, so the clocks need not agree exactly.
     """
 
-    def filled(phase: Phase) -> Phase:
+    def filled(phase: TimelinePhase) -> TimelinePhase:
         code = {STARTED: "GROUP-ONLINE", STOPPED: "GROUP-STOPPED"}.get(phase.kind)
         node = move.target if phase.kind == STARTED else move.source
         near = [
-            (abs(seconds(one) - phase.end), one)
+            (abs(entry_seconds(one) - phase.end), one)
             for one in node_entries
             if one["code"] == code and one.get("steps") and one["node"] == node
         ]
         if phase.steps or not near:
             return phase
         off_s, entry = min(near, key=lambda pair: pair[0])
-        return phase._replace(steps=steps(phase.end, entry)) if off_s < _SKEW_S else phase
+        return phase._replace(steps=parse_steps(phase.end, entry)) if off_s < _SKEW_S else phase
 
     return move._replace(phases=tuple(map(filled, move.phases)))
 
 
-def with_handover(move: Move, node_entries: Sequence[Entry]) -> Move:
+def with_handover(move: GroupMove, node_entries: Sequence[Entry]) -> GroupMove:
     """End the stop when the old owner's journal does, if its clock agrees. The rest of that phase is the handover."""
-    phases: list[Phase] = []
+    phases: list[TimelinePhase] = []
     for phase in move.phases:
         stopped = (
             [
@@ -147,27 +147,27 @@ def with_handover(move: Move, node_entries: Sequence[Entry]) -> Move:
                 for one in node_entries
                 if one["code"] == "GROUP-STOPPED"
                 and one["node"] == move.source
-                and phase.begin < (at := seconds(one)) < phase.end
+                and phase.begin < (at := entry_seconds(one)) < phase.end
             ]
             if phase.kind == STOPPED and move.target
             else []
         )
         if stopped:
-            phases += [phase._replace(end=stopped[-1]), Phase(PASSED_ON, "handover", stopped[-1], phase.end)]
+            phases += [phase._replace(end=stopped[-1]), TimelinePhase(PASSED_ON, "handover", stopped[-1], phase.end)]
         else:
             phases.append(phase)
     return move._replace(phases=tuple(phases))
 
 
-def with_answers(group_moves: Sequence[Move], entries: Iterable[Entry]) -> list[Move]:
+def with_first_checks(group_moves: Sequence[GroupMove], entries: Iterable[Entry]) -> list[GroupMove]:
     """Append to each move the time until its monitors first passed. `entries` are the group's entries from any node."""
     answered = list(group_moves)
     for entry in entries:
-        waits = steps(0.0, entry) if entry["code"] == "GROUP-ANSWERS" else ()
+        waits = parse_steps(0.0, entry) if entry["code"] == "GROUP-ANSWERS" else ()
         if not waits:
             continue
         took_s = -waits[0].begin
-        online_at = seconds(entry) - took_s
+        online_at = entry_seconds(entry) - took_s
         off_s, at = min(
             (
                 (abs(move.phases[-1].end - online_at), at)
@@ -178,14 +178,14 @@ def with_answers(group_moves: Sequence[Move], entries: Iterable[Entry]) -> list[
         )
         if off_s < _SKEW_S:
             begin = group_moves[at].phases[-1].end
-            phase = Phase(ANSWERED, ANSWERED, begin, begin + took_s, steps(begin + took_s, entry))
+            phase = TimelinePhase(ANSWERED, ANSWERED, begin, begin + took_s, parse_steps(begin + took_s, entry))
             answered[at] = group_moves[at]._replace(phases=(*group_moves[at].phases, phase))
     return answered
 
 
-def moves(entries: Iterable[Entry], group: str) -> list[Move]:
+def find_moves(entries: Iterable[Entry], group: str) -> list[GroupMove]:
     """Return the completed moves since the group was last created, oldest first."""
-    reader = _Reader()
+    reader = _MoveBuilder()
     stopwatch = times.Stopwatch()
     for entry in entries:
         at = stopwatch.read(entry)
@@ -194,16 +194,16 @@ def moves(entries: Iterable[Entry], group: str) -> list[Move]:
     return reader.moves
 
 
-class _Reader:
+class _MoveBuilder:
     """Builds moves from entries. Each entry ends the open phase, and may begin the next."""
 
     def __init__(self) -> None:
-        self.moves: list[Move] = []
-        self._phases: list[Phase] = []
+        self.moves: list[GroupMove] = []
+        self._phases: list[TimelinePhase] = []
         self._why = self._source = self._owner = ""
         self._lost_at: Optional[float] = None  # when the downtime began
         self._silent: dict[str, tuple[float, float]] = {}  # node -> its last heartbeat, and when it was declared down
-        self._ill: Optional[Step] = None
+        self._unhealthy_step: Optional[TimelineStep] = None
         self._failed_at: Optional[float] = None  # the last good result of a health check that fails
         self._starts_on = ""
         self._is_removed = False
@@ -213,9 +213,9 @@ class _Reader:
         handler = _HANDLERS.get(str(entry.get("code")))
         if handler is None:
             return
-        self._to_wall_s = seconds(entry) - at
-        if entry.get("group") and entry["code"] not in facts.CHECKS:
-            self._follow_existence(facts.cause(entry).code)
+        self._to_wall_s = entry_seconds(entry) - at
+        if entry.get("group") and entry["code"] not in facts.HEALTH_CHECK_CODES:
+            self._follow_existence(facts.entry_cause(entry).code)
         if not self._phases and entry.get("was"):
             self._owner = str(entry["was"])
         handler(self, at, str(entry.get("node") or ""), entry)
@@ -237,13 +237,15 @@ class _Reader:
         self._close(at)
         if not self._phases:
             self._why, self._source = reason, self._owner
-        self._phases.append(Phase(kind, text, at, at))
+        self._phases.append(TimelinePhase(kind, text, at, at))
 
     def _close(self, at: float, entry: Optional[Entry] = None) -> None:
         if self._phases:
-            self._phases[-1] = self._phases[-1]._replace(end=max(at, self._phases[-1].begin), steps=steps(at, entry))
+            self._phases[-1] = self._phases[-1]._replace(
+                end=max(at, self._phases[-1].begin), steps=parse_steps(at, entry)
+            )
 
-    def _is(self, kind: str) -> bool:
+    def _is_in_phase(self, kind: str) -> bool:
         return bool(self._phases) and self._phases[-1].kind == kind
 
     def _finish(self, at: float, target: str, served: bool) -> None:
@@ -254,9 +256,9 @@ class _Reader:
         if self._phases:
             away_s = at - self._lost_at if served and self._lost_at is not None else None
             phases = tuple(phase.shifted(self._to_wall_s) for phase in self._phases)
-            self.moves.append(Move(self._source, target, self._why, phases, away_s))
+            self.moves.append(GroupMove(self._source, target, self._why, phases, away_s))
         self._phases = []
-        self._ill = None
+        self._unhealthy_step = None
         self._failed_at = None
         self._silent = {}
         self._owner = target
@@ -265,38 +267,38 @@ class _Reader:
 
     # ---- entry handlers, which get the time, the entry's node and the entry
 
-    def node_down(self, at: float, node: str, entry: Entry) -> None:
+    def on_node_down(self, at: float, node: str, entry: Entry) -> None:
         self._silent.pop(node, None)  # the latest comes last
         self._silent[node] = at - facts.silent_s(entry), at
 
-    def ill(self, at: float, node: str, entry: Entry) -> None:
-        if self._ill is None:
+    def on_unhealthy(self, at: float, node: str, entry: Entry) -> None:
+        if self._unhealthy_step is None:
             self._failed_at = at - facts.silent_s(entry)
-            self._ill = Step(f"unhealthy on {node}", self._failed_at, at)
+            self._unhealthy_step = TimelineStep(f"unhealthy on {node}", self._failed_at, at)
 
-    def well(self, at: float, node: str, entry: Entry) -> None:
-        self._ill = self._failed_at = None
+    def on_healthy(self, at: float, node: str, entry: Entry) -> None:
+        self._unhealthy_step = self._failed_at = None
 
-    def stops(self, at: float, node: str, entry: Entry) -> None:
+    def on_stopping(self, at: float, node: str, entry: Entry) -> None:
         """Handle the leader's decision to stop the group, or the start of the stop on its owner."""
-        if self._ill is not None and not self._phases:
-            self._open(NOTICED, self._ill.text, self._ill.begin, facts.reason(entry))
-        if not self._is(STOPPED):
-            self._open(STOPPED, f"stops on {node}", at, facts.reason(entry))
+        if self._unhealthy_step is not None and not self._phases:
+            self._open(NOTICED, self._unhealthy_step.text, self._unhealthy_step.begin, facts.entry_reason(entry))
+        if not self._is_in_phase(STOPPED):
+            self._open(STOPPED, f"stops on {node}", at, facts.entry_reason(entry))
         self._source = self._source or node
         if self._lost_at is None:
             self._lost_at = at if self._failed_at is None else self._failed_at
 
-    def stopped(self, at: float, node: str, entry: Entry) -> None:
-        if self._is(STOPPED):
+    def on_stopped(self, at: float, node: str, entry: Entry) -> None:
+        if self._is_in_phase(STOPPED):
             self._close(at, entry)
-            self._phases.append(Phase(PASSED_ON, "handover", at, at))
+            self._phases.append(TimelinePhase(PASSED_ON, "handover", at, at))
 
-    def assigned(self, at: float, node: str, entry: Entry) -> None:
+    def on_assigned(self, at: float, node: str, entry: Entry) -> None:
         """Handle the leader's assignment of the group to a node."""
-        if self._is(STARTED) and self._starts_on == node:
+        if self._is_in_phase(STARTED) and self._starts_on == node:
             return  # several journals report the same start
-        if facts.cause(entry).code == codes.FIRST_START and not self._phases:
+        if facts.entry_cause(entry).code == codes.FIRST_START and not self._phases:
             self.moves = []
             self._lost_at = None
             self._owner = ""
@@ -306,33 +308,33 @@ class _Reader:
         if gone in self._silent and not self._phases and at - self._silent[gone][1] < _RECENT_S:
             heard_at, given_up_at = self._silent[gone]
             self._owner = gone
-            self._open(NOTICED, f"no heartbeat from {gone}", heard_at, facts.reason(entry))
+            self._open(NOTICED, f"no heartbeat from {gone}", heard_at, facts.entry_reason(entry))
             self._open(PASSED_ON, f"failover from {gone}", given_up_at)
             self._lost_at = heard_at if self._lost_at is None else self._lost_at
             self._lost_at = self._lost_at if self._failed_at is None else min(self._failed_at, self._lost_at)
-        self.starts(at, node, entry)
+        self.on_starting(at, node, entry)
 
-    def starts(self, at: float, node: str, entry: Entry) -> None:
+    def on_starting(self, at: float, node: str, entry: Entry) -> None:
         """Handle the beginning of the start on the new owner."""
-        if self._is(STARTED) and self._starts_on == node:
+        if self._is_in_phase(STARTED) and self._starts_on == node:
             self._phases.pop()
         self._starts_on = node
-        self._open(STARTED, f"starts on {node}", at, facts.reason(entry))
+        self._open(STARTED, f"starts on {node}", at, facts.entry_reason(entry))
 
-    def online(self, at: float, node: str, entry: Entry) -> None:
+    def on_online(self, at: float, node: str, entry: Entry) -> None:
         self._close(at, entry)
         self._finish(at, node, served=True)
 
-    def offline(self, at: float, node: str, entry: Entry) -> None:
+    def on_offline(self, at: float, node: str, entry: Entry) -> None:
         if self._owner in self._silent and self._lost_at is None:
             self._lost_at = self._silent[self._owner][0]  # no node could take it over at once
-        if self._is(PASSED_ON) and len(self._phases) > 1:
+        if self._is_in_phase(PASSED_ON) and len(self._phases) > 1:
             self._phases.pop()
         else:
             self._close(at)
         self._finish(at, "", served=False)
 
-    def stays(self, at: float, node: str, entry: Entry) -> None:
+    def on_stop_aborted(self, at: float, node: str, entry: Entry) -> None:
         """Discard the open phases, because an aborted stop is not a move."""
         self._phases = []
         self._lost_at = None
@@ -340,34 +342,34 @@ class _Reader:
 
 
 _HANDLERS = {
-    "NODE-DOWN": _Reader.node_down,
-    "RESOURCE-ILL": _Reader.ill,
-    "RESOURCE-WELL": _Reader.well,
-    "GROUP-WELL": _Reader.well,
-    "MOVE": _Reader.stops,
-    "STOPPING": _Reader.stops,
-    "GROUP-STOPPING": _Reader.stops,
-    "GROUP-STOPPED": _Reader.stopped,
-    "ASSIGNED": _Reader.assigned,
-    "TAKEOVER": _Reader.assigned,
-    "GROUP-STARTING": _Reader.starts,
-    "GROUP-ONLINE": _Reader.online,
-    "OFFLINE": _Reader.offline,
-    "SUSPENDED-DOWN": _Reader.offline,
-    "STAYS": _Reader.stays,
-    "GROUP-KEPT": _Reader.stays,
+    "NODE-DOWN": _MoveBuilder.on_node_down,
+    "RESOURCE-ILL": _MoveBuilder.on_unhealthy,
+    "RESOURCE-WELL": _MoveBuilder.on_healthy,
+    "GROUP-WELL": _MoveBuilder.on_healthy,
+    "MOVE": _MoveBuilder.on_stopping,
+    "STOPPING": _MoveBuilder.on_stopping,
+    "GROUP-STOPPING": _MoveBuilder.on_stopping,
+    "GROUP-STOPPED": _MoveBuilder.on_stopped,
+    "ASSIGNED": _MoveBuilder.on_assigned,
+    "TAKEOVER": _MoveBuilder.on_assigned,
+    "GROUP-STARTING": _MoveBuilder.on_starting,
+    "GROUP-ONLINE": _MoveBuilder.on_online,
+    "OFFLINE": _MoveBuilder.on_offline,
+    "SUSPENDED-DOWN": _MoveBuilder.on_offline,
+    "STAYS": _MoveBuilder.on_stop_aborted,
+    "GROUP-KEPT": _MoveBuilder.on_stop_aborted,
 }
 
 
-def seconds(entry: Entry) -> float:
+def entry_seconds(entry: Entry) -> float:
     """Return the entry's time in seconds since 1970."""
-    return times.seconds(str(entry["time"]))
+    return times.parse_timestamp(str(entry["time"]))
 
 
-def steps(at: float, entry: Optional[Entry]) -> tuple[Step, ...]:
+def parse_steps(at: float, entry: Optional[Entry]) -> tuple[TimelineStep, ...]:
     """Return the steps of an entry, ordered by their start.
 
-    The field `steps` maps a name such as "zpool data" to the seconds before the entry at which the step began and
+    The field `parse_steps` maps a name such as "zpool data" to the seconds before the entry at which the step began and
     ended.
     """
     recorded = (entry or {}).get("steps")
@@ -375,7 +377,7 @@ def steps(at: float, entry: Optional[Entry]) -> tuple[Step, ...]:
         return ()
     return tuple(
         sorted(
-            (Step(str(name), at - began, at - ended) for name, (began, ended) in recorded.items()),
+            (TimelineStep(str(name), at - began, at - ended) for name, (began, ended) in recorded.items()),
             key=lambda step: step.begin,
         )
     )

@@ -5,19 +5,19 @@ from collections import Counter
 from typing import Iterable
 
 from sundog.incident import read
-from sundog.incident.story import OFF, SERVES, Incident, incidents, seconds
+from sundog.incident.story import OFF, SERVES, Incident, build_incidents, parse_timestamp
 from sundog.json_types import Answer
 
 WINDOWS_S = {"1d": 86400, "30d": 30 * 86400}
 
 
-def summed(found: Iterable[Incident], now: float) -> dict[str, Answer]:
+def sum_outages(found: Iterable[Incident], now: float) -> dict[str, Answer]:
     """Return the figures by window and group. An outage counts in full in every window that it overlaps. Pure."""
     sums: dict[str, Answer] = {window: {} for window in WINDOWS_S}
     for incident in found:
-        failovers = Counter() if incident.asked else _changes_of_host(incident)
+        failovers = Counter() if incident.asked else _count_failovers(incident)
         for outcome in incident.groups:
-            age_s = now - seconds(outcome.since) if outcome.state in (SERVES, OFF) else 0
+            age_s = now - parse_timestamp(outcome.since) if outcome.state in (SERVES, OFF) else 0
             for window in (name for name, length_s in WINDOWS_S.items() if age_s <= length_s):
                 row = sums[window].setdefault(outcome.group, {"failovers": 0, "planned_s": 0.0, "unplanned_s": 0.0})
                 row["failovers"] += failovers[outcome.group]
@@ -25,7 +25,7 @@ def summed(found: Iterable[Incident], now: float) -> dict[str, Answer]:
     return sums
 
 
-def _changes_of_host(incident: Incident) -> "Counter[str]":
+def _count_failovers(incident: Incident) -> "Counter[str]":
     hosts = {fared.group: fared.was for fared in incident.groups}
     changes: "Counter[str]" = Counter()
     for entry in incident.entries:
@@ -35,14 +35,14 @@ def _changes_of_host(incident: Incident) -> "Counter[str]":
     return changes
 
 
-def outages(folder: str) -> Answer:
+def read_outages(folder: str) -> Answer:
     """Return the outage figures from the history in a directory. Raises ConfigProblem.
 
     `gaps` is true if the history has the result of an outage, but not its duration.
     """
     now = time.time()
-    found = incidents(read.entries(folder), now)
+    found = build_incidents(read.read_history(folder), now)
     return {
-        "outages": summed(found, now),
-        "gaps": any(one.late and now - seconds(one.changed) <= max(WINDOWS_S.values()) for one in found),
+        "outages": sum_outages(found, now),
+        "gaps": any(one.late and now - parse_timestamp(one.changed) <= max(WINDOWS_S.values()) for one in found),
     }

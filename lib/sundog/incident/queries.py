@@ -11,18 +11,18 @@ from typing import Any, Iterable, Mapping, Sequence
 from sundog.config.fields import quoted
 from sundog.errors import ConfigProblem
 from sundog.incident import entries, ids, read, story, words
-from sundog.incident.entries import Choice, Entry
+from sundog.incident.entries import Entry, EntryFilter
 from sundog.incident.model import Incident
-from sundog.incident.moves import DONE, moves, with_answers, with_handover, with_steps
+from sundog.incident.moves import OWNER_CODES, find_moves, with_first_checks, with_handover, with_steps
 from sundog.incident.reader import NoJournal
 from sundog.json_types import Answer
 
 #: A timeline uses at most this many of the latest entries about its group from each journal file.
-_MOST_ENTRIES = 100_000
+_MAX_ENTRIES = 100_000
 
 
 def journal(path: str, lines: int, choice: Mapping[str, Any]) -> Answer:
-    return {"entries": Choice(**choice).last(entries.with_audit(path), lines)}
+    return {"entries": EntryFilter(**choice).last(entries.iter_journal_with_audit(path), lines)}
 
 
 def incidents(folder: str, lines: int, wanted: str = "", group: str = "", planned: bool = False) -> Answer:
@@ -30,12 +30,12 @@ def incidents(folder: str, lines: int, wanted: str = "", group: str = "", planne
 
     `skipped` describes damaged data. Raises ConfigProblem.
     """
-    history = read.entries(folder)
+    history = read.read_history(folder)
     now = time.time()
-    every = story.incidents(history, now, warnings=bool(wanted))
-    every = [*_of_earlier_ledger(history, now, {one.id for one in every}), *every]
+    every = story.build_incidents(history, now, warnings=bool(wanted))
+    every = [*_incidents_of_earlier_ledger(history, now, {one.id for one in every}), *every]
     listed = [one for one in every if planned or not _is_hidden(one)]
-    found = [_named(wanted, every, listed, history, now)] if wanted else listed
+    found = [_find_by_id(wanted, every, listed, history, now)] if wanted else listed
     found = [one for one in found if not group or any(fared.group == group for fared in one.groups)]
     if wanted and not found:
         raise ConfigProblem(
@@ -43,7 +43,12 @@ def incidents(folder: str, lines: int, wanted: str = "", group: str = "", planne
         )
     return {
         "incidents": [
-            {**words.as_json(one), "lasted": words.lasted(one), "text": words.text(one), "late": one.late}
+            {
+                **words.as_json(one),
+                "lasted": words.describe_duration(one),
+                "text": words.render_text(one),
+                "late": one.late,
+            }
             for one in found[-lines:]
         ],
         "skipped": history.skipped,
@@ -58,11 +63,15 @@ def _is_hidden(incident: Incident) -> bool:
     return incident.asked and "clock" in incident.entries[0]
 
 
-def _named(wanted: str, every: list[Incident], listed: list[Incident], history: read.History, now: float) -> Incident:
+def _find_by_id(
+    wanted: str, every: list[Incident], listed: list[Incident], history: read.History, now: float
+) -> Incident:
     """Return the incident with this ID. An ID that has left the cluster history may still be in this node's own
     history.
     """
-    found = ids.find(every, wanted) or ids.find(story.incidents(history.local, now, warnings=True), wanted)
+    found = ids.find_incident(every, wanted) or ids.find_incident(
+        story.build_incidents(history.local, now, warnings=True), wanted
+    )
     if found is None:
         latest = f"the latest is {listed[-1].id}; " if listed else ""
         damage = "".join(f"; {one}" for one in history.skipped)
@@ -72,14 +81,14 @@ def _named(wanted: str, every: list[Incident], listed: list[Incident], history: 
     return found
 
 
-def _of_earlier_ledger(history: read.History, now: float, taken: set[str]) -> list[Incident]:
+def _incidents_of_earlier_ledger(history: read.History, now: float, taken: set[str]) -> list[Incident]:
     """Return the incidents from before the ledger was started again. That restart ended any open incidents."""
     if not history.earlier:
         return []
     ended = history.local[len(history.earlier)]["time"]
     return [
         one._replace(id=f"{one.id}.old" if one.id in taken else one.id, ended=one.ended or ended, leaderless="")
-        for one in story.incidents(history.earlier, min(now, story.seconds(ended)))
+        for one in story.build_incidents(history.earlier, min(now, story.parse_timestamp(ended)))
     ]
 
 
@@ -90,24 +99,29 @@ def timeline(folder: str, group: str, count: int, files: Sequence[str] = (), for
     there was a move that no node saw.
     """
     try:
-        history = read.entries(folder)
+        history = read.read_history(folder)
     except ConfigProblem:  # The first release wrote no history.
         history = read.History()
         if not os.path.lexists(os.path.join(folder, "journal")):
             raise
     skipped = history.skipped
     path = os.path.join(folder, "journal")
-    own = [*_about(group, read.of_file(path + ".1", skipped)), *_about(group, read.of_file(path, skipped))]
-    copies = [_copied(group, one, skipped) for one in files]
+    own = [
+        *_entries_about(group, read.read_history_file(path + ".1", skipped)),
+        *_entries_about(group, read.read_history_file(path, skipped)),
+    ]
+    copies = [_read_journal_copy(group, one, skipped) for one in files]
     if history.is_shared:
         known: Sequence[Entry] = [*history.earlier, *history]
-        foreign = entries.merged([foreign or own, *copies])
+        foreign = entries.merge_journals([foreign or own, *copies])
     else:
-        known = entries.merged([history, [one for one in own if one["code"] in DONE or not history], *copies])
-    found = moves(known, group)[-count - 1 :]
-    details = [one for one in (*known, *foreign) if one.get("group") == group and one["code"] in DONE]
+        known = entries.merge_journals(
+            [history, [one for one in own if one["code"] in OWNER_CODES or not history], *copies]
+        )
+    found = find_moves(known, group)[-count - 1 :]
+    details = [one for one in (*known, *foreign) if one.get("group") == group and one["code"] in OWNER_CODES]
     found = [with_handover(move, foreign) if history.is_shared else move for move in found]
-    found = with_answers([with_steps(move, foreign) for move in found], details)[-count:]
+    found = with_first_checks([with_steps(move, foreign) for move in found], details)[-count:]
     return {
         "moves": [move.plain() for move in found],
         "skipped": skipped,
@@ -115,13 +129,13 @@ def timeline(folder: str, group: str, count: int, files: Sequence[str] = (), for
     }
 
 
-def _about(group: str, found: Iterable[Entry]) -> Sequence[Entry]:
-    return list(deque((one for one in found if one["group"] == group or one["code"] == "NODE-DOWN"), _MOST_ENTRIES))
+def _entries_about(group: str, found: Iterable[Entry]) -> Sequence[Entry]:
+    return list(deque((one for one in found if one["group"] == group or one["code"] == "NODE-DOWN"), _MAX_ENTRIES))
 
 
-def _copied(group: str, path: str, skipped: list[str]) -> Sequence[Entry]:
+def _read_journal_copy(group: str, path: str, skipped: list[str]) -> Sequence[Entry]:
     """Read a journal that the operator has named. Raises NoJournal."""
     try:
-        return _about(group, read.usable(path, skipped))
+        return _entries_about(group, read.iter_valid_entries(path, skipped))
     except OSError as error:
         raise NoJournal(f"{path}: {error.strerror}") from error

@@ -6,8 +6,8 @@ from typing import Any, Iterator, Optional
 
 from sundog.errors import ConfigProblem
 from sundog.incident import cluster_clock, reader, records
-from sundog.incident.facts import WARNINGS as WARNINGS
-from sundog.incident.times import Reading
+from sundog.incident.facts import WARNING_SOURCES as WARNING_SOURCES
+from sundog.incident.times import ClusterClockReading
 
 #: The changes that this node saw itself. The file's modification time also changes when HISTORY gets a record from
 #: another node.
@@ -25,22 +25,24 @@ class History(list[dict[str, Any]]):
         super().__init__()
         self.skipped: list[str] = []  # a description of the skipped data in each damaged file
         self.is_shared = False  # False: only this node's view, as earlier releases kept it
-        self.now: Optional[Reading] = None
+        self.now: Optional[ClusterClockReading] = None
         self.local: list[dict[str, Any]] = []  # this node's own view
         self.earlier: list[dict[str, Any]] = []  # the part of `local` from before the current ledger began
 
 
-def entries(folder: str = DIRECTORY) -> History:
+def read_history(folder: str = DIRECTORY) -> History:
     """Read the history in a directory. Raises ConfigProblem if there is none, or if permission is denied."""
     history = History()
     path = os.path.join(folder, FILE)
     shared = os.path.join(folder, HISTORY)
-    history.local = chronicle(folder, history.skipped)
+    history.local = read_local_history(folder, history.skipped)
     history.is_shared = os.path.lexists(shared)
-    history.now = cluster_clock.present(_CLOCK) if folder == DIRECTORY else None
+    history.now = cluster_clock.read_cluster_clock(_CLOCK) if folder == DIRECTORY else None
     if history.is_shared:
-        history.earlier, own = records.split(history.local)
-        history += records.merged([*records.from_chronicle(own), *of_file(shared, history.skipped)])
+        history.earlier, own = records.split_at_current_ledger(history.local)
+        history += records.merge_records(
+            [*records.records_from_local_history(own), *read_history_file(shared, history.skipped)]
+        )
     elif history.local or os.path.lexists(path):
         history += history.local
     else:
@@ -48,17 +50,17 @@ def entries(folder: str = DIRECTORY) -> History:
     return history
 
 
-def chronicle(folder: str, skipped: list[str]) -> list[dict[str, Any]]:
+def read_local_history(folder: str, skipped: list[str]) -> list[dict[str, Any]]:
     """Read this node's own entries. Raises ConfigProblem if they may not be read."""
     path = os.path.join(folder, FILE)
-    return [*of_file(path + ".1", skipped), *of_file(path, skipped)]
+    return [*read_history_file(path + ".1", skipped), *read_history_file(path, skipped)]
 
 
-def of_file(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
+def read_history_file(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
     """Yield the entries of one of Sundog's own files, if it exists. Raises ConfigProblem if it may not be read."""
     try:
         if stat.S_ISREG(os.stat(path).st_mode):
-            yield from usable(path, skipped)
+            yield from iter_valid_entries(path, skipped)
         else:
             skipped.append(f"{path} is skipped: it is not a regular file")
     except (FileNotFoundError, NotADirectoryError):
@@ -69,11 +71,11 @@ def of_file(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
         skipped.append(f"{path} is skipped: {error.strerror}")
 
 
-def usable(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
+def iter_valid_entries(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
     """Yield the valid entries of a file or pipe, and describe the rest in `skipped`. Raises OSError."""
-    damage = reader.Damage()
+    damage = reader.SkippedData()
     invalid = 0
-    for entry in reader.stream(path, damage):
+    for entry in reader.stream_entries(path, damage):
         if records.is_valid(entry):
             yield entry
         else:

@@ -15,10 +15,10 @@ from typing import Any, BinaryIO, Iterator, Optional
 from sundog.errors import SundogError
 
 LONGEST_LINE = 256 << 10
-DEEPEST = 32
+MAX_DEPTH = 32
 #: Reading stops after this many consecutive bytes or lines without an entry.
-MOST_SKIPPED_BYTES = 64 << 20
-MOST_SKIPPED_LINES = 100_000
+MAX_SKIPPED_BYTES = 64 << 20
+MAX_SKIPPED_LINES = 100_000
 #: A pipe or a device has no size, and may never end.
 LONGEST_STREAM = 1 << 30
 TEXT_KEYS = ("time", "code", "severity", "group", "node", "text")
@@ -32,7 +32,7 @@ class NoJournal(SundogError):
 
 
 @dataclass
-class Damage:
+class SkippedData:
     """Describes the skipped parts of one file. `cut_off` names the limit at which reading stopped, if any."""
 
     lines: int = 0
@@ -52,20 +52,20 @@ class Damage:
             )
             parts.append(
                 f"{which} skipped: no journal entry, longer than {LONGEST_LINE >> 10} KiB, or nested deeper "
-                f"than {DEEPEST} levels"
+                f"than {MAX_DEPTH} levels"
             )
         if self.cut_off:
             parts.append(f"reading ends after {self.cut_off}")
         return "; ".join(parts)
 
 
-def stream(path: str, damage: Optional[Damage] = None) -> Iterator[dict[str, Any]]:
+def stream_entries(path: str, damage: Optional[SkippedData] = None) -> Iterator[dict[str, Any]]:
     """Yield the entries of a file in its order, and count the other lines in `damage`. Raises OSError."""
     with open(path, "rb") as file:
-        yield from _entries(file, Damage() if damage is None else damage)
+        yield from _entries(file, SkippedData() if damage is None else damage)
 
 
-def _entries(file: BinaryIO, damage: Damage) -> Iterator[dict[str, Any]]:
+def _entries(file: BinaryIO, damage: SkippedData) -> Iterator[dict[str, Any]]:
     is_stream = not stat.S_ISREG(os.fstat(file.fileno()).st_mode)
     number = total_bytes = skipped_bytes = skipped_lines = 0
     is_continued = False  # the last piece was the start of a line that is too long
@@ -75,7 +75,7 @@ def _entries(file: BinaryIO, damage: Damage) -> Iterator[dict[str, Any]]:
             return
         total_bytes += len(piece)
         is_too_long = len(piece) > LONGEST_LINE and not piece.endswith(b"\n")
-        entry = None if is_continued or is_too_long else parse(piece)
+        entry = None if is_continued or is_too_long else parse_entry(piece)
         number += not is_continued
         if entry is not None:
             skipped_bytes = skipped_lines = 0
@@ -87,10 +87,10 @@ def _entries(file: BinaryIO, damage: Damage) -> Iterator[dict[str, Any]]:
                 damage.lines += 1
                 damage.first_line = damage.first_line or number
         is_continued = not piece.endswith(b"\n")
-        if skipped_bytes > MOST_SKIPPED_BYTES:
-            damage.cut_off = f"{MOST_SKIPPED_BYTES >> 20} MiB without an entry"
-        elif skipped_lines >= MOST_SKIPPED_LINES:
-            damage.cut_off = f"{MOST_SKIPPED_LINES} lines without an entry"
+        if skipped_bytes > MAX_SKIPPED_BYTES:
+            damage.cut_off = f"{MAX_SKIPPED_BYTES >> 20} MiB without an entry"
+        elif skipped_lines >= MAX_SKIPPED_LINES:
+            damage.cut_off = f"{MAX_SKIPPED_LINES} lines without an entry"
         elif is_stream and total_bytes > LONGEST_STREAM:
             damage.cut_off = f"{LONGEST_STREAM >> 20} MiB, the limit for a pipe or a device"
 
@@ -120,7 +120,7 @@ def _integer(number: str) -> int:
 _DECODER = json.JSONDecoder(parse_float=_finite, parse_constant=_finite, parse_int=_integer)
 
 
-def parse(line: bytes) -> Optional[dict[str, Any]]:
+def parse_entry(line: bytes) -> Optional[dict[str, Any]]:
     """Return the entry on a line, or None. A crash can leave NUL bytes before the next line."""
     if len(line) > LONGEST_LINE + 1:
         return None
@@ -137,7 +137,7 @@ def parse(line: bytes) -> Optional[dict[str, Any]]:
         return None
     if not isinstance(entry.get("at") or 0, (int, float)) or not _is_time(entry["time"]):
         return None
-    may_be_deep = line.count(b"[") + line.count(b"{") > DEEPEST
+    may_be_deep = line.count(b"[") + line.count(b"{") > MAX_DEPTH
     return None if may_be_deep and _is_too_deep(entry) else entry
 
 
@@ -150,7 +150,7 @@ def _is_time(text: str) -> bool:
 
 def _is_too_deep(entry: dict[str, Any]) -> bool:
     level: Any = [entry]
-    for _ in range(DEEPEST):
+    for _ in range(MAX_DEPTH):
         level = [
             inner
             for outer in level

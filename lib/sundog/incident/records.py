@@ -26,12 +26,12 @@ from typing import Any, Iterable, Iterator, Mapping
 
 from sundog.core.cause import codes
 from sundog.incident import facts
-from sundog.incident.times import seconds
+from sundog.incident.times import parse_timestamp
 
 Entry = Mapping[str, Any]
 Order = tuple[Any, ...]
 
-MOST = 10_000
+MAX_RECORDS = 10_000
 #: Changes of the ledger, in the order that they have within one version.
 _NODE_CODES = ("NODE-DOWN", "NODE-REMOVED", "JOINED")
 _GROUP_CODES = (
@@ -91,12 +91,12 @@ def version(entry: Entry) -> tuple[int, int]:
     return entry.get("generation", 0), entry.get("ledger", 0)
 
 
-def key(record: Entry) -> Order:
+def record_key(record: Entry) -> Order:
     about = record["code"], record["group"], record["node"]
     return (*about, record.get("at") or record["time"]) if record.get("own") else (*about, *version(record))
 
 
-def rank(record: Entry) -> Order:
+def record_rank(record: Entry) -> Order:
     """Return the rank of an entry. Of two entries with the same key, the one with the lower rank becomes the record."""
     return (
         bool(record.get("late")),
@@ -115,17 +115,17 @@ def _is_exact(record: Entry) -> bool:
     return "by" in record and not record.get("skipped") and not record.get("late")
 
 
-def position(record: Entry) -> Order:
+def record_position(record: Entry) -> Order:
     code = record["code"]
     if record.get("own"):
-        return (*version(record), 3, record.get("order", 0), record.get("by", ""), repr(key(record)))
+        return (*version(record), 3, record.get("order", 0), record.get("by", ""), repr(record_key(record)))
     if code in _NODE_CODES:
         return (*version(record), 0, _NODE_CODES.index(code), record["node"])
-    step = 2 if facts.cause(record).code in CONSEQUENCES else 1
+    step = 2 if facts.entry_cause(record).code in CONSEQUENCES else 1
     return (*version(record), step, record["group"], _GROUP_CODES.index(code), record["node"])
 
 
-def split(chronicle: list[dict[str, Any]]) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
+def split_at_current_ledger(chronicle: list[dict[str, Any]]) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
     """Split a node's own entries where its current ledger begins: the versions restart, or the cluster is a different
     one.
     """
@@ -141,27 +141,27 @@ def split(chronicle: list[dict[str, Any]]) -> tuple[list[dict[str, Any]], list[d
     return chronicle[:start], chronicle[start:]
 
 
-def from_chronicle(entries: Iterable[Entry]) -> Iterator[Entry]:
+def records_from_local_history(entries: Iterable[Entry]) -> Iterator[Entry]:
     """Yield the records among a node's own entries. Those of an earlier release get the fields that order them."""
     newest = 0
     order = 0.0
     for entry in entries:
         newest = max(newest, entry.get("ledger", 0))
         if "by" not in entry and (entry.get("own") or entry["code"] in ("NO-LEADER", "LEADER-BACK")):
-            order = round(max(order + 0.001, seconds(entry["time"])), 3)
+            order = round(max(order + 0.001, parse_timestamp(entry["time"])), 3)
             yield {**entry, "ledger": newest, "own": 1, "order": order, "by": entry["node"]}
         elif is_shared(entry):
             yield entry
 
 
-def merged(entries: Iterable[Entry]) -> list[dict[str, Any]]:
+def merge_records(entries: Iterable[Entry]) -> list[dict[str, Any]]:
     """Return the history that these entries make, the oldest record first."""
     best: dict[Order, Entry] = {}
     for entry in filter(is_shared, entries):
-        name = key(entry)
-        if name not in best or rank(entry) < rank(best[name]):
+        name = record_key(entry)
+        if name not in best or record_rank(entry) < record_rank(best[name]):
             best[name] = entry
-    return _without_repeats(sorted(best.values(), key=position)[-MOST:])
+    return _without_repeats(sorted(best.values(), key=record_position)[-MAX_RECORDS:])
 
 
 def _without_repeats(records: list[Entry]) -> list[dict[str, Any]]:
@@ -194,7 +194,7 @@ def _subject(record: Entry) -> tuple[str, str]:
 def _is_same_state(one: Entry, other: Entry) -> bool:
     def state(record: Entry) -> Order:
         code = _SAME_STATE.get(record["code"], record["code"])
-        return code, record["node"], facts.cause(record).code if code == "OFFLINE" else ""
+        return code, record["node"], facts.entry_cause(record).code if code == "OFFLINE" else ""
 
     epochs = {record["epoch"] for record in (one, other) if "epoch" in record}
     return state(one) == state(other) and len(epochs) < 2

@@ -24,19 +24,19 @@ from sundog.incident.model import SERVES as SERVES
 from sundog.incident.model import STARTING as STARTING
 from sundog.incident.model import STOPPING as STOPPING
 from sundog.incident.model import WAITS as WAITS
-from sundog.incident.model import Entry, Lost
-from sundog.incident.model import Fared as Fared
-from sundog.incident.model import Finding as Finding
+from sundog.incident.model import Entry, LostNode
+from sundog.incident.model import GroupOutcome as GroupOutcome
 from sundog.incident.model import Incident as Incident
+from sundog.incident.model import NodeFinding as NodeFinding
 from sundog.incident.read import History
 from sundog.incident.records import CONSEQUENCES
 from sundog.incident.times import Stopwatch
-from sundog.incident.times import instant as instant
-from sundog.incident.times import seconds as seconds
+from sundog.incident.times import format_timestamp as format_timestamp
+from sundog.incident.times import parse_timestamp as parse_timestamp
 
-TOGETHER_S = 60.0
+CORRELATION_WINDOW_S = 60.0
 #: A node whose groups have left for its shutdown is expected to stop its heartbeats within this time.
-_LEFT_S = 600.0
+_SHUTDOWN_WINDOW_S = 600.0
 #: A first start that waits this long may have been reported by an alert, so it stays an incident.
 _REPORTED_AFTER_S = 55.0
 _NEVER = float("-inf")
@@ -60,27 +60,27 @@ _STATES = {
 }
 
 
-def incidents(entries: Iterable[Entry], now: float, warnings: bool = False) -> list[Incident]:
+def build_incidents(entries: Iterable[Entry], now: float, warnings: bool = False) -> list[Incident]:
     """Return all incidents and planned work, oldest first.
 
     `now` is in seconds since 1970. With `warnings`, each warning is returned as an incident too.
     """
-    correlator = _Story()
+    correlator = _Correlator()
     of_nodes = NodeIncidents()
     stopwatch = Stopwatch()
     for position, entry in enumerate(entries):
         at = stopwatch.read(entry)
-        correlator.take(position, at, entry)
-        of_nodes.take(position, at, entry)
+        correlator.add_entry(position, at, entry)
+        of_nodes.add_entry(position, at, entry)
     now_at = stopwatch.now(now, entries.now if isinstance(entries, History) else None)
-    of_groups = [(one.place, one.told(now_at)) for one in correlator.incidents if one.counts()]
+    of_groups = [(one.place, one.snapshot(now_at)) for one in correlator.incidents if one.is_reportable()]
     others = [
         (position, one) for position, one in of_nodes.found if warnings or not (one.finding and one.finding.warning)
     ]
     return [one for _, one in merge(of_groups, others, key=lambda pair: pair[0])]
 
 
-class _Group:
+class _GroupTracker:
     """Tracks one group within an incident. While the group is unavailable, `away_at` is the start of its downtime."""
 
     def __init__(self, name: str, was: str) -> None:
@@ -95,9 +95,9 @@ class _Group:
         self.code = ""
         self.late = False
 
-    def told(self, now: float) -> Fared:
-        away_s = self.away_s + (0.0 if self.over else max(now - self.away_at, 0.0))
-        return Fared(
+    def snapshot(self, now: float) -> GroupOutcome:
+        away_s = self.away_s + (0.0 if self.is_settled else max(now - self.away_at, 0.0))
+        return GroupOutcome(
             self.name,
             self.state,
             self.was,
@@ -109,14 +109,14 @@ class _Group:
         )
 
     @property
-    def over(self) -> bool:
+    def is_settled(self) -> bool:
         return self.state in (SERVES, OFF)
 
-    def becomes(self, state: str, at: float, gone_at: float, entry: Entry, why: str) -> None:
+    def change_state(self, state: str, at: float, gone_at: float, entry: Entry, why: str) -> None:
         """Record a new state. `gone_at` is the start of the downtime, if the group was available until now."""
-        if self.over and state not in (SERVES, OFF):
+        if self.is_settled and state not in (SERVES, OFF):
             self.away_at = gone_at
-        elif not self.over and state in (SERVES, OFF):
+        elif not self.is_settled and state in (SERVES, OFF):
             self.away_s += max(at - self.away_at, 0.0)
         self.state = state
         self.node = str(entry["node"])
@@ -127,7 +127,7 @@ class _Group:
         self.late = self.late or bool(entry.get("late"))
 
 
-class _Incident:
+class _IncidentTracker:
     def __init__(self, position: int, at: float, entry: Entry, name: str, asked: bool, cause: str) -> None:
         self.place = position
         self.id = name
@@ -138,14 +138,14 @@ class _Incident:
         self.ended = ""
         self.ended_at = at
         self.active_at = at
-        self.groups: dict[str, _Group] = {}
+        self.groups: dict[str, _GroupTracker] = {}
         self.away: set[str] = set()
-        self.nodes: dict[str, Lost] = {}
+        self.nodes: dict[str, LostNode] = {}
         self.leaderless = ""
         self.own = bool(entry.get("own"))
         self.entries: list[Entry] = []
 
-    def counts(self) -> bool:
+    def is_reportable(self) -> bool:
         """Return whether this is a real incident, and not a group's first start that waited for the nodes to boot."""
         return (
             bool(self.nodes or self.leaderless)
@@ -154,12 +154,12 @@ class _Incident:
             or self.ended_at - self.began_at >= _REPORTED_AFTER_S
         )
 
-    def settle(self, at: float, entry: Entry) -> None:
+    def update_end(self, at: float, entry: Entry) -> None:
         """End the incident with this entry if nothing is unresolved; otherwise keep it open or reopen it."""
         self.active_at = self.ended_at = at
         self.ended = "" if self.away or self.leaderless else str(entry["time"])
 
-    def told(self, now: float) -> Incident:
+    def snapshot(self, now: float) -> Incident:
         lasted_s = max(self.ended_at - self.began_at, 0.0)
         return Incident(
             self.id,
@@ -168,7 +168,7 @@ class _Incident:
             str(self.entries[-1]["time"]),
             self.asked,
             self.cause,
-            tuple(one.told(now) for one in self.groups.values()),
+            tuple(one.snapshot(now) for one in self.groups.values()),
             tuple(self.nodes.values()),
             self.leaderless,
             any(one.get("late") for one in self.entries),
@@ -179,25 +179,25 @@ class _Incident:
         )
 
 
-class _Story:
+class _Correlator:
     def __init__(self) -> None:
-        self.incidents: list[_Incident] = []
+        self.incidents: list[_IncidentTracker] = []
         self._place = 0
         self._names: dict[str, int] = {}  # how often each ID was used
-        self._trouble: Optional[_Incident] = None  # the latest unplanned incident that changed the ledger
-        self._planned: Optional[_Incident] = None
-        self._own: dict[str, _Incident] = {}  # node -> the latest incident that it opened
-        self._of_group: dict[str, _Incident] = {}  # group -> its latest incident
+        self._last_unplanned: Optional[_IncidentTracker] = None  # the latest unplanned incident that changed the ledger
+        self._planned: Optional[_IncidentTracker] = None
+        self._own: dict[str, _IncidentTracker] = {}  # node -> the latest incident that it opened
+        self._of_group: dict[str, _IncidentTracker] = {}  # group -> its latest incident
         self._served_at: dict[str, float] = {}  # group -> when it last became available
-        self._lost: dict[str, tuple[_Incident, float]] = {}  # node -> its incident, and its last heartbeat
+        self._lost: dict[str, tuple[_IncidentTracker, float]] = {}  # node -> its incident, and its last heartbeat
         self._expected_until: dict[str, float] = {}  # node -> until when its silence is planned
         self._shut_down: set[str] = set()  # groups that have stopped without the ledger's knowledge
-        self._last_words: dict[str, tuple[float, Entry]] = {}
-        self._leaderless: Optional[_Incident] = None  # only in the history of an earlier release
+        self._final_lines: dict[str, tuple[float, Entry]] = {}
+        self._leaderless: Optional[_IncidentTracker] = None  # only in the history of an earlier release
         self._no_quorum: Optional[tuple[float, float]] = None  # when lost and when noticed, until the next version
-        self._unled = (_NEVER, _NEVER)  # the start and end of the last period without a leader
+        self._last_quorum_gap = (_NEVER, _NEVER)  # the start and end of the last period without a leader
 
-    def take(self, position: int, at: float, entry: Entry) -> None:
+    def add_entry(self, position: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
         node = str(entry["node"])
         self._place = position
@@ -205,29 +205,29 @@ class _Story:
             # If the next version is older than the report, the other nodes had a leader, and only that node was cut
             # off.
             since, noticed_at = self._no_quorum
-            self._unled = (since, at) if at > noticed_at else self._unled
+            self._last_quorum_gap = (since, at) if at > noticed_at else self._last_quorum_gap
             self._no_quorum = None
         if entry.get("group") and code in _STATES:
-            self._take_group(str(entry["group"]), at, entry)
+            self._on_group_entry(str(entry["group"]), at, entry)
         elif code == "LAST-WORDS":
-            self._last_words[node] = at, entry
+            self._final_lines[node] = at, entry
         elif code == "NODE-LEAVES":
-            self._leave(node, at, entry)
+            self._on_node_shutdown(node, at, entry)
         elif code == "NODE-DOWN":
-            self._lose_node(node, at, entry)
+            self._on_node_down(node, at, entry)
         elif code in ("JOINED", "NODE-REMOVED"):
             self._expected_until.pop(node, None)
-            self._end_loss(node, entry)
+            self._on_node_back(node, entry)
         elif code == "ADOPTED":
             self._forget_checks(node, at, entry)
         elif code == "NO-LEADER":
-            self._lose_leader(node, at, entry)
+            self._on_quorum_lost(node, at, entry)
         elif code == "LEADER-BACK":
-            self._find_leader(node, at, entry)
+            self._on_quorum_regained(node, at, entry)
 
     # ---- nodes
 
-    def _leave(self, node: str, at: float, entry: Entry) -> None:
+    def _on_node_shutdown(self, node: str, at: float, entry: Entry) -> None:
         """Handle a clean shutdown.
 
         The last node to shut down has no quorum, so the ledger records its stopped groups only later.
@@ -246,25 +246,25 @@ class _Story:
                 incident = self._incident_for(node, at, entry, True, str(entry["text"]))
             self._change(incident, name, OFF, at, entry, "")
 
-    def _lose_node(self, node: str, at: float, entry: Entry) -> None:
+    def _on_node_down(self, node: str, at: float, entry: Entry) -> None:
         if node in self._lost:
             return
-        planned = facts.cause(entry).code in codes.PLANNED
+        planned = facts.entry_cause(entry).code in codes.PLANNED
         cause = str(entry["text"])
         if at < self._expected_until.pop(node, _NEVER) and not planned:
             planned = True
             cause = f"{node} left the cluster: its coordinator was shut down"
-        logged_at, final_line = self._last_words.pop(node, (_NEVER, entry))
-        if abs(at - logged_at) < TOGETHER_S:
+        logged_at, final_line = self._final_lines.pop(node, (_NEVER, entry))
+        if abs(at - logged_at) < CORRELATION_WINDOW_S:
             planned = False
             cause = f"{entry['text']}; its last log line: {final_line['text']}"
         incident = self._incident_for(node, at, entry, planned, cause)
         silent_s = facts.silent_s(entry)
-        incident.nodes[node] = Lost(node, instant(seconds(str(entry["time"])) - silent_s), "")
+        incident.nodes[node] = LostNode(node, format_timestamp(parse_timestamp(str(entry["time"])) - silent_s), "")
         self._lost[node] = incident, at - silent_s
         self._add(incident, at, entry)
 
-    def _end_loss(self, node: str, entry: Entry) -> None:
+    def _on_node_back(self, node: str, entry: Entry) -> None:
         if node in self._lost:
             incident, _ = self._lost.pop(node)
             incident.nodes[node] = incident.nodes[node]._replace(
@@ -272,7 +272,7 @@ class _Story:
             )
             incident.entries.append(entry)
 
-    def _lose_leader(self, node: str, at: float, entry: Entry) -> None:
+    def _on_quorum_lost(self, node: str, at: float, entry: Entry) -> None:
         if not entry.get("planned") and node not in self._lost:
             self._no_quorum = self._no_quorum or (at - facts.silent_s(entry), at)
         if not entry.get("own"):
@@ -280,10 +280,10 @@ class _Story:
             self._leaderless.leaderless = node
             self._add(self._leaderless, at, entry)
 
-    def _find_leader(self, node: str, at: float, entry: Entry) -> None:
+    def _on_quorum_regained(self, node: str, at: float, entry: Entry) -> None:
         self._expected_until.pop(node, None)  # its coordinator runs again
         if self._no_quorum is not None:
-            self._unled = (self._no_quorum[0], at)
+            self._last_quorum_gap = (self._no_quorum[0], at)
             self._no_quorum = None
         if self._leaderless is not None:
             self._leaderless.leaderless = ""
@@ -292,13 +292,13 @@ class _Story:
 
     # ---- groups
 
-    def _take_group(self, name: str, at: float, entry: Entry) -> None:
-        cause = facts.cause(entry) if entry["code"] not in facts.CHECKS else codes.NO_CAUSE
+    def _on_group_entry(self, name: str, at: float, entry: Entry) -> None:
+        cause = facts.entry_cause(entry) if entry["code"] not in facts.HEALTH_CHECK_CODES else codes.NO_CAUSE
         state = _state(entry, cause.code)
         was = str(entry.get("was", ""))
-        reason = facts.reason(entry)
+        reason = facts.entry_reason(entry)
         if cause.code in codes.SHUTDOWNS and was:
-            self._expected_until.setdefault(was, at + _LEFT_S)
+            self._expected_until.setdefault(was, at + _SHUTDOWN_WINDOW_S)
         if name in self._shut_down:  # It was off, wherever the ledger had it.
             was = ""
             entry = {key: value for key, value in entry.items() if key != "was"}
@@ -307,10 +307,10 @@ class _Story:
         planned = self._is_planned(name, cause)
         incident = self._of_group.get(name)
         if incident is not None and name in incident.away:
-            if entry["code"] in facts.CHECKS and incident.groups[name].state != ILL:
+            if entry["code"] in facts.HEALTH_CHECK_CODES and incident.groups[name].state != ILL:
                 return  # the group is already moving, which supersedes a health check on its former owner
             if state not in (SERVES, OFF) and not planned:
-                self._blame(incident, reason)
+                self._mark_unplanned(incident, reason)
         elif _is_interrupted(state, was, str(entry["node"])):
             incident = self._incident_for(was, at, entry, planned, reason or str(entry["text"]))
         else:
@@ -328,26 +328,26 @@ class _Story:
             return name not in self._of_group or self._of_group[name].asked
         return cause.code in codes.PLANNED
 
-    def _change(self, incident: _Incident, name: str, state: str, at: float, entry: Entry, reason: str) -> None:
-        group = incident.groups.setdefault(name, _Group(name, str(entry.get("was", ""))))
-        gone_at = self._gone_at(name, at, entry)
+    def _change(self, incident: _IncidentTracker, name: str, state: str, at: float, entry: Entry, reason: str) -> None:
+        group = incident.groups.setdefault(name, _GroupTracker(name, str(entry.get("was", ""))))
+        gone_at = self._downtime_start(name, at, entry)
         if not incident.entries and facts.silent_s(entry):
-            incident.began = instant(seconds(incident.began) - (at - gone_at))
+            incident.began = format_timestamp(parse_timestamp(incident.began) - (at - gone_at))
             incident.began_at = gone_at
-        group.becomes(state, at, gone_at, entry, reason)
-        (incident.away.discard if group.over else incident.away.add)(name)
+        group.change_state(state, at, gone_at, entry, reason)
+        (incident.away.discard if group.is_settled else incident.away.add)(name)
         self._of_group[name] = incident
         self._add(incident, at, entry)
 
-    def _gone_at(self, name: str, at: float, entry: Entry) -> float:
+    def _downtime_start(self, name: str, at: float, entry: Entry) -> float:
         """Return when a group was last available: at its last good health check, or when its node or the leader was
         lost.
         """
         times = [at - facts.silent_s(entry)]
         if entry.get("was") in self._lost:
             times.append(self._lost[entry["was"]][1])
-        if entry.get("was") and not entry.get("own") and at - self._unled[1] < TOGETHER_S:
-            times.append(self._unled[0])
+        if entry.get("was") and not entry.get("own") and at - self._last_quorum_gap[1] < CORRELATION_WINDOW_S:
+            times.append(self._last_quorum_gap[0])
         return min(max(min(times), self._served_at.get(name, _NEVER)), at)
 
     def _forget_checks(self, node: str, at: float, entry: Entry) -> None:
@@ -357,60 +357,60 @@ class _Story:
         """
         for name, incident in list(self._of_group.items()):
             group = incident.groups[name]
-            if not group.over and group.node == node and group.code in facts.CHECKS:
+            if not group.is_settled and group.node == node and group.code in facts.HEALTH_CHECK_CODES:
                 self._change(incident, name, SERVES, at, entry, "")
                 self._served_at[name] = at
 
     # ---- incidents
 
-    def _incident_for(self, node: str, at: float, entry: Entry, planned: bool, cause: str) -> _Incident:
+    def _incident_for(self, node: str, at: float, entry: Entry, planned: bool, cause: str) -> _IncidentTracker:
         """Return the incident to which a new failure or planned work on `node` belongs, opening one if necessary."""
         if planned:
             last = self._planned
-            if last is None or last.ended or not last.asked or at - last.active_at > TOGETHER_S:
+            if last is None or last.ended or not last.asked or at - last.active_at > CORRELATION_WINDOW_S:
                 last = self._planned = self._open(at, entry, True, cause)
-                if self._trouble is not None and self._trouble.ended:
-                    self._trouble = None  # a failure after an operator's action is a separate incident
+                if self._last_unplanned is not None and self._last_unplanned.ended:
+                    self._last_unplanned = None  # a failure after an operator's action is a separate incident
             return last
         with_node = self._lost[node][0] if node in self._lost else None
         for known in (with_node, self._leaderless):
-            if known is not None and (known.leaderless or at - known.active_at <= TOGETHER_S):
-                self._blame(known, cause)
+            if known is not None and (known.leaderless or at - known.active_at <= CORRELATION_WINDOW_S):
+                self._mark_unplanned(known, cause)
                 return known
         local = self._own.get(node)
         if local is not None and local.own and local.ended and entry["code"] == "NODE-DOWN":
             local = None  # a restart that helped does not explain the loss of its node
-        for known in (self._trouble, local):
-            if known is not None and at - known.active_at <= TOGETHER_S:
+        for known in (self._last_unplanned, local):
+            if known is not None and at - known.active_at <= CORRELATION_WINDOW_S:
                 return known
         return self._open(at, entry, False, cause)
 
-    def _open(self, at: float, entry: Entry, asked: bool, cause: str) -> _Incident:
-        incident = _Incident(self._place, at, entry, self._name(entry), asked, cause)
+    def _open(self, at: float, entry: Entry, asked: bool, cause: str) -> _IncidentTracker:
+        incident = _IncidentTracker(self._place, at, entry, self._allocate_id(entry), asked, cause)
         self.incidents.append(incident)
         if incident.own:
             self._own[str(entry["node"])] = incident
         return incident
 
-    def _name(self, entry: Entry) -> str:
+    def _allocate_id(self, entry: Entry) -> str:
         name = f"{entry.get('ledger', len(self.incidents) + 1)}" + (f"-{entry['node']}" if entry.get("own") else "")
         taken = self._names[name] = self._names.get(name, -1) + 1
         return f"{name}+{taken}" if taken else name
 
-    def _add(self, incident: _Incident, at: float, entry: Entry) -> None:
+    def _add(self, incident: _IncidentTracker, at: float, entry: Entry) -> None:
         if incident.own and not entry.get("own"):
             incident.own = False
             # The leader may have reported the incident before the node's own entries arrived. The ID that it used must
             # stay.
             if entry.get("seen", _NEVER) < incident.entries[0].get("order", 0):
-                incident.id = self._name(entry)
+                incident.id = self._allocate_id(entry)
         if not incident.own and not incident.asked:
-            self._trouble = incident
+            self._last_unplanned = incident
         incident.entries.append(entry)
-        incident.settle(at, entry)
+        incident.update_end(at, entry)
 
     @staticmethod
-    def _blame(incident: _Incident, cause: str) -> None:
+    def _mark_unplanned(incident: _IncidentTracker, cause: str) -> None:
         """Turn planned work into an unplanned incident with this cause."""
         if incident.asked:
             incident.asked = False

@@ -8,14 +8,14 @@ from typing import Any, Mapping, NamedTuple, Optional
 Entry = Mapping[str, Any]
 
 
-class Reading(NamedTuple):
+class ClusterClockReading(NamedTuple):
     """A reading of the cluster's monotonic clock (cluster_clock.py). Readings with different IDs cannot be compared."""
 
     id: str
     seconds: float
 
 
-def seconds(instant: str) -> float:
+def parse_timestamp(instant: str) -> float:
     """Return a UTC timestamp as seconds since 1970, or 0 if it is invalid."""
     try:
         return datetime.fromisoformat(instant.replace("Z", "+00:00")).timestamp()
@@ -23,7 +23,7 @@ def seconds(instant: str) -> float:
         return 0.0
 
 
-def instant(at: float) -> str:
+def format_timestamp(at: float) -> str:
     return datetime.fromtimestamp(max(at, 0.0), timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
@@ -40,7 +40,7 @@ class Stopwatch:
         self._last_wall = 0.0
 
     def read(self, entry: Entry) -> float:
-        wall = seconds(str(entry["time"]))
+        wall = parse_timestamp(str(entry["time"]))
         at = self._by_wall_clock(wall)
         if "clock" in entry:
             clock, shown = entry["clock"]
@@ -49,7 +49,7 @@ class Stopwatch:
         self._last_wall = wall
         return at
 
-    def now(self, wall: float, reading: Optional[Reading]) -> float:
+    def now(self, wall: float, reading: Optional[ClusterClockReading]) -> float:
         """Return the current time on the same scale."""
         if reading is not None and reading.id in self._offsets:
             return reading.seconds + self._offsets[reading.id]

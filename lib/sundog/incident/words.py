@@ -19,17 +19,17 @@ from sundog.incident.model import (
     STOPPING,
     WAITS,
     Entry,
-    Fared,
+    GroupOutcome,
     Incident,
-    Lost,
+    LostNode,
 )
-from sundog.incident.times import seconds
+from sundog.incident.times import parse_timestamp
 
 #: The kinds of message that an alert can select with `when`.
 MOVED, AWAY, WELL, HOST_LOST, NO_HOST, WARNING = KINDS = ("moved", "down", "well", "host-lost", "no-host", "warning")
-_NAMED = 4
-_LINES = 40
-_HOW = {
+_MAX_NAMES = 4
+_MAX_ENTRIES = 40
+_STATE_PHRASES = {
     STARTING: "is starting on {node}",
     STOPPING: "is stopping on {node}",
     DOWN: "is down",
@@ -44,7 +44,7 @@ _FAILURES = (codes.FAILED, codes.FAILOVER, codes.FINAL_STOP, codes.FINAL_RESET)
 _WORST_FIRST = (NOWHERE, DOWN, WAITS, BLOCKED, ILL, STARTING, STOPPING, SERVES, OFF)
 
 
-def kinds(incident: Incident, followed: bool = False) -> frozenset[str]:
+def incident_kinds(incident: Incident, followed: bool = False) -> frozenset[str]:
     """Return the kinds that describe the incident now, by which alerts filter their messages.
 
     `followed` is true if a message about the incident was sent before.
@@ -65,7 +65,7 @@ def kinds(incident: Incident, followed: bool = False) -> frozenset[str]:
     return frozenset(result)
 
 
-def news(incident: Incident) -> tuple[Any, ...]:
+def state_signature(incident: Incident) -> tuple[Any, ...]:
     """Return a value that changes when the incident's state changes, but not when only its times do."""
     if incident.finding:
         return (bool(incident.ended),)
@@ -84,15 +84,15 @@ def news(incident: Incident) -> tuple[Any, ...]:
     )
 
 
-def severity(incident: Incident) -> str:
+def incident_severity(incident: Incident) -> str:
     """Return the severity of the incident: error, warning or notice."""
-    present = kinds(incident)
+    present = incident_kinds(incident)
     if AWAY in present:
         return "error"
     return "warning" if present & {MOVED, HOST_LOST, WARNING} else "notice"
 
 
-def headline(incident: Incident) -> str:
+def render_headline(incident: Incident) -> str:
     """Return a one-line summary: the first failure, then the groups in order of severity, then the nodes."""
     if incident.finding:
         node, group, name, warning = incident.finding
@@ -110,15 +110,15 @@ def headline(incident: Incident) -> str:
         names_by_phrase: dict[str, list[str]] = {}
         for item in incident.groups:
             if item.state == state:
-                names_by_phrase.setdefault(_fared(item, incident.asked), []).append(item.group)
+                names_by_phrase.setdefault(_describe_outcome(item, incident.asked), []).append(item.group)
         parts += [
-            f"{_listed(names)} {phrase if len(names) == 1 else _plural(phrase)}"
+            f"{_join_names(names)} {phrase if len(names) == 1 else _pluralize(phrase)}"
             for phrase, names in names_by_phrase.items()
         ]
     nodes: dict[str, list[str]] = {}
     for lost in sorted(incident.nodes, key=lambda item: bool(item.back)):
         nodes.setdefault(_node_state(lost, incident.asked), []).append(lost.node)
-    parts += [f"{_listed(names)} {'is' if len(names) == 1 else 'are'} {state}" for state, names in nodes.items()]
+    parts += [f"{_join_names(names)} {'is' if len(names) == 1 else 'are'} {state}" for state, names in nodes.items()]
     return "; ".join(parts)
 
 
@@ -126,7 +126,7 @@ def _first_failure(incident: Incident) -> list[str]:
     """Describe the first health check or resource that failed, or else a group that left its node after a failure."""
     places = {one.group: one.node for one in incident.groups}
     for entry in incident.entries:
-        failure = _failure(entry)
+        failure = _failure_of_entry(entry)
         group = entry.get("group")
         if failure is None:
             continue
@@ -139,28 +139,28 @@ def _first_failure(incident: Incident) -> list[str]:
     return []
 
 
-def _failure(entry: Entry) -> Optional[Cause]:
+def _failure_of_entry(entry: Entry) -> Optional[Cause]:
     """Return the failure of a group that an entry reports, with the node where it happened."""
     if entry["code"] in ("RESOURCE-ILL", "RESTARTING"):
-        return facts.finding(entry).with_code(codes.UNHEALTHY, str(entry["node"]))
-    if not entry.get("group") or entry["code"] in facts.CHECKS:
+        return facts.entry_check_result(entry).with_code(codes.UNHEALTHY, str(entry["node"]))
+    if not entry.get("group") or entry["code"] in facts.HEALTH_CHECK_CODES:
         return None
-    cause = facts.cause(entry)
+    cause = facts.entry_cause(entry)
     return cause if cause.code in (*_FAILURES, codes.UNHEALTHY) else None
 
 
-def _node_state(lost: Lost, planned: bool) -> str:
+def _node_state(lost: LostNode, planned: bool) -> str:
     if lost.back:
         return "removed" if lost.removed else "back"
     return "shut down" if planned else "lost"
 
 
-def text(incident: Incident) -> str:
+def render_text(incident: Incident) -> str:
     """Return the full report on an incident, without the headline."""
-    return told(as_json(incident), str)
+    return render_report(as_json(incident), str)
 
 
-def told(incident_json: Mapping[str, Any], translate: Callable[[str], str]) -> str:
+def render_report(incident_json: Mapping[str, Any], translate: Callable[[str], str]) -> str:
     """Return the full report from the result of `as_json`.
 
     `translate` is called with each phrase separately, because the catalogues have separate phrases.
@@ -172,32 +172,33 @@ def told(incident_json: Mapping[str, Any], translate: Callable[[str], str]) -> s
         else []
     )
     lines += [
-        f"{translate(f'{item.group} {_fared(item, planned)}')}, {translate(_away(item))}"
+        f"{translate(f'{item.group} {_describe_outcome(item, planned)}')}, {translate(_describe_downtime(item))}"
         + (f": {translate(item.why)}" if item.why and item.state != SERVES else "")
-        for item in (Fared(**group) for group in incident_json["groups"])
+        for item in (GroupOutcome(**group) for group in incident_json["groups"])
     ]
-    lines += [translate(_absence(Lost(**item), planned)) for item in incident_json["nodes"]]
+    lines += [translate(_describe_node_loss(LostNode(**item), planned)) for item in incident_json["nodes"]]
     lines += ["", f"{translate('Cause')}: {translate(incident_json['cause'])}"]
     lines += [f"{translate('To do')}: {translate(item)}" for item in incident_json["todo"]]
     entries = [
-        f"{clock(str(item['time']))}  {item['code']:<16}  {item['text']}" for item in incident_json["entries"][-_LINES:]
+        f"{format_local_time(str(item['time']))}  {item['code']:<16}  {item['text']}"
+        for item in incident_json["entries"][-_MAX_ENTRIES:]
     ]
     return "\n".join([*lines, "", *entries]).lstrip()
 
 
-def _absence(lost: Lost, planned: bool) -> str:
-    gone = f"{lost.node} was {'shut down' if planned else 'lost'} at {clock(lost.since)}"
+def _describe_node_loss(lost: LostNode, planned: bool) -> str:
+    gone = f"{lost.node} was {'shut down' if planned else 'lost'} at {format_local_time(lost.since)}"
     if lost.removed:
         return f"{gone}; {lost.node} is removed"
-    return f"{gone} and rejoined at {clock(lost.back)}" if lost.back else gone
+    return f"{gone} and rejoined at {format_local_time(lost.back)}" if lost.back else gone
 
 
-def todo(incident: Incident) -> list[str]:
+def next_steps(incident: Incident) -> list[str]:
     """Return the operator's next steps, without duplicates."""
-    return list(dict.fromkeys(_todo(incident)))
+    return list(dict.fromkeys(_iter_next_steps(incident)))
 
 
-def _todo(incident: Incident) -> Iterator[str]:
+def _iter_next_steps(incident: Incident) -> Iterator[str]:
     if incident.finding and (incident.finding.warning or not incident.ended):
         name = incident.finding.name.rpartition(" ")[2]
         yield _remedy(str(incident.entries[0]["code"])).replace("test NAME", f"test {name}")
@@ -206,7 +207,7 @@ def _todo(incident: Incident) -> Iterator[str]:
     failures = [
         (str(entry["group"]), failure)
         for entry in incident.entries
-        if not incident.finding and (failure := _failure(entry))
+        if not incident.finding and (failure := _failure_of_entry(entry))
     ]
     unhealthy = {group: failure for group, failure in failures if failure.code == codes.UNHEALTHY}
     for outcome in incident.groups:
@@ -215,13 +216,13 @@ def _todo(incident: Incident) -> Iterator[str]:
         elif outcome.state == WAITS:
             yield f"make sure that {outcome.node} is powered off, then run 'sundog fence confirm {outcome.node}'"
         elif outcome.state not in (SERVES, OFF, STARTING, STOPPING):
-            yield from _ailing(outcome, unhealthy.get(outcome.group) if outcome.state == ILL else None)
+            yield from _advice_for_group(outcome, unhealthy.get(outcome.group) if outcome.state == ILL else None)
     if any(not outcome.back for outcome in incident.nodes) and not incident.asked:
         yield _remedy("NODE-DOWN")
-    yield from (_look(group, failure) for group, failure in failures if failure.code in _FAILURES)
+    yield from (_advice_for_failure(group, failure) for group, failure in failures if failure.code in _FAILURES)
 
 
-def _ailing(outcome: Fared, failure: Optional[Cause]) -> Iterator[str]:
+def _advice_for_group(outcome: GroupOutcome, failure: Optional[Cause]) -> Iterator[str]:
     """Yield the advice for a group that is down or unhealthy.
 
     The remedy of a journal code names neither an FMRI nor a monitor, so a known failure gets more specific advice.
@@ -229,10 +230,10 @@ def _ailing(outcome: Fared, failure: Optional[Cause]) -> Iterator[str]:
     if failure is None or not failure.resource or outcome.code == "GROUP-ILL":
         yield _remedy(outcome.code).replace("GROUP", outcome.group)
     if failure is not None:
-        yield _look(outcome.group, failure)
+        yield _advice_for_failure(outcome.group, failure)
 
 
-def _look(group: str, failure: Cause) -> str:
+def _advice_for_failure(group: str, failure: Cause) -> str:
     """Return the command that shows more about a failure. The results of monitors are not in any SMF log."""
     if failure.monitor:
         return (
@@ -255,28 +256,28 @@ def as_json(incident: Incident) -> dict[str, Any]:
         "ended": incident.ended or None,
         "changed": incident.changed,
         "asked": incident.asked,
-        "headline": headline(incident),
-        "severity": severity(incident),
-        "kinds": sorted(kinds(incident)),
+        "headline": render_headline(incident),
+        "severity": incident_severity(incident),
+        "kinds": sorted(incident_kinds(incident)),
         "cause": incident.cause,
         "leaderless": incident.leaderless,
         "groups": [one._asdict() for one in incident.groups],
         "nodes": [{**one._asdict(), "back": one.back or None} for one in incident.nodes],
-        "todo": todo(incident),
+        "todo": next_steps(incident),
         "finding": incident.finding._asdict() if incident.finding else None,
         "lasted_s": None if incident.late else incident.lasted_s,
         "entries": [{name: value for name, value in one.items() if name != "seen_as"} for one in incident.entries],
     }
 
 
-def clock(instant: str) -> str:
+def format_local_time(instant: str) -> str:
     """Format a UTC timestamp in this host's local time."""
-    return f"{datetime.fromtimestamp(seconds(instant)):%Y-%m-%d %H:%M:%S}"
+    return f"{datetime.fromtimestamp(parse_timestamp(instant)):%Y-%m-%d %H:%M:%S}"
 
 
-def _fared(outcome: Fared, planned: bool) -> str:
+def _describe_outcome(outcome: GroupOutcome, planned: bool) -> str:
     if outcome.state != SERVES:
-        return _HOW[outcome.state].format(node=outcome.node)
+        return _STATE_PHRASES[outcome.state].format(node=outcome.node)
     if not outcome.was:
         return f"is online on {outcome.node}"
     if outcome.node != outcome.was:
@@ -284,39 +285,39 @@ def _fared(outcome: Fared, planned: bool) -> str:
     return f"is online again on {outcome.node}" if planned else f"recovered on {outcome.node}"
 
 
-def _away(outcome: Fared) -> str:
+def _describe_downtime(outcome: GroupOutcome) -> str:
     if outcome.state == OFF:
-        return f"since {clock(outcome.since)}"
+        return f"since {format_local_time(outcome.since)}"
     if outcome.away_s is None:
-        return f"noticed at {clock(outcome.since)}, when this node rejoined"
+        return f"noticed at {format_local_time(outcome.since)}, when this node rejoined"
     if outcome.state == SERVES:
-        return f"available since {clock(outcome.since)}, downtime {length(outcome.away_s)}"
-    return f"downtime {length(outcome.away_s)} so far"
+        return f"available since {format_local_time(outcome.since)}, downtime {format_duration(outcome.away_s)}"
+    return f"downtime {format_duration(outcome.away_s)} so far"
 
 
-def lasted(incident: Incident) -> str:
+def describe_duration(incident: Incident) -> str:
     """Describe the time from the start of the incident until every group was available again.
 
     The loss of a node without groups has no such duration.
     """
     if incident.late or (incident.ended and incident.nodes and not incident.groups):
         return "-"
-    return length(incident.lasted_s or 0.0) if incident.ended else "ongoing"
+    return format_duration(incident.lasted_s or 0.0) if incident.ended else "ongoing"
 
 
-def length(duration_s: float) -> str:
+def format_duration(duration_s: float) -> str:
     whole = int(duration_s)
     if whole < 120:
         return f"{duration_s:.1f} s" if duration_s < 10 else f"{whole} s"
     return f"{whole // 60} min" if whole < 7200 else f"{whole // 3600} h {whole % 3600 // 60} min"
 
 
-def _listed(names: list[str]) -> str:
-    more = len(names) - _NAMED
-    return ", ".join(names) if more <= 1 else f"{', '.join(names[:_NAMED])} and {more} more"
+def _join_names(names: list[str]) -> str:
+    more = len(names) - _MAX_NAMES
+    return ", ".join(names) if more <= 1 else f"{', '.join(names[:_MAX_NAMES])} and {more} more"
 
 
-def _plural(phrase: str) -> str:
+def _pluralize(phrase: str) -> str:
     if not phrase.startswith("is "):
         return phrase  # The other phrases are in the past tense.
     return "are " + phrase.removeprefix("is ").replace("run it", "run them")

@@ -10,7 +10,7 @@ from typing import Callable
 
 from sundog.incident import copies, reader
 from sundog.incident.clocks import seq_of
-from sundog.incident.copies import Copy
+from sundog.incident.copies import AuditFile
 from sundog.journal.writer import LARGEST, RECENT, Entry, Journal, last_entries
 
 
@@ -24,16 +24,16 @@ class AuditedJournal(Journal):
         self, path: str, log_line: Callable[[str], None], largest: int = LARGEST, recent: int = RECENT
     ) -> None:
         self.seq = 0
-        self._copies: dict[Copy, Journal] = {}
+        self._copies: dict[AuditFile, Journal] = {}
         super().__init__(path, log_line, largest, recent)
         self._first_seq = self.seq
         self._run = os.urandom(4).hex()
         self._used = self._shares_used()
 
     def _read(self, count: int) -> tuple[list[Entry], bool]:
-        paths = [self.path, *(copies.path_of(self.path, copy) for copy in copies.COPIES)]
+        paths = [self.path, *(copies.path_of(self.path, copy) for copy in copies.AUDIT_FILES)]
         files = [last_entries(path, max(count, 1)) for path in paths]
-        entries = list(copies.in_order(file_entries for file_entries, _ in files))
+        entries = list(copies.merge_in_order(file_entries for file_entries, _ in files))
         self.seq = max(map(seq_of, entries), default=0)
         # Before the first entry of a file that has more, the merged entries would have gaps.
         start = max(
@@ -42,16 +42,16 @@ class AuditedJournal(Journal):
         skipped = next((index for index, entry in enumerate(entries) if seq_of(entry) >= start), 0)
         return entries[skipped:], all(is_all for _, is_all in files)
 
-    def _shares_used(self) -> "Counter[Copy]":
+    def _shares_used(self) -> "Counter[AuditFile]":
         """Return the bytes that each kind of line takes in the current file."""
-        used: "Counter[Copy]" = Counter()
+        used: "Counter[AuditFile]" = Counter()
         marks = tuple(f'"code":"{code}"'.encode() for code in copies.BY_CODE)
         with suppress(OSError):
             for line in reader.last_lines(self.path, self.largest)[0]:
                 # Only these lines are parsed: a restart has little time.
                 if line.startswith(marks, line.find(b'"code"')):
-                    entry = reader.parse(line)
-                    copy = entry and copies.copy_of(entry)
+                    entry = reader.parse_entry(line)
+                    copy = entry and copies.audit_file_for(entry)
                     if copy:
                         used[copy] += len(line) + 1
         return used
@@ -65,7 +65,7 @@ class AuditedJournal(Journal):
         super().put(entry)
 
     def _store(self, entry: Entry, line: bytes) -> None:
-        copy = copies.copy_of(entry)
+        copy = copies.audit_file_for(entry)
         if copy is not None:
             if copy not in self._copies:
                 self._copies[copy] = Journal(copies.path_of(self.path, copy), self.say, copy.largest, 0)

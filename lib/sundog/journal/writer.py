@@ -180,7 +180,7 @@ def last_entries(path: str, count: int) -> tuple[list[Entry], bool]:
         except OSError:
             continue
         wanted = lines[-count:]
-        entries[:0] = [entry for entry in map(reader.parse, wanted) if entry is not None]
+        entries[:0] = [entry for entry in map(reader.parse_entry, wanted) if entry is not None]
         if not is_all or len(wanted) < len(lines) or len(entries) >= count:
             return entries[-count:], False
     return entries, bool(count)

@@ -6,7 +6,7 @@ from typing import Callable, Mapping, Optional, Sequence
 
 from sundog.config.load import parse
 from sundog.config.model import Cluster
-from sundog.incident.experience import Times
+from sundog.incident.experience import GroupDurations
 from sundog.json_types import Plain
 from sundog.rehearsal.faults import Fault, schedule, singles
 from sundog.rehearsal.site import ASSUMED_S
@@ -37,7 +37,7 @@ class Tally:
             elif seconds:
                 outages.append((seconds, texts))
 
-    def plain(self, times: Mapping[str, Times]) -> Plain:
+    def plain(self, times: Mapping[str, GroupDurations]) -> Plain:
         return {
             "faults": self.faults,
             "trials": self.trials,
@@ -48,7 +48,7 @@ class Tally:
             "two_owners": _causes(self._doubled, 1) + _causes(self._doubled, 2),
         }
 
-    def _group(self, name: str, times: Times) -> Plain:
+    def _group(self, name: str, times: GroupDurations) -> Plain:
         outages = self._outages.get(name, [])
         alone = [seconds for seconds, texts in outages if len(texts) == 1]
         worst = max(outages, default=None)
@@ -80,7 +80,7 @@ def _causes(affected: Mapping[Texts, set[str]], size: int) -> list[Plain]:
 
 def rehearse(
     cluster: Cluster,
-    times: Mapping[str, Times],
+    times: Mapping[str, GroupDurations],
     faults: int,
     within_s: float,
     seed: int = 1,
@@ -106,4 +106,4 @@ def rehearse(
 def of_texts(source: str, files: Mapping[str, str], times: Plain, faults: int, within_s: float) -> Plain:
     """Run a rehearsal from JSON arguments, in the coordinator's child process."""
     cluster = parse(source, name="cluster.yaml", types=parameters(), files=files)
-    return rehearse(cluster, {name: Times(*samples) for name, samples in times.items()}, faults, within_s)
+    return rehearse(cluster, {name: GroupDurations(*samples) for name, samples in times.items()}, faults, within_s)

@@ -15,7 +15,7 @@ from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, FenceLevel, Group, LanLink, SerialLink, WitnessHolder, ZooKeeperHolder
 from sundog.config.sections import paths
 from sundog.core.ledger.frames import Block
-from sundog.incident.experience import Times
+from sundog.incident.experience import GroupDurations
 from sundog.kinds import FENCES
 
 ALL = ""
@@ -27,7 +27,7 @@ BUILT_IN = ("ipmi", "redfish")
 
 
 class Site:
-    def __init__(self, cluster: Cluster, times: Mapping[str, Times], random: Random) -> None:
+    def __init__(self, cluster: Cluster, times: Mapping[str, GroupDurations], random: Random) -> None:
         self.cluster = cluster
         self.times = times
         self.random = random

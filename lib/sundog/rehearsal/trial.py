@@ -8,7 +8,7 @@ from typing import Mapping, Optional, Sequence
 from sundog.config.model import Cluster
 from sundog.core.ledger.events import Requested
 from sundog.core.ledger.requests import OnlineGroup
-from sundog.incident.experience import Times
+from sundog.incident.experience import GroupDurations
 from sundog.rehearsal.faults import COORDINATOR, HOST, RESOURCE, Fault
 from sundog.rehearsal.host import Host
 from sundog.rehearsal.site import Site
@@ -25,7 +25,7 @@ _LONGEST_S = 7200.0
 class Trial:
     """One simulation run. `doubled` collects the groups that were online on two hosts at once."""
 
-    def __init__(self, cluster: Cluster, times: Mapping[str, Times], random: Random) -> None:
+    def __init__(self, cluster: Cluster, times: Mapping[str, GroupDurations], random: Random) -> None:
         self._site = Site(cluster, times, random)
         self._timeout_s = cluster.timing.timeout_s
         self._hosts: dict[str, Host] = {}

@@ -140,10 +140,10 @@ def parts(session: DiagnosticClient) -> list[Part]:
 
 
 def cluster_log(session: DiagnosticClient) -> str:
-    from sundog.incident.entries import RECENT, Choice
+    from sundog.incident.entries import RECENT_ENTRIES, EntryFilter
     from sundog.support.journals import of_cluster
 
-    return "".join(json.dumps(entry) + "\n" for entry in of_cluster(session, RECENT, False, Choice()))
+    return "".join(json.dumps(entry) + "\n" for entry in of_cluster(session, RECENT_ENTRIES, False, EntryFilter()))
 
 
 def about() -> str:

@@ -10,8 +10,8 @@ import click
 from sundog.control.client import NoDaemon, Refused
 from sundog.control.operations import UNKNOWN_OP
 from sundog.incident import entries
-from sundog.incident.entries import MOST_LINES, RECENT, Choice, Entry, NoJournal
-from sundog.incident.reader import Damage
+from sundog.incident.entries import MAX_LINES, RECENT_ENTRIES, Entry, EntryFilter, NoJournal
+from sundog.incident.reader import SkippedData
 from sundog.support import elsewhere
 from sundog.support.client import DiagnosticClient
 from sundog.terminal import show
@@ -19,11 +19,11 @@ from sundog.terminal import show
 POLL_S = 1.0
 
 
-def of_cluster(session: DiagnosticClient, lines: int, follow: bool, choice: Choice) -> Iterator[Entry]:
+def of_cluster(session: DiagnosticClient, lines: int, follow: bool, choice: EntryFilter) -> Iterator[Entry]:
     """Yield the merged entries of all nodes. Raises NoDaemon, Refused."""
     try:
         # To follow the journals, the position of the end of each is needed.
-        answer = session.control.ask(**choice.request(min(max(lines, RECENT * follow), MOST_LINES)))
+        answer = session.control.ask(**choice.request(min(max(lines, RECENT_ENTRIES * follow), MAX_LINES)))
     except Refused as error:
         from sundog.core.cause import legacy
 
@@ -34,10 +34,10 @@ def of_cluster(session: DiagnosticClient, lines: int, follow: bool, choice: Choi
     except NoDaemon as error:
         if follow:
             raise
-        answer = _without_coordinator(session, min(lines, MOST_LINES), choice, error)
+        answer = _without_coordinator(session, min(lines, MAX_LINES), choice, error)
     session.close()
     report_missing(answer["missing"])
-    if answer.get("truncated") or lines > len(answer["entries"]) == MOST_LINES:
+    if answer.get("truncated") or lines > len(answer["entries"]) == MAX_LINES:
         _warn("older entries are omitted; use --until, or --local on each node")
     yield from replace(choice, since="").last(answer["entries"], lines)
     if follow:
@@ -54,7 +54,7 @@ def report_skipped(skipped: list[str]) -> None:
         _warn(text)
 
 
-def _following(session: DiagnosticClient, choice: Choice, answer: Mapping[str, Any]) -> Iterator[Entry]:
+def _following(session: DiagnosticClient, choice: EntryFilter, answer: Mapping[str, Any]) -> Iterator[Entry]:
     """Yield new entries. A node is followed by its cursor, or by time if it is of an earlier version or has not
     replied.
     """
@@ -66,36 +66,36 @@ def _following(session: DiagnosticClient, choice: Choice, answer: Mapping[str, A
     while True:
         for entry in answer["entries"]:
             after[entry["host"]] = max(after.get(entry["host"], ""), entry["time"])
-            seen.pop(entries.identity(entry), None)
-            seen[entries.identity(entry)] = None
-        if len(seen) > 4 * MOST_LINES:
-            seen = dict.fromkeys(list(seen)[-2 * MOST_LINES :])
+            seen.pop(entries.entry_identity(entry), None)
+            seen[entries.entry_identity(entry)] = None
+        if len(seen) > 4 * MAX_LINES:
+            seen = dict.fromkeys(list(seen)[-2 * MAX_LINES :])
         cursors.update(answer.get("cursors", {}))
         time.sleep(POLL_S)
         missed = answer["missing"]
-        answer = session.control.ask(**choice.request(MOST_LINES), after=after, cursors=cursors)
+        answer = session.control.ask(**choice.request(MAX_LINES), after=after, cursors=cursors)
         session.close()
         report_missing({node: reason for node, reason in answer["missing"].items() if node not in missed})
-        yield from [entry for entry in answer["entries"] if entries.identity(entry) not in seen]
+        yield from [entry for entry in answer["entries"] if entries.entry_identity(entry) not in seen]
 
 
-def of_files(paths: Sequence[str], lines: int, choice: Choice) -> list[Entry]:
+def of_files(paths: Sequence[str], lines: int, choice: EntryFilter) -> list[Entry]:
     """Return the last entries of journal files, which are read line by line. Raises NoJournal."""
-    damages = {path: Damage() for path in paths}
-    merged = choice.last_merged((entries.each(path, damage) for path, damage in damages.items()), lines)
+    damages = {path: SkippedData() for path in paths}
+    merged = choice.last_merged((entries.iter_journal_file(path, damage) for path, damage in damages.items()), lines)
     for path, damage in damages.items():
         if damage:
             _warn(f"{path}: {damage}")
     return merged
 
 
-def _without_coordinator(session: DiagnosticClient, lines: int, choice: Choice, error: NoDaemon) -> dict[str, Any]:
+def _without_coordinator(session: DiagnosticClient, lines: int, choice: EntryFilter, error: NoDaemon) -> dict[str, Any]:
     answers = elsewhere.all_hosts(session.path, {**choice.request(lines), "here": True})
     name = os.uname().nodename.split(".")[0]
     try:
         own = [
-            *choice.last(entries.last_words(), lines),
-            *choice.last(({"host": name, **entry} for entry in entries.with_audit()), lines),
+            *choice.last(entries.read_final_log_lines(), lines),
+            *choice.last(({"host": name, **entry} for entry in entries.iter_journal_with_audit()), lines),
         ]
     except NoJournal:
         if not any(answer["ok"] for answer in answers.values()):
@@ -104,26 +104,26 @@ def _without_coordinator(session: DiagnosticClient, lines: int, choice: Choice, 
     if not choice:
         _warn(f"{error.what}: showing its stored journal" + (", and those of the other nodes" if answers else ""))
     here = {"ok": True, "entries": own, "clock": time.time(), "at": time.monotonic()}
-    return entries.of_cluster({name: here, **answers}, lines, lines)
+    return entries.merge_node_replies({name: here, **answers}, lines, lines)
 
 
-def of_this_host(session: DiagnosticClient, lines: int, follow: bool, choice: Choice) -> Iterator[Entry]:
+def of_this_host(session: DiagnosticClient, lines: int, follow: bool, choice: EntryFilter) -> Iterator[Entry]:
     """Yield the entries of this node only. Raises NoDaemon."""
-    if not follow and (choice or lines > RECENT):
+    if not follow and (choice or lines > RECENT_ENTRIES):
         try:
-            yield from choice.last(entries.with_audit(), lines)
+            yield from choice.last(entries.iter_journal_with_audit(), lines)
             return
         except NoJournal:  # The coordinator serves users who may not read its files.
             pass
-    asked = min(lines, RECENT) if follow or not choice else RECENT
+    asked = min(lines, RECENT_ENTRIES) if follow or not choice else RECENT_ENTRIES
     try:
         matching = (entry for _, entry in choice.select(session.control.log(asked, follow)))
-        yield from matching if follow or not choice else Choice().last(matching, lines)
+        yield from matching if follow or not choice else EntryFilter().last(matching, lines)
     except NoDaemon as error:
         if follow:
             raise
         try:
-            stored = choice.last(entries.with_audit(), lines)
+            stored = choice.last(entries.iter_journal_with_audit(), lines)
         except NoJournal:
             raise error from None
         _warn(f"{error.what}: showing its stored journal")

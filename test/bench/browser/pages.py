@@ -20,7 +20,7 @@ from lab.console import shop_site
 from lab.console.stand_in import standing_in, status_of
 from lab.console.window import DESKTOP, PHONE, chromium, opened
 from sundog.health.problem import Problem
-from sundog.incident.story import seconds
+from sundog.incident.story import parse_timestamp
 from unit.console.served import serve
 
 #: `shown(selector)` resolves to the wall-clock time, in seconds, after the first frame that has such an element.
@@ -132,7 +132,9 @@ def cut(stack, folder):
     expect(window.chip("n2", "web")).to_contain_text("online")
     for code, shown_at in zip(("NODE-DOWN", "TAKEOVER", "GROUP-ONLINE"), page.evaluate("moments")):
         known_at = min(
-            at for one in client.ask("journal", codes=code).json["entries"] if (at := seconds(one["time"])) > cut_at
+            at
+            for one in client.ask("journal", codes=code).json["entries"]
+            if (at := parse_timestamp(one["time"])) > cut_at
         )
         print(
             f"{code}: in the journal {known_at - cut_at:.2f} s after the cut, in the picture "

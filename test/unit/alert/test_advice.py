@@ -28,7 +28,7 @@ def ill(reason):
 
 
 def todo(lines):
-    return words.todo(story.incidents(lines, BEGAN + 10)[0])
+    return words.next_steps(story.build_incidents(lines, BEGAN + 10)[0])
 
 
 @pytest.mark.parametrize(

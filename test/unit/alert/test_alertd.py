@@ -11,8 +11,8 @@ from sundog.alertd.notes import OLD_S, CurrentTime
 from sundog.alertd.repeats import REPEAT_INTERVAL_S
 from sundog.errors import SundogError
 from sundog.incident.read import FILE
-from sundog.incident.story import incidents
-from sundog.incident.times import Reading
+from sundog.incident.story import build_incidents
+from sundog.incident.times import ClusterClockReading
 from unit.alert.mailserver import MailServer
 from unit.alert.tellers import BACK, FALLS, SERVES, Site, away, fails, serves
 from unit.alert.test_incident import BEGAN, db, lost
@@ -141,8 +141,11 @@ def test_an_incident_is_sent_though_the_clock_jumps_before_alertd_sees_it(site):
 
 @pytest.mark.parametrize(("age_s", "is_old"), [(5, False), (OLD_S, True)])
 def test_the_age_of_an_incident_from_a_node_with_a_wrong_clock_is_that_of_the_clusters_clock(age_s, is_old):
-    (incident,) = incidents([{**one, "clock": ["c", 100.0]} for one in (fails(0), serves(1))], BEGAN)
-    assert CurrentTime(Reading("c", 100.0 + age_s), (BEGAN if is_old else BEGAN + HOURS,)).is_old(incident) == is_old
+    (incident,) = build_incidents([{**one, "clock": ["c", 100.0]} for one in (fails(0), serves(1))], BEGAN)
+    assert (
+        CurrentTime(ClusterClockReading("c", 100.0 + age_s), (BEGAN if is_old else BEGAN + HOURS,)).is_old(incident)
+        == is_old
+    )
 
 
 def test_a_move_to_another_node_is_no_repetition(site):

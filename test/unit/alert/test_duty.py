@@ -9,7 +9,7 @@ from sundog.alertd import receipts
 from sundog.alertd.duty import TURN_S, UNREPORTED_TURN_S
 from sundog.errors import SundogError
 from sundog.incident import words
-from sundog.incident.story import incidents
+from sundog.incident.story import build_incidents
 from unit.alert.tellers import FALLS, SERVES, Site, away, fails, serves
 from unit.alert.test_incident import BEGAN, entry
 
@@ -191,12 +191,12 @@ def test_the_next_node_keeps_the_rate_limit(site):
 @pytest.mark.parametrize(("waiting", "senders"), [([], []), (["ops"], ["n1"])])
 def test_a_leader_of_an_earlier_version_gets_time_to_send(site, waiting, senders):
     site["n2"].is_hung = site["n2"].is_older = True
-    (incident,) = incidents([*FALLS, SERVES], BEGAN + 20)
+    (incident,) = build_incidents([*FALLS, SERVES], BEGAN + 20)
     (site["n2"].folder / "alerts/receipts").write_text(
         json.dumps(
             {
                 incident.id: {
-                    "news": json.dumps(words.news(incident)),
+                    "news": json.dumps(words.state_signature(incident)),
                     "at": BEGAN + 12,
                     "alerts": ["ops"],
                     "waiting": waiting,

@@ -12,23 +12,23 @@ from sundog.daemon import chronicle
 from sundog.daemon.chronicle import HistoryRecorder
 from sundog.errors import ConfigProblem
 from sundog.incident import words
-from sundog.incident.read import FILE, entries
-from sundog.incident.story import Incident, incidents, instant, seconds
+from sundog.incident.read import FILE, read_history
+from sundog.incident.story import Incident, build_incidents, format_timestamp, parse_timestamp
 from sundog.journal.writer import Journal
 
 DATA = Path(__file__).parents[2] / "data/chronicles"
-BEGAN = seconds("2026-12-21T12:00:00.000Z")
+BEGAN = parse_timestamp("2026-12-21T12:00:00.000Z")
 
 
 def recorded(name: str) -> list[Incident]:
     """Return a history that three real coordinators wrote."""
     lines = [json.loads(line) for line in (DATA / f"{name}.jsonl").read_text().splitlines()]
-    return incidents(lines, seconds(lines[-1]["time"]) + 60)
+    return build_incidents(lines, parse_timestamp(lines[-1]["time"]) + 60)
 
 
 def entry(after_s: float, code: str, node: str, text: str, **more: Any) -> dict[str, Any]:
     return {
-        "time": instant(BEGAN + after_s),
+        "time": format_timestamp(BEGAN + after_s),
         "code": code,
         "severity": "notice",
         "group": "",
@@ -49,23 +49,23 @@ def db(after_s: float, code: str, node: str, why: str, was: str = "") -> dict[st
 
 def test_a_host_that_is_lost_and_its_group_that_goes_elsewhere_are_one_incident() -> None:
     moved, taken, offline = recorded("moved")
-    assert (moved.asked, moved.cause, words.headline(moved)) == (
+    assert (moved.asked, moved.cause, words.render_headline(moved)) == (
         True,
         "an operator moves it to n2",
         "web switched over to n2",
     )
-    assert (taken.asked, words.headline(taken)) == (False, "web failed over to n1; n2 is back")
+    assert (taken.asked, words.render_headline(taken)) == (False, "web failed over to n1; n2 is back")
     assert taken.cause == "n2 is down, or cut off from the others"
     (group,) = taken.groups
     assert (group.was, group.node, group.state) == ("n2", "n1", "serves") and 1 <= (group.away_s or 0) < 3
-    assert words.kinds(taken) == {"moved", "well"} and not words.todo(taken)
-    assert (offline.asked, words.headline(offline)) == (True, "web is offline as requested")
+    assert words.incident_kinds(taken) == {"moved", "well"} and not words.next_steps(taken)
+    assert (offline.asked, words.render_headline(offline)) == (True, "web is offline as requested")
 
 
 def test_the_host_that_was_away_tells_what_it_has_missed_without_times_that_it_cannot_know() -> None:
     _, missed, _ = recorded("returned")
     assert missed.late and missed.groups[0].away_s is None
-    assert "when this node rejoined" in words.text(missed)
+    assert "when this node rejoined" in words.render_text(missed)
 
 
 def test_a_group_that_no_host_can_run_and_a_cluster_without_a_leader_are_told_while_they_last() -> None:
@@ -73,28 +73,30 @@ def test_a_group_that_no_host_can_run_and_a_cluster_without_a_leader_are_told_wh
 
     def until(code: str) -> Incident:
         end = next(place for place, line in enumerate(lines) if line["code"] == code) + 1
-        return incidents(lines[:end], seconds(lines[end - 1]["time"]) + 10)[0]
+        return build_incidents(lines[:end], parse_timestamp(lines[end - 1]["time"]) + 10)[0]
 
     nowhere = until("OFFLINE")
-    assert words.headline(nowhere) == "web is down: no node can run it; n1 is lost" and not nowhere.ended
-    assert words.kinds(nowhere) == {"down", "no-host", "host-lost"}
-    assert words.todo(nowhere)[0] == "run 'sundog explain web' to see why no node can run it"
+    assert words.render_headline(nowhere) == "web is down: no node can run it; n1 is lost" and not nowhere.ended
+    assert words.incident_kinds(nowhere) == {"down", "no-host", "host-lost"}
+    assert words.next_steps(nowhere)[0] == "run 'sundog explain web' to see why no node can run it"
     assert (nowhere.groups[0].away_s or 0) > 10
     two = nowhere._replace(groups=(*nowhere.groups, nowhere.groups[0]._replace(group="db")))
-    assert words.headline(two) == "web, db are down: no node can run them; n1 is lost"
-    assert words.headline(until("NO-LEADER")) == "n2 has no quorum; n1 is lost"
+    assert words.render_headline(two) == "web, db are down: no node can run them; n1 is lost"
+    assert words.render_headline(until("NO-LEADER")) == "n2 has no quorum; n1 is lost"
     (whole,) = recorded("nowhere")
-    assert words.headline(whole) == "web failed over to n3; n1 is lost" and whole.ended and whole.id == nowhere.id
+    assert (
+        words.render_headline(whole) == "web failed over to n3; n1 is lost" and whole.ended and whole.id == nowhere.id
+    )
 
 
 def test_a_group_that_waits_for_a_fence_device_says_what_an_operator_has_to_do() -> None:
     story = [lost(0), db(0, "WAITS-FOR-FENCE", "n1", "waits for fencing of n1: ipmi is silent", "n1")]
-    (one,) = incidents(story, BEGAN + 30)
-    assert words.headline(one) == "db is down: failover waits for fencing of n1; n1 is lost"
-    assert "make sure that n1 is powered off, then run 'sundog fence confirm n1'" in words.todo(one)
+    (one,) = build_incidents(story, BEGAN + 30)
+    assert words.render_headline(one) == "db is down: failover waits for fencing of n1; n1 is lost"
+    assert "make sure that n1 is powered off, then run 'sundog fence confirm n1'" in words.next_steps(one)
     story += [db(40, "TAKEOVER", "n2", "an operator confirms that n1 is off"), db(41, "GROUP-ONLINE", "n2", "")]
-    (one,) = incidents(story, BEGAN + 9999)
-    assert one.groups[0].away_s == 43 and one.ended == instant(BEGAN + 41)
+    (one,) = build_incidents(story, BEGAN + 9999)
+    assert one.groups[0].away_s == 43 and one.ended == format_timestamp(BEGAN + 41)
 
 
 @pytest.mark.parametrize(
@@ -107,8 +109,8 @@ def test_a_group_that_waits_for_a_fence_device_says_what_an_operator_has_to_do()
 def test_a_restart_lasts_until_the_group_is_back_or_removed(last: tuple[str, str, str], headline: str) -> None:
     why = "an operator restarts it"
     story = [db(0, "STOPPING", "n1", why, "n1"), db(1, "OFFLINE", "n1", why), db(9, *last)]
-    (one,) = incidents(story, BEGAN + 60)
-    assert (one.asked, words.headline(one), one.groups[0].away_s) == (True, headline, 9)
+    (one,) = build_incidents(story, BEGAN + 60)
+    assert (one.asked, words.render_headline(one), one.groups[0].away_s) == (True, headline, 9)
 
 
 def test_a_host_that_ends_in_an_orderly_way_is_no_trouble() -> None:
@@ -120,25 +122,27 @@ def test_a_host_that_ends_in_an_orderly_way_is_no_trouble() -> None:
         lost(8),
         entry(20, "NODE-DOWN", "n3", "n3 has left the cluster: its coordinator was ended"),
     ]
-    assert [one.asked for one in incidents(story, BEGAN + 30)] == [True, True, True]
+    assert [one.asked for one in build_incidents(story, BEGAN + 30)] == [True, True, True]
 
 
 def test_trouble_soon_after_trouble_belongs_to_it_and_later_trouble_does_not() -> None:
     def falls(at: float) -> list[dict[str, Any]]:
         return [db(at, "STOPPING", "n1", "ill on n1: db: it hangs", "n1"), db(at + 5, "GROUP-ONLINE", "n1", "")]
 
-    soon, later = incidents([*falls(0), *falls(30), *falls(200)], BEGAN + 300)
+    soon, later = build_incidents([*falls(0), *falls(30), *falls(200)], BEGAN + 300)
     assert (soon.groups[0].away_s, later.groups[0].away_s, soon.id, later.id) == (10, 5, "100", "300")
-    assert words.headline(later) == "resource db of db failed on n1; db recovered on n1"
-    assert words.kinds(later) == {"well"}
-    assert words.todo(later)[0].startswith("on n1, read the resource's log, whose path this shows")
+    assert words.render_headline(later) == "resource db of db failed on n1; db recovered on n1"
+    assert words.incident_kinds(later) == {"well"}
+    assert words.next_steps(later)[0].startswith("on n1, read the resource's log, whose path this shows")
 
 
 def test_an_ill_group_that_stays_is_open_until_it_is_well() -> None:
     ill = db(0, "GROUP-ILL", "n1", "db: it does not answer; stays: it has no other node", "n1")
-    (one,) = incidents([ill], BEGAN + 5)
-    assert words.headline(one) == "db is unhealthy on n1" and "fix the reported problem" in words.todo(one)[0]
-    (one,) = incidents([ill, db(9, "GROUP-WELL", "n1", "")], BEGAN + 20)
+    (one,) = build_incidents([ill], BEGAN + 5)
+    assert (
+        words.render_headline(one) == "db is unhealthy on n1" and "fix the reported problem" in words.next_steps(one)[0]
+    )
+    (one,) = build_incidents([ill, db(9, "GROUP-WELL", "n1", "")], BEGAN + 20)
     assert one.ended and one.groups[0].away_s == 9
 
 
@@ -147,22 +151,24 @@ def test_a_restart_where_it_ran_is_an_incident_of_that_host_alone_until_it_does_
     ill = {**db(0, "RESOURCE-ILL", "n1", "refused"), **own}
     restarts = {**db(1, "RESTARTING", "n1", "refused"), **own}
     well = {**db(6, "RESOURCE-WELL", "n1", ""), **own}
-    (one,) = incidents([ill, restarts, well], BEGAN + 20)
-    assert (one.own, one.id, one.cause, words.headline(one)) == (True, "100-n1", "refused", "db recovered on n1")
+    (one,) = build_incidents([ill, restarts, well], BEGAN + 20)
+    assert (one.own, one.id, one.cause, words.render_headline(one)) == (True, "100-n1", "refused", "db recovered on n1")
     assert one.ended and one.groups[0].away_s == 6
     moves = [db(20, "MOVE", "n1", "ill on n1: db: refused", "n1"), db(25, "GROUP-ONLINE", "n2", "")]
-    (one,) = incidents([ill, restarts, *moves], BEGAN + 30)
+    (one,) = build_incidents([ill, restarts, *moves], BEGAN + 30)
     assert (one.own, one.id, one.cause) == (False, "120", "refused")
-    assert words.headline(one) == "db failed on n1; db failed over to n2"
+    assert words.render_headline(one) == "db failed on n1; db failed over to n2"
     adopted = {**entry(40, "ADOPTED", "n1", "n1 adopts what runs: db (online)"), **own}
-    assert incidents([ill, adopted], BEGAN + 50)[0].ended  # it becomes unhealthy again if the health check fails again
+    assert build_incidents([ill, adopted], BEGAN + 50)[
+        0
+    ].ended  # it becomes unhealthy again if the health check fails again
 
 
 def test_the_first_start_of_a_group_is_no_incident() -> None:
     wait = db(0, "OFFLINE", "", "no node can run it: n1: it is not in the cluster now")
     starts = [db(3, "ASSIGNED", "n1", "n1 can run it now"), db(4, "GROUP-ONLINE", "n1", "")]
-    assert not incidents([wait, *starts], BEGAN + 9)
-    assert incidents([wait], BEGAN + 9)[0].groups[0].state == "nowhere"
+    assert not build_incidents([wait, *starts], BEGAN + 9)
+    assert build_incidents([wait], BEGAN + 9)[0].groups[0].state == "nowhere"
 
 
 def test_a_failover_soon_after_a_first_start_that_had_to_wait_is_an_incident() -> None:
@@ -172,7 +178,7 @@ def test_a_failover_soon_after_a_first_start_that_had_to_wait_is_an_incident() -
         db(4, "GROUP-ONLINE", "n1", ""),
     ]
     moved = [db(9, "MOVE", "n2", "ill on n1: it does not answer", "n1"), db(12, "GROUP-ONLINE", "n2", "")]
-    (found,) = incidents([*first, *moved], BEGAN + 99)
+    (found,) = build_incidents([*first, *moved], BEGAN + 99)
     assert (found.groups[0].was, found.groups[0].node) == ("n1", "n2")
 
 
@@ -196,7 +202,7 @@ def test_each_host_writes_what_changes_in_the_ledger(tmp_path: Path) -> None:
     told.close()
     with open(tmp_path / FILE, "a") as file:
         file.write('[1]\n{"time": "2026-1')
-    said = [(one["code"], one["ledger"], one.get("was"), one.get("silent_s")) for one in entries(str(tmp_path))]
+    said = [(one["code"], one["ledger"], one.get("was"), one.get("silent_s")) for one in read_history(str(tmp_path))]
     assert said == [
         ("NODE-DOWN", 5, None, 2.5),
         ("WAITS-FOR-FENCE", 5, "n1", None),
@@ -210,7 +216,7 @@ def test_what_has_changed_while_a_host_was_away_is_marked_so(tmp_path: Path) -> 
     one, two, three = (ledger(number, db=GroupEntry("online", f"n{number}", number)) for number in (1, 2, 3))
     follow(told, one, two, leads=False)
     follow(told, two, three, leads=False)
-    assert [(line.get("late"), line["was"]) for line in entries(str(tmp_path))] == [(1, "n1"), (None, "n2")]
+    assert [(line.get("late"), line["was"]) for line in read_history(str(tmp_path))] == [(1, "n1"), (None, "n2")]
 
 
 def test_what_only_the_owner_knows_is_copied_from_its_journal(tmp_path: Path) -> None:
@@ -220,7 +226,7 @@ def test_what_only_the_owner_knows_is_copied_from_its_journal(tmp_path: Path) ->
     follow(told, ledger(6), ledger(7))
     journal.add("FENCED", "notice", "n1 is off", "", "n1")
     heard = journal.add("RESTARTING", "notice", "db of group db is restarted on n2: refused", "db", "n2")
-    (copied,) = entries(str(tmp_path))
+    (copied,) = read_history(str(tmp_path))
     assert [copied[name] for name in ("code", "text", "at")] == [heard[name] for name in ("code", "text", "at")]
     assert [copied[name] for name in ("ledger", "was", "own", "by")] == [7, "n2", 1, "n2"]
 
@@ -255,10 +261,10 @@ def test_incidents_can_be_read_while_no_coordinator_runs(tmp_path: Path, capsys:
 
 def test_a_host_without_a_chronicle_has_no_coordinator_yet(tmp_path: Path) -> None:
     with pytest.raises(ConfigProblem, match="there is no"):
-        entries(str(tmp_path))
+        read_history(str(tmp_path))
 
 
 def test_a_suspended_group_that_is_down_with_its_host_is_away_until_it_is_resumed() -> None:
     down = db(3, "SUSPENDED-DOWN", "n1", "no node can run it: it is suspended: patching (ann)", "n1")
-    (one,) = incidents([lost(2), down], BEGAN + 10)
+    (one,) = build_incidents([lost(2), down], BEGAN + 10)
     assert (one.ended, one.groups[0].state, one.groups[0].away_s) == ("", "nowhere", 10.0)

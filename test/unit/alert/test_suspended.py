@@ -10,8 +10,8 @@ from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.upkeep import CLUSTER, MaintenanceRecord, record_key
 from sundog.daemon.chronicle import HistoryRecorder
 from sundog.incident import words
-from sundog.incident.read import entries
-from sundog.incident.story import incidents
+from sundog.incident.read import read_history
+from sundog.incident.story import build_incidents
 from sundog.journal.writer import stamped
 
 
@@ -43,8 +43,8 @@ class Owner:
 
     def ill(self) -> list[str]:
         return [
-            words.headline(one)
-            for one in incidents(entries(self.folder), time.time(), warnings=True)
+            words.render_headline(one)
+            for one in build_incidents(read_history(self.folder), time.time(), warnings=True)
             if one.finding or any(line["code"] == "RESOURCE-ILL" for line in one.entries)
         ]
 
@@ -58,7 +58,7 @@ def test_what_is_ill_while_suspended_is_an_incident_from_the_end_of_that(tmp_pat
     owner.learns(suspended)
     owner.learns()
     assert owner.ill() == ["health check web.page failed on n2; web is unhealthy on n2"]
-    assert [line["code"] for line in entries(owner.folder)].count("RESOURCE-ILL") == 1
+    assert [line["code"] for line in read_history(owner.folder)].count("RESOURCE-ILL") == 1
 
 
 def test_what_serves_again_in_time_is_no_incident(tmp_path: Path) -> None:

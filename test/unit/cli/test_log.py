@@ -112,12 +112,12 @@ def test_a_mistyped_name_gets_a_hint_from_the_coordinator(journal, coordinator, 
     ],
 )
 def test_a_time_is_written_as_one_says_it(word, time):
-    assert entries.instant(word, NOW) == time
+    assert entries.parse_time_argument(word, NOW) == time
 
 
 def test_what_is_no_time_is_refused_with_those_that_are(sundog):  # noqa: F811
     with pytest.raises(BadValue, match="use 2h"):
-        entries.instant("soon", NOW)
+        entries.parse_time_argument("soon", NOW)
     code, _, err = sundog("log", "--since", "soon")
     assert code == 2 and "'soon' is not a valid time" in err
 

@@ -7,7 +7,7 @@ import pytest
 from sundog.cli.main import run
 from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.operations.history import merge_moves
-from sundog.incident.moves import ANSWERED, NOTICED, PASSED_ON, STARTED, STOPPED, moves, with_answers
+from sundog.incident.moves import ANSWERED, NOTICED, PASSED_ON, STARTED, STOPPED, find_moves, with_first_checks
 
 
 def entry(at, code, node, text, **more):
@@ -53,7 +53,7 @@ def spans(move):
 
 
 def test_a_move_has_its_phases_on_every_host():
-    first, move = moves([*FIRST, *LEADER], "web")
+    first, move = find_moves([*FIRST, *LEADER], "web")
     assert (first.source, first.target, first.away_s) == ("", "n1", None)
     assert (move.source, move.target, move.why) == ("n1", "n2", "an operator moves it to n2")
     assert spans(move) == [(STOPPED, 0.5), (STARTED, 1.2)] and move.away_s == pytest.approx(1.7)
@@ -61,7 +61,7 @@ def test_a_move_has_its_phases_on_every_host():
 
 def test_the_owners_journals_tell_of_each_resource_besides():
     both = sorted([*FIRST, *LEADER, *OWNERS], key=lambda one: one["time"])
-    _, move = moves(both, "web")
+    _, move = find_moves(both, "web")
     assert spans(move) == [(STOPPED, 0.4), (PASSED_ON, 0.2), (STARTED, 1.0)]
     assert [step.text for step in move.phases[2].steps] == ["zpool data", "floating-ip ip"]
     assert move.phases[2].steps[0].took_s == pytest.approx(0.8) and move.away_s == pytest.approx(1.6)
@@ -69,11 +69,11 @@ def test_the_owners_journals_tell_of_each_resource_besides():
 
 def test_the_first_answer_ends_its_own_move_though_the_owners_clock_differs():
     answers = entry(43.0, "GROUP-ANSWERS", "n2", "", steps={"monitor port": [30.0, 29.0], "monitor sql": [30.0, 0.0]})
-    found = moves([*FIRST, *LEADER], "web")
-    first, move = with_answers(found, [answers, answers])
+    found = find_moves([*FIRST, *LEADER], "web")
+    first, move = with_first_checks(found, [answers, answers])
     assert first == found[0] and spans(move) == [(STOPPED, 0.5), (STARTED, 1.2), (ANSWERED, 30.0)]
     assert [step.took_s for step in move.phases[-1].steps] == [1.0, 30.0]
-    assert with_answers(found, [{**answers, "node": "n1"}]) == found
+    assert with_first_checks(found, [{**answers, "node": "n1"}]) == found
 
 
 def test_a_failover_begins_when_the_dead_host_was_last_heard():
@@ -87,20 +87,20 @@ def test_a_failover_begins_when_the_dead_host_was_last_heard():
         "group": "",
     }
     takeover = entry(20.0, "TAKEOVER", "n2", "group web goes to n2: n1 is gone")
-    *_, move = moves([*FIRST, down, takeover, entry(21.0, "GROUP-ONLINE", "n2", "")], "web")
+    *_, move = find_moves([*FIRST, down, takeover, entry(21.0, "GROUP-ONLINE", "n2", "")], "web")
     assert spans(move) == [(NOTICED, 2.5), (PASSED_ON, 0.0), (STARTED, 1.0)] and move.away_s == pytest.approx(3.5)
     assert (move.source, move.target, move.why) == ("n1", "n2", "n1 is gone")
     other = {**down, "node": "n3"}
-    *_, move = moves([*FIRST, other, *LEADER], "web")
+    *_, move = find_moves([*FIRST, other, *LEADER], "web")
     assert move.source == "n1", "a host that the group did not run on has nothing to do with it"
 
 
 def test_what_was_over_before_this_host_knew_has_no_length():
     late = [{**one, "late": 1} for one in LEADER]
-    assert len(moves([*FIRST, *late], "web")) == 1
+    assert len(find_moves([*FIRST, *late], "web")) == 1
     down = {**entry(20.0, "NODE-DOWN", "n2", "n2 is down, or cut off from the others", silent_s=2.0), "group": ""}
     takeover = entry(20.0, "TAKEOVER", "n1", "group web goes to n1: n2 is gone", was="n2")
-    *_, move = moves([*late, down, takeover, entry(21.0, "GROUP-ONLINE", "n1", "")], "web")
+    *_, move = find_moves([*late, down, takeover, entry(21.0, "GROUP-ONLINE", "n1", "")], "web")
     assert (move.source, move.away_s) == ("n2", 3.0)
 
 
@@ -113,7 +113,7 @@ def test_a_group_that_was_offline_was_away_until_it_is_back():
         entry(50.0, "ASSIGNED", "n1", "group web goes to n1: an operator asked for it"),
         entry(51.0, "GROUP-ONLINE", "n1", ""),
     ]
-    _, off, on = moves([*FIRST, *stop, *start], "web")
+    _, off, on = find_moves([*FIRST, *stop, *start], "web")
     assert (off.source, off.target, off.away_s) == ("n1", "", None)
     assert (on.source, on.target, on.away_s) == ("", "n1", 21.0)
 
@@ -125,7 +125,7 @@ def test_a_stop_that_was_given_up_is_no_move():
         entry(10.9, "GROUP-KEPT", "n1", "group web goes on on n1: ann sits in /web"),
         entry(11.0, "STAYS", "n1", "group web stays on n1: ann sits in /web"),
     ]
-    assert len(moves([*FIRST, *kept], "web")) == 1
+    assert len(find_moves([*FIRST, *kept], "web")) == 1
 
 
 def test_the_last_move_is_drawn_beside_earlier_ones(tmp_path, capsys):

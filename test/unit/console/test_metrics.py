@@ -13,8 +13,8 @@ from sundog.console.dashboard import build_dashboard
 from sundog.console.metrics import METRICS, ScrapeCollector
 from sundog.console.settings import ApiToken
 from sundog.daemon.operations import history
-from sundog.incident.outages import outages, summed
-from sundog.incident.story import SERVES, Fared, instant
+from sundog.incident.outages import read_outages, sum_outages
+from sundog.incident.story import SERVES, GroupOutcome, format_timestamp
 from unit.console.scrapes import answers, problem, values
 from unit.console.served import serve
 from unit.control.desk import coordinator
@@ -123,11 +123,11 @@ def test_only_an_unplanned_change_of_host_is_a_failover():
     def incident(age_s, asked, *nodes):
         return SimpleNamespace(
             log_request=asked,
-            groups=[Fared("web", SERVES, "n1", "", instant(1e9 - age_s), 2, "", "")],
+            groups=[GroupOutcome("web", SERVES, "n1", "", format_timestamp(1e9 - age_s), 2, "", "")],
             entries=[{"code": "GROUP-ONLINE", "group": "web", "node": one} for one in nodes],
         )
 
-    sums = summed([incident(9e4, False, "n2", "n1"), incident(9, True, "n2"), incident(9, False, "n1")], 1e9)
+    sums = sum_outages([incident(9e4, False, "n2", "n1"), incident(9, True, "n2"), incident(9, False, "n1")], 1e9)
     assert sums == {
         "1d": {"web": {"failovers": 0, "planned_s": 2.0, "unplanned_s": 2.0}},
         "30d": {"web": {"failovers": 2, "planned_s": 2.0, "unplanned_s": 4.0}},
@@ -141,7 +141,7 @@ def test_a_host_that_was_down_takes_the_time_away_from_another(tmp_path):
             "".join(
                 json.dumps(
                     {
-                        "time": instant(now + at),
+                        "time": format_timestamp(now + at),
                         "code": code,
                         "group": "web",
                         "node": "n2",
@@ -156,10 +156,10 @@ def test_a_host_that_was_down_takes_the_time_away_from_another(tmp_path):
         )
 
     async def child(function, folder):
-        return outages(folder)
+        return read_outages(folder)
 
     async def ask_all(request, nodes, within_s):
-        return {node: outages(str(tmp_path / node)) for node in nodes}
+        return {node: read_outages(str(tmp_path / node)) for node in nodes}
 
     now = int(time.time())
     chronicle("n1", (0, "GROUP-ONLINE"))

@@ -15,8 +15,8 @@ from sundog.cli.parts.session import Session
 from sundog.core.ledger import formats
 from sundog.daemon.operations import history
 from sundog.incident import entries
-from sundog.incident.moves import STARTED, Move, Phase, with_steps
-from sundog.incident.story import instant
+from sundog.incident.moves import STARTED, GroupMove, TimelinePhase, with_steps
+from sundog.incident.story import format_timestamp
 from sundog.journal import writer as journal
 from sundog.support import elsewhere, journals
 from unit.daemon.test_three import play
@@ -56,7 +56,7 @@ def test_any_host_shows_the_lines_of_all_also_without_its_coordinator(tmp_path, 
         one, two, three = cluster.machines
         for machine in (two, three, one):
             assert (await sundog(machine, "log", f"Backup of {machine.name}"))[0] == 0
-        for _ in range(entries.RECENT):  # n2 has to read its files now.
+        for _ in range(entries.RECENT_ENTRIES):  # n2 has to read its files now.
             two.run.journal.add("JOINED", "notice", "filler")
             await asyncio.sleep(0)  # all three daemons live in this loop
         out = ""
@@ -69,7 +69,7 @@ def test_any_host_shows_the_lines_of_all_also_without_its_coordinator(tmp_path, 
             assert not (await one.ask(op="journal", **wrong))["ok"]
 
         monkeypatch.setattr(journals, "POLL_S", 0.02)
-        followed = journals.of_cluster(Session(one.smf.control), 1, True, entries.Choice(codes=("NOTE",)))
+        followed = journals.of_cluster(Session(one.smf.control), 1, True, entries.EntryFilter(codes=("NOTE",)))
         assert "Backup of n1" in (await asyncio.to_thread(next, followed))["text"]
         for text in ("later", "last"):
             await three.ask(op="note", text=text)
@@ -116,9 +116,9 @@ def test_the_others_keep_the_last_words_of_a_host_and_tell_how_long_its_group_wa
 
 
 def test_steps_of_a_host_with_another_clock_fit_into_their_phase():
-    move = Move("n1", "n2", "", (Phase(STARTED, "starts on n2", 100.0, 103.0),), 3.0)
+    move = GroupMove("n1", "n2", "", (TimelinePhase(STARTED, "starts on n2", 100.0, 103.0),), 3.0)
     foreign = [
-        {"time": instant(at), "code": "GROUP-ONLINE", "node": "n2", "steps": {name: [2.0, 1.0]}}
+        {"time": format_timestamp(at), "code": "GROUP-ONLINE", "node": "n2", "steps": {name: [2.0, 1.0]}}
         for at, name in ((50, "earlier"), (105, "zpool data"))
     ]
     assert with_steps(move, foreign).phases[0].steps == (("zpool data", 101.0, 102.0),)
@@ -130,7 +130,7 @@ def test_a_merged_log_ends_where_the_lines_of_one_host_would_be_missing():
         host: {"ok": True, "entries": [{"time": one} for one in times]}
         for host, times in (("busy", "567"), ("quiet", "18"))
     }
-    told = entries.of_cluster(answers, 10, 3)
+    told = entries.merge_node_replies(answers, 10, 3)
     assert [one["time"] for one in told["entries"]] == list("5678") and told["truncated"]
 
 
@@ -145,7 +145,7 @@ def test_the_log_goes_on_after_the_clocks_are_set_back(tmp_path, sundog, monkeyp
         one, two, _ = cluster.machines
         await two.ask(op="note", text="before")
         monkeypatch.setattr(journals, "POLL_S", 0.02)
-        followed = journals.of_cluster(Session(one.smf.control), 1, True, entries.Choice(codes=("NOTE",)))
+        followed = journals.of_cluster(Session(one.smf.control), 1, True, entries.EntryFilter(codes=("NOTE",)))
         before = await asyncio.to_thread(next, followed)
         monkeypatch.setattr(journal, "datetime", SetBack)
         monkeypatch.setattr(

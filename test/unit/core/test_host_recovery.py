@@ -8,7 +8,7 @@ from sundog.core.ledger.effects import JournalMessage
 from sundog.core.ledger.events import Tick
 from sundog.core.recovery.budget import RestartBudget
 from sundog.core.recovery.host import HostChecked, HostMonitorsConfigured, HostRecovery, HostScriptEnded, RunHostScript
-from sundog.incident.facts import finding_fields
+from sundog.incident.facts import check_result_fields
 
 STEPS = Steps(restarts=1, restart_window_s=100.0, final="reset-host", script="/opt/fix")
 DISK = Monitor("disk", "disk", (), "", Watch(True, 2.0, 3.0), start_wait_s=5.0, steps=STEPS)
@@ -66,5 +66,5 @@ def test_removal_of_a_failed_monitor_ends_its_failure():
     recovery.step(2.0, HostMonitorsConfigured(()), {})
     (entry,) = recovery.step(2.0, HostChecked({}), {})
     assert isinstance(entry, JournalMessage) and entry.code == "HOST-MONITOR-GOOD"
-    assert entry.fields == finding_fields(entry.cause.detail, monitor="disk")
+    assert entry.fields == check_result_fields(entry.cause.detail, monitor="disk")
     assert recovery.failed_monitors == ()

@@ -14,7 +14,7 @@ from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.ledger.upkeep import MaintenanceRecord, record_key
 from sundog.daemon import history_store
 from sundog.incident import records
-from sundog.incident.outages import outages
+from sundog.incident.outages import read_outages
 from unit.incident.nodes import NAMES, Cluster, Node
 
 HANGS = Cause(codes.FAILOVER, "n2", resource="sql", monitor="query", detail="no answer")
@@ -303,7 +303,7 @@ def test_a_switchover_beside_an_open_incident_stays_planned(cluster, monkeypatch
     cluster.move("db", "n2", ASKED)
     assert [[fared["group"] for fared in one["groups"]] for one in cluster.incidents()] == [["web"]]
     monkeypatch.setattr("time.time", cluster["n1"].clock.time_of_day)
-    assert outages(str(cluster["n3"].folder))["outages"]["1d"]["db"] == {
+    assert read_outages(str(cluster["n3"].folder))["outages"]["1d"]["db"] == {
         "failovers": 0,
         "planned_s": 1.5,
         "unplanned_s": 0.0,
@@ -326,7 +326,7 @@ def test_a_timeline_has_nothing_from_before_its_group_was_created(cluster):
 
 
 def test_all_nodes_keep_the_same_newest_records(cluster, monkeypatch):
-    monkeypatch.setattr(records, "MOST", 20)
+    monkeypatch.setattr(records, "MAX_RECORDS", 20)
     cluster.commit(members=cluster.without("n3"))
     for _ in range(20):
         cluster.move("db", "n2", HANGS)

@@ -15,8 +15,8 @@ import pytest
 from sundog.cli.main import run
 from sundog.daemon.history_store import HistoryStore
 from sundog.incident import queries
-from sundog.incident.outages import outages
-from sundog.incident.times import instant
+from sundog.incident.outages import read_outages
+from sundog.incident.times import format_timestamp
 from unit.incident.nodes import BEGAN, NAMES, fetch
 
 DATA = Path(__file__).parents[2] / "data/chronicles"
@@ -152,7 +152,7 @@ def test_twice_the_history_takes_twice_the_work(tmp_path, shape):
     def lines_run(count):
         (tmp_path / "chronicle").write_text(
             "".join(
-                entry(time=instant(BEGAN + at), code=code, group=group, ledger=place, **more) + "\n"
+                entry(time=format_timestamp(BEGAN + at), code=code, group=group, ledger=place, **more) + "\n"
                 for place, (at, code, group, more) in enumerate(shape(count))
             )
         )
@@ -167,7 +167,7 @@ def test_twice_the_history_takes_twice_the_work(tmp_path, shape):
         sys.settrace(trace)
         try:
             queries.incidents(str(tmp_path), 1)
-            outages(str(tmp_path))
+            read_outages(str(tmp_path))
         finally:
             sys.settrace(before)
         return counted

@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from sundog.config.load import parse
-from sundog.incident.experience import Times
+from sundog.incident.experience import GroupDurations
 from sundog.rehearsal.faults import singles
 from sundog.rehearsal.report import rehearse
 from sundog.rehearsal.trial import Trial
@@ -21,7 +21,7 @@ PING = TWO + "quorum: {arbiter: ping, targets: [10.0.0.254]}\n"
 IPMI = "fence:\n" + "".join(
     f"  n{n}: [{{type: ipmi, address: 10.8.0.{n}, user: u, password_file: /p}}]\n" for n in "12"
 )
-TIMES = {"web": Times([30.0], [2.0], [7.0])}
+TIMES = {"web": GroupDurations([30.0], [2.0], [7.0])}
 
 
 def cluster(text):
@@ -59,7 +59,7 @@ def test_the_time_away_is_timeout_fencing_and_start():
 
 def test_a_group_waits_for_the_one_that_it_runs_after():
     text = DISK + WEB + "  top: {nodes: [n1, n2], after: [web], resources: {app: {type: exec, start: /bin/top}}}\n"
-    found = away(text, "n1 crashes", times={**TIMES, "top": Times([4.0])})
+    found = away(text, "n1 crashes", times={**TIMES, "top": GroupDurations([4.0])})
     assert found["top"] - found["web"] == pytest.approx(4, abs=0.5)
 
 

@@ -11,7 +11,7 @@ from sundog.core.lead import failback, upkeep, whole
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.place import restarts
 from sundog.core.place.forecast import run_forecast, run_forecast_with_stops
-from sundog.incident.experience import Times
+from sundog.incident.experience import GroupDurations
 
 STOP, RESTART, MOVE, EXTEND, START, KEEP = ACTIONS = "stop", "restart", "move", "extend", "start", "keep"
 INTERRUPTING = (STOP, RESTART, MOVE)
@@ -63,7 +63,7 @@ def forecast_impacts(
     change: ConfigDiff,
     ledger: Ledger,
     extended: Collection[str],
-    times: Mapping[str, Times],
+    times: Mapping[str, GroupDurations],
 ) -> list[ImpactForecast]:
     """Return the impact on each affected group, the most disruptive first."""
     stopped = groups_to_stop(change, ledger, extended)
@@ -93,7 +93,7 @@ def forecast_impacts(
     def impact(name: str) -> ImpactForecast:
         node = owner(ledger, name)
         to = owner(later, name)
-        durations = times.get(name, Times())
+        durations = times.get(name, GroupDurations())
         if name in change.removed:
             return ImpactForecast(
                 name, STOP if node else KEEP, node, None, "it is removed", durations.stop_s if node else None

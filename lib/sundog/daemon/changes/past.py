@@ -10,18 +10,20 @@ from sundog.daemon.loop import Daemon
 from sundog.daemon.settings.history import MAX_VERSIONS, VersionRecord
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.incident.experience import Times
+from sundog.incident.experience import GroupDurations
 
 
-async def group_durations(daemon: Daemon, groups: Iterable[str]) -> dict[str, Times]:
+async def group_durations(daemon: Daemon, groups: Iterable[str]) -> dict[str, GroupDurations]:
     """Return how long each group took to stop and start, according to the cluster history."""
     try:
         durations = await daemon.child_runner.call(
-            "sundog.incident.experience:of_folder", groups=list(groups), folder=os.path.dirname(daemon.journal.path)
+            "sundog.incident.experience:read_durations",
+            groups=list(groups),
+            folder=os.path.dirname(daemon.journal.path),
         )
     except SundogError:  # an unreadable cluster history must not prevent a change
         durations = {}
-    return {name: Times(*durations.get(name, ())) for name in groups}
+    return {name: GroupDurations(*durations.get(name, ())) for name in groups}
 
 
 async def get_configuration(daemon: Daemon, version: int, here: bool = False) -> VersionRecord:

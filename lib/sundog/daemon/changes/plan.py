@@ -23,7 +23,7 @@ from sundog.daemon.changes import impact
 from sundog.daemon.changes.removal import check_fenced
 from sundog.daemon.settings.settle import ConfigRollout
 from sundog.errors import ConfigProblem, SundogError
-from sundog.incident.experience import Times
+from sundog.incident.experience import GroupDurations
 
 LinkStatesByNode = Mapping[str, Mapping[str, str]]
 
@@ -74,7 +74,7 @@ class ChangePlan:
             return self
         return _evaluate(settlement, self.old, self.new, self.base, self.diff, self.own_groups)
 
-    def impacts(self, times: Mapping[str, Times]) -> list[impact.ImpactForecast]:
+    def impacts(self, times: Mapping[str, GroupDurations]) -> list[impact.ImpactForecast]:
         """Forecast the effect on each group. This is slow in a large cluster, so call it in a thread."""
         return impact.forecast_impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times)
 

@@ -22,7 +22,7 @@ from sundog.daemon.groups.attend import CHECK_TIMEOUT_S, StopChecker
 from sundog.daemon.loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.incident.experience import Times
+from sundog.incident.experience import GroupDurations
 
 PreviewFields = dict[str, Any]
 #: Each search for blocking processes starts processes on the group's node.
@@ -87,7 +87,7 @@ async def preview_drain(daemon: Daemon, node: str, nodes: NodeConditions) -> lis
     return [
         _describe_move(cluster.groups[name], node, target, times[name], blockers) for name, target in targets.items()
     ] + [
-        {**_describe_move(cluster.groups[name], node, node, Times(), blockers), "refusal": reason}
+        {**_describe_move(cluster.groups[name], node, node, GroupDurations(), blockers), "refusal": reason}
         for name, reason in stays.items()
     ]
 
@@ -117,7 +117,7 @@ def simulate_drain(
 
 
 def _describe_move(
-    group: Group, source: Optional[str], target: Optional[str], times: Times, blockers: dict[str, list[str]]
+    group: Group, source: Optional[str], target: Optional[str], times: GroupDurations, blockers: dict[str, list[str]]
 ) -> PreviewFields:
     stops = source not in (None, target)
     starts = target not in (None, source)

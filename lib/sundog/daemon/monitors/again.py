@@ -4,7 +4,7 @@ from typing import Any, Callable
 
 from sundog.config.model import Group
 from sundog.daemon.groups.findings import with_dependents
-from sundog.incident.facts import finding_fields
+from sundog.incident.facts import check_result_fields
 
 LOG_INTERVAL_S = 600.0
 
@@ -51,5 +51,5 @@ class SmfRestartLog:
             "warning",
             f"{resource}: {text}",
             group=group.name,
-            fields=finding_fields(text, resource=resource),
+            fields=check_result_fields(text, resource=resource),
         )

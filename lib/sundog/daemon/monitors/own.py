@@ -26,7 +26,7 @@ from sundog.core.recovery.monitors import HOST, unchanged_monitors
 from sundog.daemon.groups import steps
 from sundog.daemon.monitors import verdicts
 from sundog.daemon.monitors.verdicts import WAITING, status_row
-from sundog.incident.facts import finding_fields
+from sundog.incident.facts import check_result_fields
 from sundog.json_types import Plain
 
 
@@ -118,7 +118,7 @@ class HostMonitors:
                 "RESOURCE-WARNING",
                 "warning",
                 f"{name}: {result.warning}",
-                fields=finding_fields(result.warning, resource=name),
+                fields=check_result_fields(result.warning, resource=name),
             )
 
     # ---- events in, effects out

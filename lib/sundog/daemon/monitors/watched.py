@@ -37,7 +37,7 @@ from sundog.daemon.monitors.verdicts import OFF, WAITING, status_row
 from sundog.daemon.monitors.verified import VerifiedMonitors
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
-from sundog.incident.facts import finding_fields
+from sundog.incident.facts import check_result_fields
 from sundog.json_types import Plain
 from sundog.monitord.questions import question_key
 from sundog.peers import PeerClient
@@ -520,7 +520,7 @@ class HealthTracker:
                 "warning",
                 f"{key[1]}: {result.warning}",
                 group=key[0],
-                fields=finding_fields(result.warning, resource=key[1]),
+                fields=check_result_fields(result.warning, resource=key[1]),
             )
         self._warned[key] = kind
 

@@ -11,7 +11,7 @@ from sundog.control.operations import BadRequest
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
 from sundog.incident import clocks, entries
-from sundog.incident.entries import MOST_LINES, Choice
+from sundog.incident.entries import MAX_LINES, EntryFilter
 from sundog.journal.writer import Entry
 
 #: The limit on the entries of all nodes that the coordinator merges for one reply.
@@ -43,25 +43,25 @@ async def read_journal(
     advice: bool,
     here: bool,
 ) -> Answer:
-    _check_range("lines", lines, 0, MOST_LINES)
+    _check_range("lines", lines, 0, MAX_LINES)
     severity = "" if severity == entries.SEVERITIES[0] else severity
     now = datetime.now().astimezone()
-    choice = Choice(
+    choice = EntryFilter(
         (group,) if group else _split_names(groups),
         _split_names(nodes),
         _split_names(codes.upper()),
         severity,
-        since and entries.instant(since, now),
-        until and entries.instant(until, now),
+        since and entries.parse_time_argument(since, now),
+        until and entries.parse_time_argument(until, now),
         text[:200],
         _split_names(hosts),
     )
     behind_s = min(clock - time.time(), clocks.LARGEST_STEP_S)
     if choice.since and behind_s > entries.OTHER_CLOCK_S:
-        choice = replace(choice, since=clocks.time_of(clocks.seconds(choice.since) - behind_s))
+        choice = replace(choice, since=clocks.format_entry_time(clocks.parse_entry_time(choice.since) - behind_s))
     reply = await _gather_entries(call, lines, choice, after, here, cursors)
     if advice:
-        reply["entries"] = [entries.advised(entry) for entry in reply["entries"]]
+        reply["entries"] = [entries.with_remedy(entry) for entry in reply["entries"]]
     return reply
 
 
@@ -95,7 +95,7 @@ async def sum_outages(call: ClientCall, here: bool) -> Answer:
 
     If the history has gaps, take the highest figures of a few other nodes, which may run an earlier version.
     """
-    local = await call.daemon.child_runner.call("sundog.incident.outages:outages", folder=_journal_directory(call))
+    local = await call.daemon.child_runner.call("sundog.incident.outages:read_outages", folder=_journal_directory(call))
     sums = local["outages"]
     peers = call.daemon.peers
     queried = list(peers.up())[:_NODES_ASKED_FOR_GAPS] if local["gaps"] and not here else []
@@ -115,7 +115,7 @@ async def build_timeline(call: ClientCall, group: str, moves: int, here: bool) -
     _check_range("moves", moves, 1, 1000)
     codes = ("GROUP-ONLINE", "GROUP-STOPPED", "GROUP-ANSWERS")
     merged, _ = await asyncio.gather(
-        _gather_entries(call, 5 * moves, Choice((group,), codes=codes), {}, False), call.daemon.history.catch_up()
+        _gather_entries(call, 5 * moves, EntryFilter((group,), codes=codes), {}, False), call.daemon.history.catch_up()
     )
     result = await call.daemon.child_runner.call(
         f"{_QUERY_MODULE}:timeline",
@@ -159,7 +159,12 @@ def merge_moves(local: list[Answer], theirs: list[Answer]) -> list[Answer]:
 
 
 async def _gather_entries(
-    call: ClientCall, lines: int, choice: Choice, after: dict[str, str], here: bool, cursors: Mapping[str, str] = {}
+    call: ClientCall,
+    lines: int,
+    choice: EntryFilter,
+    after: dict[str, str],
+    here: bool,
+    cursors: Mapping[str, str] = {},
 ) -> Answer:
     peers = call.daemon.peers
     others, up = ([], []) if here else (peers.others(), peers.up())
@@ -170,11 +175,11 @@ async def _gather_entries(
         peers.ask_all(request, up, _MEMBER_TIMEOUT_S),
         peers.ask_all(request, [node for node in others if node not in up], _NON_MEMBER_TIMEOUT_S),
     )
-    return local if here else entries.of_cluster({peers.name: local, **members, **absent}, lines, each)
+    return local if here else entries.merge_node_replies({peers.name: local, **members, **absent}, lines, each)
 
 
 async def _read_local_entries(
-    call: ClientCall, lines: int, choice: Choice, after: dict[str, str], cursors: Mapping[str, str]
+    call: ClientCall, lines: int, choice: EntryFilter, after: dict[str, str], cursors: Mapping[str, str]
 ) -> Answer:
     """Return this node's entries, and the final log lines that it has received from other nodes.
 
@@ -182,7 +187,7 @@ async def _read_local_entries(
     """
     daemon = call.daemon
     journal = call.daemon.journal
-    recent = journal.last(entries.RECENT)
+    recent = journal.last(entries.RECENT_ENTRIES)
     final_lines = daemon.final_log.stored_entries()
     cursor = journal.cursor()
     is_following = bool(after or cursors)
@@ -219,7 +224,7 @@ async def _read_local_entries(
     reply = {"ok": True, "entries": both, "clock": time.time(), "at": time.monotonic()}
     return {
         **reply,
-        "entries": entries.of_cluster({daemon.name: reply}, lines, lines)["entries"],
+        "entries": entries.merge_node_replies({daemon.name: reply}, lines, lines)["entries"],
         "missing": {},
         "cursors": {daemon.name: cursor},
     }
@@ -227,7 +232,9 @@ async def _read_local_entries(
 
 def _begins_before(recent: list[Entry], since: str) -> bool:
     """Return whether these entries reach back beyond `since`. The clock may have been a day ahead before them."""
-    return bool(recent) and clocks.seconds(recent[0]["time"]) + clocks.LARGEST_STEP_S < clocks.seconds(since)
+    return bool(recent) and clocks.parse_entry_time(
+        recent[0]["time"]
+    ) + clocks.LARGEST_STEP_S < clocks.parse_entry_time(since)
 
 
 def _split_names(text: str) -> list[str]:

@@ -10,7 +10,7 @@ from sundog.core.place.forecast import stable_ledger
 from sundog.daemon.changes.impact import forecast_impacts
 from sundog.daemon.changes.preflight import night_number
 from sundog.daemon.settings.history import MAX_VERSIONS, ConfigHistory
-from sundog.incident.experience import Times, experience
+from sundog.incident.experience import GroupDurations, measure_durations
 from sundog.resource import parameters
 from unit.two_nodes import WITNESS
 
@@ -43,7 +43,7 @@ def test_each_group_that_a_change_concerns_is_named(old, new, expected):
     after = cluster(OLD.replace(old, new))
     change = diff(before, after)
     found = forecast_impacts(
-        before, after, change, stable_ledger(before), change.extended, {"db": Times([3, 90, 2], [2])}
+        before, after, change, stable_ledger(before), change.extended, {"db": GroupDurations([3, 90, 2], [2])}
     )
     assert [(one.group, one.action, one.to, one.seconds) for one in found] == expected
 
@@ -69,7 +69,10 @@ def test_times_come_from_the_chronicle():
         }
         for at, code, node in lines
     ]
-    assert experience(entries, ["db", "web"]) == {"db": Times([4, 5, 6], [2], [7]), "web": Times([], [], [])}
+    assert measure_durations(entries, ["db", "web"]) == {
+        "db": GroupDurations([4, 5, 6], [2], [7]),
+        "web": GroupDurations([], [], []),
+    }
 
 
 def test_only_the_last_configurations_are_kept(tmp_path):
