@@ -11,13 +11,13 @@ from sundog.config.problems import RISK
 from sundog.control.client import START_COMMAND
 from sundog.errors import SundogError
 from sundog.joining import here
-from sundog.joining.beginning import begin
-from sundog.joining.draft import Draft
-from sundog.joining.places import Places
+from sundog.joining.beginning import init_cluster
+from sundog.joining.draft import InitialConfig
+from sundog.joining.places import NodePaths
 from sundog.solaris.globalzone import require_global_zone
 from sundog.solaris.run import run
 
-PLACES = Places()
+PLACES = NodePaths()
 CLEAR_COMMAND = "svcadm clear sundog/coordinator"
 
 
@@ -27,7 +27,7 @@ def is_terminal() -> bool:
 
 def start_command() -> str:
     """Return the command that starts Sundog on this host."""
-    return CLEAR_COMMAND if here.gave_up(run) else START_COMMAND
+    return CLEAR_COMMAND if here.is_coordinator_in_maintenance(run) else START_COMMAND
 
 
 def parse_name_option(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:
@@ -75,12 +75,12 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
       sundog init --name shop --link 10.0.0.0/24 --link 192.168.7.0/24 --json
     """
     require_global_zone()
-    PLACES.must_be_free(session.control)
+    PLACES.check_not_in_cluster(session.control)
     is_interactive = not session.json and is_terminal()
     if name is None and not is_interactive:
         raise click.UsageError("the cluster needs a name: --name NAME")
-    node = here.own_name()
-    available = here.seats(run)
+    node = here.local_node_name()
+    available = here.find_primary_addresses(run)
     if not available:
         raise SundogError(
             "this host has no address at which other nodes could reach it",
@@ -88,15 +88,17 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
         )
     cluster = name or click.prompt("Name of the cluster", value_proc=parse_cluster_name)
     selected = choose_networks(available, links, is_interactive)
-    controller = here.controller(run)  # must run first: on illumos no command starts while a thread waits for a disk
-    candidates = here.vote_candidates()
+    controller = here.find_bmc_address(
+        run
+    )  # must run first: on illumos no command starts while a thread waits for a disk
+    candidates = here.find_quorum_disk_candidates()
     disk = (
         ask_for_disk(candidates)
         if vote_disk is None and is_interactive and candidates
         else (vote_disk or "-").strip("-")
     )
-    draft = Draft(cluster, node, selected, PLACES.key, disk, tuple(candidates), controller)
-    reading, new_key = begin(draft, PLACES)
+    draft = InitialConfig(cluster, node, selected, PLACES.key, disk, tuple(candidates), controller)
+    reading, new_key = init_cluster(draft, PLACES)
     session.record_change()
     addresses = [candidate.address for candidate in selected]
     session.print_result(
@@ -125,8 +127,8 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
 
 
 def choose_networks(
-    available: Sequence[here.Seat], links: Sequence[str], is_interactive: bool
-) -> tuple[here.Seat, ...]:
+    available: Sequence[here.HostAddress], links: Sequence[str], is_interactive: bool
+) -> tuple[here.HostAddress, ...]:
     """Return the addresses whose networks will carry heartbeats."""
     unknown = [link for link in links if link not in [candidate.network for candidate in available]]
     if unknown:

@@ -9,17 +9,17 @@ from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.joining import code, here
-from sundog.joining.door import Door, PortInUse
-from sundog.joining.guest import Guest
-from sundog.joining.home import Home
+from sundog.joining.door import InvitationListener, PortInUse
+from sundog.joining.guest import JoiningHost
+from sundog.joining.home import InvitingCluster
 from sundog.joining.line import PORT
-from sundog.joining.places import Places
-from sundog.joining.reception import Reception, load_key_text
+from sundog.joining.places import NodePaths
+from sundog.joining.reception import Inviter, load_key_text
 from sundog.link.tcp.certificate import certificate
 from sundog.solaris.host import Host
 from sundog.solaris.log import harmless
 
-PLACES = Places()
+PLACES = NodePaths()
 CODE_LIFETIME_S = 600.0
 _POLL_S = 0.2
 _NOTIFY_TIMEOUT_S = 2.0
@@ -52,7 +52,7 @@ def command(session: Session, port: int, hosts: int) -> None:
       sundog invite
       sundog invite --hosts 2
     """
-    home = Home(session.control, PLACES, Host())
+    home = InvitingCluster(session.control, PLACES, Host())
     cluster = home.cluster()
     guests = accept_joiners(session, home, cluster, port, hosts)
     new = home.cluster()
@@ -73,12 +73,17 @@ def command(session: Session, port: int, hosts: int) -> None:
 
 
 def accept_joiners(
-    session: Session, home: Home, cluster: Cluster, port: int, hosts: int, retry_command: str = "sundog invite"
-) -> list[Guest]:
+    session: Session,
+    home: InvitingCluster,
+    cluster: Cluster,
+    port: int,
+    hosts: int,
+    retry_command: str = "sundog invite",
+) -> list[JoiningHost]:
     """Show a join code, and return the hosts that joined with it. `retry_command` is the command that shows a
     new code.
     """
-    own_name = here.own_name()
+    own_name = here.local_node_name()
     if cluster.single:
         raise SundogError("this host is in single mode, so no other host can join", "see docs/single.md")
     if own_name not in cluster.nodes:
@@ -91,9 +96,9 @@ def accept_joiners(
     def print_progress(text: str) -> None:
         click.echo(harmless(text), err=session.json)
 
-    reception = Reception(home, print_progress, hosts)
-    join_code = code.make()
-    listener = Door(join_code, certificate(), reception.welcome, print_progress)
+    reception = Inviter(home, print_progress, hosts)
+    join_code = code.generate_code()
+    listener = InvitationListener(join_code, certificate(), reception.handle_join, print_progress)
     try:
         listening = listener.open(cluster.nodes[own_name].addresses, port)
     except PortInUse:
@@ -122,7 +127,7 @@ def accept_joiners(
     finally:
         listener.close()
     session.record_change(bool(reception.joined))
-    if not reception.over.is_set():
+    if not reception.finished.is_set():
         raise TimedOut(
             f"{'no host has' if hosts == 1 else f'fewer than {hosts} hosts have'} joined, and the code has expired",
             f"'{retry_command}' shows another one",
@@ -134,9 +139,9 @@ def describe_joiners(hosts: int) -> str:
     return "the host that is" if hosts == 1 else f"the {hosts} hosts that are"
 
 
-def wait_for_joiners(reception: Reception, lasts_s: float) -> None:
+def wait_for_joiners(reception: Inviter, lasts_s: float) -> None:
     """Wait until the hosts have joined or the code expires. A join that is in progress at the deadline may finish."""
     until = time.monotonic() + lasts_s
-    while not reception.over.wait(_POLL_S) and (time.monotonic() < until or reception.busy):
+    while not reception.finished.wait(_POLL_S) and (time.monotonic() < until or reception.has_all_joiners):
         continue
     reception.give_up(_NOTIFY_TIMEOUT_S)

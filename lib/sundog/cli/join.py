@@ -7,18 +7,18 @@ import click
 from sundog.cli.init import is_terminal, start_command
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.joining import here
-from sundog.joining.code import BadCode, read
-from sundog.joining.entering import Offer, enter
-from sundog.joining.guest import Guest
-from sundog.joining.knock import knock
+from sundog.joining.code import BadCode, parse_code
+from sundog.joining.entering import JoinOffer, join_cluster
+from sundog.joining.guest import JoiningHost
+from sundog.joining.knock import connect_to_inviter
 from sundog.joining.line import PORT
-from sundog.joining.places import Places
+from sundog.joining.places import NodePaths
 from sundog.solaris.globalzone import require_global_zone
 from sundog.solaris.host import Host
 from sundog.solaris.log import harmless
 from sundog.solaris.run import run
 
-PLACES = Places()
+PLACES = NodePaths()
 
 
 @click.command(epilog=EXITS)
@@ -55,19 +55,21 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
     is_interactive = is_terminal() and not session.json
     if not is_interactive and (code_file is None or not yes):
         raise click.UsageError("there is no terminal to prompt on; use --code-file FILE and --yes")
-    PLACES.must_be_free(session.control)
-    guest = Guest(here.own_name(), here.addresses(run), Host().hostid(), 0.0, here.controller(run))
-    code = read(code_file.read(4096)) if code_file is not None else prompt_for_code()
+    PLACES.check_not_in_cluster(session.control)
+    guest = JoiningHost(
+        here.local_node_name(), here.find_all_addresses(run), Host().hostid(), 0.0, here.find_bmc_address(run)
+    )
+    code = parse_code(code_file.read(4096)) if code_file is not None else prompt_for_code()
 
-    def confirm_join(offer: Offer) -> bool:
+    def confirm_join(offer: JoinOffer) -> bool:
         return yes or click.confirm(
             f"Cluster {offer.cluster} has {', '.join(offer.nodes)}. Join it as {offer.node}, "
             f"at {', '.join(offer.addresses)}?"
         )
 
-    connection = knock(host.strip(), port, code)
+    connection = connect_to_inviter(host.strip(), port, code)
     try:
-        cluster = enter(connection, guest, PLACES, confirm_join, lambda text: click.echo(text, err=session.json))
+        cluster = join_cluster(connection, guest, PLACES, confirm_join, lambda text: click.echo(text, err=session.json))
     finally:
         connection.close()
     session.record_change()
@@ -91,6 +93,6 @@ def prompt_for_code() -> str:
     """Prompt for the code until it is well formed, so that a mistyped code is never sent."""
     while True:
         try:
-            return read(click.prompt("Code"))
+            return parse_code(click.prompt("Code"))
         except BadCode as error:
             click.echo(harmless(str(error)))

@@ -182,10 +182,10 @@ def invite_replacement(session: Session, name: str, port: Optional[int], revoke:
     """Wait until the host has joined. Return the configuration version of the replacement."""
     from sundog.cli import invite
     from sundog.joining.line import PORT
-    from sundog.joining.replacing import ReplacingHome
+    from sundog.joining.replacing import ReplacingCluster
     from sundog.solaris.host import Host
 
-    home = ReplacingHome(session.control, invite.PLACES, Host(), name, revoke)
+    home = ReplacingCluster(session.control, invite.PLACES, Host(), name, revoke)
     try:
         invite.accept_joiners(session, home, home.cluster(), port or PORT, 1, f"sundog node replace {name}")
     finally:

@@ -6,33 +6,33 @@ import secrets
 from sundog.config.load import ValidationResult, validate
 from sundog.config.problems import ConfigError
 from sundog.errors import SundogError
-from sundog.joining.draft import Draft
-from sundog.joining.laying import Laying
-from sundog.joining.places import Places
+from sundog.joining.draft import InitialConfig
+from sundog.joining.laying import StagedInstall
+from sundog.joining.places import NodePaths
 from sundog.link.key import KEY_BYTES, load_key
 from sundog.resource import parameters
 
 
-def begin(draft: Draft, places: Places) -> tuple[ValidationResult, bool]:
+def init_cluster(draft: InitialConfig, places: NodePaths) -> tuple[ValidationResult, bool]:
     """Validate and install the draft. Return the validation result, and whether the key is new.
 
     Raises ConfigError, SundogError.
     """
     text = draft.text()
-    reading = validate(text, name=places.file, types=parameters(), fetch=_nothing)
+    reading = validate(text, name=places.file, types=parameters(), fetch=_refuse_fetch)
     if reading.cluster is None:
         raise ConfigError(reading.problems)
-    key, is_new_key = _key(draft)
+    key, is_new_key = _load_or_create_key(draft)
     if draft.vote_disk:
         from sundog.link.partition.initdisk import must_be_usable
 
         must_be_usable(draft.vote_disk, draft.cluster, (draft.node,), base64.b64decode(key.split()[0]))
-    staged = Laying(draft.key_file, key, text, {}, places.etc)
-    staged.settle()
+    staged = StagedInstall(draft.key_file, key, text, {}, places.etc)
+    staged.commit()
     return reading, is_new_key
 
 
-def _key(draft: Draft) -> tuple[bytes, bool]:
+def _load_or_create_key(draft: InitialConfig) -> tuple[bytes, bool]:
     """Return the existing key, which an operator may have created for this cluster, or a new one; and whether it is
     new.
     """
@@ -47,5 +47,5 @@ def _key(draft: Draft) -> tuple[bytes, bool]:
     return existing, False
 
 
-def _nothing(file: str) -> str:
+def _refuse_fetch(file: str) -> str:
     raise SundogError(f"{file}: a new configuration names no files")

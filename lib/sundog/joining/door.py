@@ -12,37 +12,37 @@ from typing import Any, Callable, Sequence, Union
 
 from sundog.errors import SundogError
 from sundog.joining import proof
-from sundog.joining.line import SHORT, Line, LineLost
+from sundog.joining.line import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
 from sundog.link.tcp.certificate import Certificate
 
 VERSION = 1
-_PROVEN_WITHIN_S = 30.0  # the 600,000 PBKDF2 rounds take long on a slow processor
-_WRONG_COSTS_S = 1.0
+_AUTHENTICATION_TIMEOUT_S = 30.0  # the 600,000 PBKDF2 rounds take long on a slow processor
+_FAILURE_DELAY_S = 1.0
 # The limits on unauthenticated connections: in total, and from one address.
-_MOST = 64
-_MOST_OF_ONE = 4
+_MAX_UNAUTHENTICATED = 64
+_MAX_UNAUTHENTICATED_PER_ADDRESS = 4
 
 #: Called in its own thread with the connection to an authenticated host, and that host's address.
-Welcome = Callable[[Line, str], None]
+JoinHandler = Callable[[JoinConnection, str], None]
 
 
 class PortInUse(SundogError):
     """Another program listens on the port."""
 
 
-class Door:
+class InvitationListener:
     """Accepts TLS connections, authenticates them by the invitation code, and passes them to a handler."""
 
     def __init__(
-        self, code: str, certificate: Certificate, handle_join: Welcome, report: Callable[[str], None]
+        self, code: str, certificate: Certificate, handle_join: JoinHandler, report: Callable[[str], None]
     ) -> None:
         self.certificate = certificate
-        self.welcome = handle_join
-        self.tell = report
-        self.salt = proof.fresh()
-        self.key = proof.stretched(code, self.salt)
+        self.handle_join = handle_join
+        self.report = report
+        self.salt = proof.random_bytes()
+        self.key = proof.derive_key(code, self.salt)
         self._listening: list[socket.socket] = []
-        self._unproven: "Counter[str]" = Counter()
+        self._unauthenticated: "Counter[str]" = Counter()
         self._lock = threading.Lock()
 
     def open(self, addresses: Sequence[str], port: int) -> list[tuple[str, int]]:
@@ -70,7 +70,7 @@ class Door:
                 "compare the addresses in cluster.yaml with 'ipadm show-addr'",
             )
         for sock in self._listening:
-            _begin(self._accept, sock)
+            _start_thread(self._accept, sock)
         return [sock.getsockname()[:2] for sock in self._listening]
 
     def close(self) -> None:
@@ -87,48 +87,51 @@ class Door:
                 sock, (address, *_) = listening.accept()
             except OSError as error:
                 if error.errno in (errno.EMFILE, errno.ENFILE, errno.ECONNABORTED, errno.ENOBUFS):
-                    time.sleep(_WRONG_COSTS_S)
+                    time.sleep(_FAILURE_DELAY_S)
                     continue
                 return  # closed
             with self._lock:
-                full = sum(self._unproven.values()) >= _MOST or self._unproven[address] >= _MOST_OF_ONE
-                self._unproven[address] += not full
+                full = (
+                    sum(self._unauthenticated.values()) >= _MAX_UNAUTHENTICATED
+                    or self._unauthenticated[address] >= _MAX_UNAUTHENTICATED_PER_ADDRESS
+                )
+                self._unauthenticated[address] += not full
             if full:
                 sock.close()
             else:
-                _begin(self._client, sock, address)
+                _start_thread(self._handle_client, sock, address)
 
-    def _client(self, sock: socket.socket, address: str) -> None:
-        to_close: Union[socket.socket, Line] = sock
+    def _handle_client(self, sock: socket.socket, address: str) -> None:
+        to_close: Union[socket.socket, JoinConnection] = sock
         try:
             try:
-                sock.settimeout(_PROVEN_WITHIN_S)
-                to_close = connection = Line(self.certificate.context.wrap_socket(sock, server_side=True))
-                is_authenticated = self._proves(connection, address)
+                sock.settimeout(_AUTHENTICATION_TIMEOUT_S)
+                to_close = connection = JoinConnection(self.certificate.context.wrap_socket(sock, server_side=True))
+                is_authenticated = self._authenticate(connection, address)
             finally:
                 with self._lock:
-                    self._unproven[address] -= 1
+                    self._unauthenticated[address] -= 1
             if is_authenticated:
-                self.welcome(connection, address)
-        except (OSError, LineLost):
+                self.handle_join(connection, address)
+        except (OSError, JoinConnectionLost):
             pass  # a port scanner, or a host that cancelled
         finally:
             to_close.close()
 
-    def _proves(self, connection: Line, address: str) -> bool:
+    def _authenticate(self, connection: JoinConnection, address: str) -> bool:
         """Return whether the peer proves that it has the code. If it does, send it this host's proof."""
-        nonce = proof.fresh()
-        connection.say(sundog=VERSION, salt=self.salt.hex(), nonce=nonce.hex())
-        reply = connection.hear(_PROVEN_WITHIN_S, SHORT)
-        peer_nonce = unhexed(reply.get("nonce"))
-        peer_proof = unhexed(reply.get("proof"))
+        nonce = proof.random_bytes()
+        connection.send(sundog=VERSION, salt=self.salt.hex(), nonce=nonce.hex())
+        reply = connection.receive(_AUTHENTICATION_TIMEOUT_S, MAX_SHORT_MESSAGE_BYTES)
+        peer_nonce = parse_hex(reply.get("nonce"))
+        peer_proof = parse_hex(reply.get("proof"))
         transcript = (self.certificate.der, self.salt, nonce + peer_nonce)
-        if proof.holds(peer_proof, self.key, proof.GUEST, *transcript):
-            connection.say(ok=True, proof=proof.proof(self.key, proof.HOST, *transcript).hex())
+        if proof.is_valid_proof(peer_proof, self.key, proof.JOINER_ROLE, *transcript):
+            connection.send(ok=True, proof=proof.compute_proof(self.key, proof.INVITER_ROLE, *transcript).hex())
             return True
-        time.sleep(_WRONG_COSTS_S)
-        self.tell(f"{address} has tried a wrong code")
-        connection.say(
+        time.sleep(_FAILURE_DELAY_S)
+        self.report(f"{address} has tried a wrong code")
+        connection.send(
             ok=False,
             error="the code does not match the current invitation",
             remedy="earlier codes are no longer valid; type the one that 'sundog invite' shows",
@@ -136,16 +139,16 @@ class Door:
         return False
 
 
-def unhexed(text: Any) -> bytes:
-    """Decode a salt, a nonce or a proof. Raises `LineLost` for anything else."""
+def parse_hex(text: Any) -> bytes:
+    """Decode a salt, a nonce or a proof. Raises `JoinConnectionLost` for anything else."""
     try:
         raw = bytes.fromhex(text)
     except (TypeError, ValueError):
         raw = b""
     if len(raw) != proof.SIZE:
-        raise LineLost("the other host does not follow Sundog's join protocol")
+        raise JoinConnectionLost("the other host does not follow Sundog's join protocol")
     return raw
 
 
-def _begin(target: Callable[..., None], *args: Any) -> None:
+def _start_thread(target: Callable[..., None], *args: Any) -> None:
     threading.Thread(target=target, args=args, daemon=True).start()

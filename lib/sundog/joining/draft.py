@@ -3,18 +3,18 @@
 from dataclasses import dataclass
 from typing import Sequence
 
-from sundog.joining.here import Seat
+from sundog.joining.here import HostAddress
 
 KEY_FILE = "/etc/sundog/key"
 
 
 @dataclass(frozen=True)
-class Draft:
+class InitialConfig:
     """The values that `sundog init` has detected or was given."""
 
     cluster: str
     node: str
-    seats: tuple[Seat, ...]
+    seats: tuple[HostAddress, ...]
     key_file: str = KEY_FILE
     vote_disk: str = ""  # "" if there is no quorum disk yet
     candidates: tuple[str, ...] = ()  # partitions that could be a quorum disk
@@ -31,8 +31,8 @@ class Draft:
             "#   sundog check COPY && sundog apply COPY",
             "",
             f"cluster: {self.cluster}",
-            _with(f"key_file: {self.key_file}", "the cluster key: on every node, readable only by root"),
-            _with("timing: {timeout: 2s}", "the groups of a node that is silent for this long fail over"),
+            _with_comment(f"key_file: {self.key_file}", "the cluster key: on every node, readable only by root"),
+            _with_comment("timing: {timeout: 2s}", "the groups of a node that is silent for this long fail over"),
         )
 
     def _nodes(self) -> Sequence[str]:
@@ -41,7 +41,7 @@ class Draft:
             "",
             "# 'sundog invite' adds more nodes and lists them here.",
             "nodes:",
-            _with(f"  {self.node}: {{addresses: [{_quoted(addresses)}]}}", remark(self.controller)),
+            _with_comment(f"  {self.node}: {{addresses: [{_quote_ipv6(addresses)}]}}", bmc_comment(self.controller)),
         )
 
     def _links(self) -> Sequence[str]:
@@ -50,10 +50,10 @@ class Draft:
             "# Heartbeat links. Two that share no switch are better than one.",
             "links:",
             *(
-                _with(
-                    f"  lan{number}: {{type: lan, network: {_quoted(seat.network)}}}",
+                _with_comment(
+                    f"  lan{number}: {{type: lan, network: {_quote_ipv6(seat.network)}}}",
                     f"{seat.interface} here"
-                    + ("" if seat.lasting else ", by DHCP: reserve a fixed address for this host"),
+                    + ("" if seat.is_static else ", by DHCP: reserve a fixed address for this host"),
                 )
                 for number, seat in enumerate(self.seats, 1)
             ),
@@ -98,27 +98,27 @@ class Draft:
             f"#    nodes: [{self.node}]",
             "#    resources:",
             "#      data: {type: zpool, pool: tank}",
-            f"#      ip:   {{type: floating-ip, address: {_example(self.seats[0])}, needs: [data]}}",
+            f"#      ip:   {{type: floating-ip, address: {_example_address(self.seats[0])}, needs: [data]}}",
         )
 
 
-def remark(controller: str) -> str:
+def bmc_comment(controller: str) -> str:
     """Return the comment beside a node that gives its BMC address, as a help for writing the fence section."""
     return f"its controller is {controller}" if controller else ""
 
 
-def _with(line: str, remark: str) -> str:
+def _with_comment(line: str, remark: str) -> str:
     return f"{line:<44}  # {remark}" if remark else line
 
 
-def _quoted(text: str) -> str:
+def _quote_ipv6(text: str) -> str:
     """Quote the IPv6 addresses in a list, because YAML may treat their colons as syntax."""
     return ", ".join(f'"{part}"' if ":" in part else part for part in text.split(", "))
 
 
-def _example(seat: Seat) -> str:
+def _example_address(seat: HostAddress) -> str:
     """Return a plausible floating IP address in the interface's network."""
     import ipaddress
 
     network = ipaddress.ip_network(seat.network)
-    return _quoted(f"{network[min(100, network.num_addresses - 2)]}/{network.prefixlen}")
+    return _quote_ipv6(f"{network[min(100, network.num_addresses - 2)]}/{network.prefixlen}")

@@ -8,15 +8,15 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.joining import extras
-from sundog.joining.guest import Guest
-from sundog.joining.laying import Laying
-from sundog.joining.line import Line, LineLost, told
-from sundog.joining.places import Places
+from sundog.joining.guest import JoiningHost
+from sundog.joining.laying import StagedInstall
+from sundog.joining.line import JoinConnection, JoinConnectionLost, printable_field
+from sundog.joining.places import NodePaths
 from sundog.resource import parameters
 
-_ANSWERS_WITHIN_S = 300.0  # the other host reads the configuration, which may be large
-_OTHERS_WITHIN_S = 1200.0
-_APPLIES_WITHIN_S = 900.0
+_REPLY_TIMEOUT_S = 300.0  # the other host reads the configuration, which may be large
+_OTHER_JOINERS_TIMEOUT_S = 1200.0
+_APPLY_TIMEOUT_S = 900.0
 
 
 class NotJoined(SundogError):
@@ -24,7 +24,7 @@ class NotJoined(SundogError):
 
 
 @dataclass(frozen=True)
-class Offer:
+class JoinOffer:
     """The cluster that this host would join, and the name and addresses that it would have as a node."""
 
     cluster: str
@@ -33,62 +33,74 @@ class Offer:
     addresses: tuple[str, ...]
 
 
-def enter(
-    connection: Line, joiner: Guest, places: Places, confirm: Callable[[Offer], bool], report: Callable[[str], None]
+def join_cluster(
+    connection: JoinConnection,
+    joiner: JoiningHost,
+    places: NodePaths,
+    confirm: Callable[[JoinOffer], bool],
+    report: Callable[[str], None],
 ) -> Cluster:
     """Join a cluster over an authenticated connection, and return the configuration that includes this host.
 
-    `confirm` asks the operator, and `report` reports the reason for a delay. Raises NotJoined, `LineLost`, SundogError.
+    `confirm` asks the operator, and `report` reports the reason for a delay. Raises NotJoined, `JoinConnectionLost`,
+    SundogError.
     """
-    connection.say(host=replace(joiner, clock=time.time()).plain())
-    reply = _agreed(connection.hear(_ANSWERS_WITHIN_S))
-    offer = Offer(told(reply, "cluster"), _names(reply, "nodes"), told(reply, "node"), _names(reply, "addresses"))
+    connection.send(host=replace(joiner, clock=time.time()).plain())
+    reply = _require_ok(connection.receive(_REPLY_TIMEOUT_S))
+    offer = JoinOffer(
+        printable_field(reply, "cluster"),
+        _read_names(reply, "nodes"),
+        printable_field(reply, "node"),
+        _read_names(reply, "addresses"),
+    )
     if not confirm(offer):
-        connection.say(joins=False)
+        connection.send(joins=False)
         raise NotJoined(f"this host has not joined cluster {offer.cluster}, and nothing was written")
-    connection.say(joins=True)
-    payload = connection.hear(_ANSWERS_WITHIN_S)
+    connection.send(joins=True)
+    payload = connection.receive(_REPLY_TIMEOUT_S)
     if "waits" in payload:
-        report(f"Waiting for {told(payload, 'waits')} more to join with this code; Ctrl-C cancels.")
-        payload = connection.hear(_OTHERS_WITHIN_S)
+        report(f"Waiting for {printable_field(payload, 'waits')} more to join with this code; Ctrl-C cancels.")
+        payload = connection.receive(_OTHER_JOINERS_TIMEOUT_S)
     if "source" not in payload:
-        _agreed(payload)
+        _require_ok(payload)
     try:
         source = str(payload["source"])
         files = {str(name): str(text) for name, text in payload["files"].items()}
         key_file = str(payload["key_file"])
         key = str(payload["key"]).encode("ascii")
     except (KeyError, AttributeError, UnicodeEncodeError):
-        raise LineLost("the other host does not follow Sundog's join protocol") from None
+        raise JoinConnectionLost("the other host does not follow Sundog's join protocol") from None
     cluster = parse(source, name="cluster.yaml", types=parameters(), files=files)
     try:
-        staged = Laying(key_file, key, source, files, places.etc)
+        staged = StagedInstall(key_file, key, source, files, places.etc)
     except SundogError:
-        connection.say(ok=False)
+        connection.send(ok=False)
         raise
     try:
-        connection.say(ok=True)
-        _agreed(connection.hear(_APPLIES_WITHIN_S))
-    except LineLost as error:
-        staged.drop()
-        raise LineLost(
+        connection.send(ok=True)
+        _require_ok(connection.receive(_APPLY_TIMEOUT_S))
+    except JoinConnectionLost as error:
+        staged.abort()
+        raise JoinConnectionLost(
             f"{error.what}; nothing was written here, but the cluster may already list this host",
             "join again; an existing entry does not prevent that",
         ) from None
     except BaseException:
-        staged.drop()
+        staged.abort()
         raise
-    staged.settle()
-    extras.store(payload, places)
+    staged.commit()
+    extras.store_state(payload, places)
     return cluster
 
 
-def _agreed(reply: dict[str, Any]) -> dict[str, Any]:
+def _require_ok(reply: dict[str, Any]) -> dict[str, Any]:
     if reply.get("ok") is not True:
-        raise NotJoined(told(reply, "error") or "the other host gave no reason", told(reply, "remedy"))
+        raise NotJoined(
+            printable_field(reply, "error") or "the other host gave no reason", printable_field(reply, "remedy")
+        )
     return reply
 
 
-def _names(reply: dict[str, Any], key: str) -> tuple[str, ...]:
+def _read_names(reply: dict[str, Any], key: str) -> tuple[str, ...]:
     names = reply.get(key)
-    return tuple(told({"": name}, "") for name in names) if isinstance(names, list) else ()
+    return tuple(printable_field({"": name}, "") for name in names) if isinstance(names, list) else ()

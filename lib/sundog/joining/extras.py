@@ -5,17 +5,17 @@ back.
 from typing import Any
 
 from sundog.errors import SundogError
-from sundog.joining.places import Places
+from sundog.joining.places import NodePaths
 from sundog.resource.parts import restored
 from sundog.secret.store import SecretStore, parse_updates
 
 
-def gather(places: Places) -> dict[str, Any]:
+def collect_state(places: NodePaths) -> dict[str, Any]:
     """Return the state to send to a joining host. Raises SundogError."""
     return {"secrets": SecretStore(places.etc, places.var).updates(), "restored": restored.pending()}
 
 
-def store(payload: dict[str, Any], places: Places) -> None:
+def store_state(payload: dict[str, Any], places: NodePaths) -> None:
     """Store the received state. A host of an earlier version sends none. Raises SundogError."""
     SecretStore(places.etc, places.var).apply(parse_updates(payload.get("secrets", {})))
     try:

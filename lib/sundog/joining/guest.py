@@ -12,7 +12,7 @@ from sundog.config.model import Cluster, LanLink, WitnessHolder
 from sundog.errors import SundogError
 
 #: The cluster does not depend on wall clocks, but an operator who compares two journals does.
-APART_S = 30.0
+MAX_CLOCK_SKEW_S = 30.0
 NO_HOSTID = "00000000"
 
 
@@ -21,7 +21,7 @@ class NotAdmitted(SundogError):
 
 
 @dataclass(frozen=True)
-class Guest:
+class JoiningHost:
     """A host that wants to join, as it describes itself."""
 
     name: str
@@ -40,13 +40,13 @@ class Guest:
         }
 
 
-def guest_of(plain: Any) -> Guest:
+def parse_joining_host(plain: Any) -> JoiningHost:
     """Parse the description that a joining host has sent. Raises NotAdmitted if it is malformed."""
     try:
         addresses = tuple(Address.parse(address).identity for address in plain["addresses"][:64])
         controller = Address.parse(plain["controller"]) if plain.get("controller") else ""
         hostid = f"{int(plain['hostid'], 16):08x}"
-        return Guest(str(Name.parse(plain["name"])), addresses, hostid, float(plain["clock"]), str(controller))
+        return JoiningHost(str(Name.parse(plain["name"])), addresses, hostid, float(plain["clock"]), str(controller))
     except BadValue as error:
         raise NotAdmitted(error.what, error.remedy) from None
     except (TypeError, ValueError, KeyError, AttributeError, OverflowError):
@@ -57,56 +57,57 @@ def guest_of(plain: Any) -> Guest:
 
 
 @dataclass(frozen=True)
-class Living:
+class KnownNodes:
     """The existing nodes that are up, and the hostids of the nodes."""
 
     up: Collection[str]
     hostids: Mapping[str, str]
 
-    def beside(self, joiner: Guest) -> "Living":
+    def with_joiner(self, joiner: JoiningHost) -> "KnownNodes":
         """Return a copy that includes a host that is joining."""
-        return Living({*self.up, joiner.name}, {**self.hostids, joiner.name: joiner.hostid})
+        return KnownNodes({*self.up, joiner.name}, {**self.hostids, joiner.name: joiner.hostid})
 
 
-def must_agree(joiner: Guest, now: float) -> None:
+def check_clock(joiner: JoiningHost, now: float) -> None:
     """Raise NotAdmitted if the joining host's clock differs too much from `now`."""
     ahead = joiner.clock - now
-    if not abs(ahead) <= APART_S:
+    if not abs(ahead) <= MAX_CLOCK_SKEW_S:
         raise NotAdmitted(
-            f"the clock of {joiner.name} is {_long(abs(ahead))} {'ahead of' if ahead > 0 else 'behind'} this cluster's",
+            f"the clock of {joiner.name} is {_format_duration(abs(ahead))} {'ahead of' if ahead > 0 else 'behind'} "
+            "this cluster's",
             "synchronise both hosts with NTP: svcadm enable network/ntp",
         )
 
 
-def seats(joiner: Guest, cluster: Cluster, known_nodes: Living) -> tuple[str, ...]:
+def choose_addresses(joiner: JoiningHost, cluster: Cluster, known_nodes: KnownNodes) -> tuple[str, ...]:
     """Return the addresses that the joining host gets as a node, one in each network. Raises NotAdmitted.
 
     Returns () if cluster.yaml already lists this host as a node, so that it only needs the files.
     """
     existing = next((name for name in cluster.nodes if name.casefold() == joiner.name.casefold()), None)
-    is_rejoining = existing == joiner.name and existing not in known_nodes.up and not lacking_addresses(joiner, cluster)
+    is_rejoining = existing == joiner.name and existing not in known_nodes.up and not missing_addresses(joiner, cluster)
     if existing is not None and not is_rejoining:
         raise NotAdmitted(
             f"there is a node {existing} in cluster {cluster.name}, at {', '.join(cluster.nodes[existing].addresses)}",
             "give this host a unique name; to replace that node, use 'sundog node replace'",
         )
-    _hostid(joiner, known_nodes)
-    return () if is_rejoining else _places(joiner, cluster)
+    _check_hostid(joiner, known_nodes)
+    return () if is_rejoining else _choose_new_addresses(joiner, cluster)
 
 
-def lacking_addresses(joiner: Guest, cluster: Cluster) -> Sequence[str]:
+def missing_addresses(joiner: JoiningHost, cluster: Cluster) -> Sequence[str]:
     """Return the addresses that are configured for the node of this name, but missing on the joining host."""
-    return sorted(_same(cluster.nodes[joiner.name].addresses) - set(joiner.addresses))
+    return sorted(_normalize_addresses(cluster.nodes[joiner.name].addresses) - set(joiner.addresses))
 
 
-def _long(seconds: float) -> str:
+def _format_duration(seconds: float) -> str:
     for unit, length in (("days", 86400), ("h", 3600), ("min", 60)):
         if seconds >= 2 * length:
             return f"{seconds / length:.0f} {unit}"
     return f"{seconds:.0f} s"
 
 
-def _hostid(joiner: Guest, known_nodes: Living) -> None:
+def _check_hostid(joiner: JoiningHost, known_nodes: KnownNodes) -> None:
     duplicate = next(
         (name for name, hostid in known_nodes.hostids.items() if hostid == joiner.hostid and name != joiner.name), ""
     )
@@ -117,7 +118,7 @@ def _hostid(joiner: Guest, known_nodes: Living) -> None:
         )
 
 
-def _places(joiner: Guest, cluster: Cluster) -> tuple[str, ...]:
+def _choose_new_addresses(joiner: JoiningHost, cluster: Cluster) -> tuple[str, ...]:
     chosen = []
     links = [link.network for link in cluster.links.values() if isinstance(link, LanLink)]
     for network in map(ipaddress.ip_network, (*links, *cluster.networks.values())):
@@ -133,7 +134,7 @@ def _places(joiner: Guest, cluster: Cluster) -> tuple[str, ...]:
             "give it an address there: ipadm create-addr",
         )
     for address in chosen:
-        owner = _owner(address, cluster)
+        owner = _address_owner(address, cluster)
         if owner:
             raise NotAdmitted(
                 f"address {address} of {joiner.name} is taken: it is {owner}",
@@ -142,23 +143,23 @@ def _places(joiner: Guest, cluster: Cluster) -> tuple[str, ...]:
     return tuple(chosen)
 
 
-def _owner(address: str, cluster: Cluster) -> Optional[str]:
+def _address_owner(address: str, cluster: Cluster) -> Optional[str]:
     """Describe what the cluster uses an address for, or return None if it is unused."""
     for node in cluster.nodes.values():
-        if address in _same(node.addresses):
+        if address in _normalize_addresses(node.addresses):
             return f"that of node {node.name}"
     for group in cluster.groups.values():
         if f"address {address}" in group.holds:
             return f"the floating address of group {group.name}"
     for device in cluster.holders.values():
-        if isinstance(device, WitnessHolder) and address in _same([device.address]):
+        if isinstance(device, WitnessHolder) and address in _normalize_addresses([device.address]):
             return f"that of witness {device.name}"
     for node_name, levels in cluster.fence.items():
-        if address in _same([getattr(level.params, "address", "") for level in levels]):
+        if address in _normalize_addresses([getattr(level.params, "address", "") for level in levels]):
             return f"that of the controller of node {node_name}"
     return None
 
 
-def _same(addresses: Sequence[str]) -> set[str]:
+def _normalize_addresses(addresses: Sequence[str]) -> set[str]:
     """Return the addresses in the canonical form of the ipaddress module."""
     return {str(ipaddress.ip_address(address)) for address in addresses if address}

@@ -16,25 +16,25 @@ from sundog.solaris.run import CommandNotRun, Run
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 RAW_DISKS = "/dev/rdsk"
-VOTE_BYTES = 4096 + 8 * 65536  # the size of a quorum disk for eight nodes
-_DISKS_WITHIN_S = 10.0
-_BMC_WITHIN_S = 10.0
-_MOST_CANDIDATES = 8
+QUORUM_DISK_BYTES = 4096 + 8 * 65536  # the size of a quorum disk for eight nodes
+_DISK_SCAN_TIMEOUT_S = 10.0
+_BMC_TIMEOUT_S = 10.0
+_MAX_CANDIDATES = 8
 #: Slice 2 is the whole disk, and slices 8 and 9 belong to the disk label.
 _SLICE = re.compile(r"(c\d+(?:t\w+)?d\d+)s(\d+)")
-_NO_SLICES = ("2", "8", "9")
+_RESERVED_SLICES = ("2", "8", "9")
 
 
-class Seat(NamedTuple):
+class HostAddress(NamedTuple):
     """An address at which other hosts can reach this host."""
 
     interface: str
     address: str
     network: str
-    lasting: bool  # False for an address from DHCP
+    is_static: bool  # False for an address from DHCP
 
 
-def own_name() -> str:
+def local_node_name() -> str:
     """Return this host's name as a node name. Raises SundogError if the host name is not a valid node name."""
     name = os.uname().nodename.split(".")[0]
     try:
@@ -46,13 +46,13 @@ def own_name() -> str:
         ) from None
 
 
-def seats(run: Run) -> list[Seat]:
+def find_primary_addresses(run: Run) -> list[HostAddress]:
     """Return one reachable address per interface, each in a different network. IPv4 is preferred.
 
     Raises SundogError if another machine also uses one of the addresses.
     """
     ipmp_members = ipadm.groups(run)
-    by_interface: dict[str, Seat] = {}
+    by_interface: dict[str, HostAddress] = {}
     for entry in sorted(ipadm.addresses(run), key=lambda entry: ":" in entry.address):
         if (
             entry.kind not in ("static", "dhcp")
@@ -74,14 +74,14 @@ def seats(run: Run) -> list[Seat]:
         ):
             by_interface.setdefault(
                 entry.interface,
-                Seat(entry.interface, str(interface.ip), str(interface.network), entry.kind == "static"),
+                HostAddress(entry.interface, str(interface.ip), str(interface.network), entry.kind == "static"),
             )
     return sorted(by_interface.values(), key=lambda chosen: chosen.interface)
 
 
-def addresses(run: Run) -> tuple[str, ...]:
+def find_all_addresses(run: Run) -> tuple[str, ...]:
     """Return all addresses at which other hosts may reach this host, the primary ones first."""
-    primary = [chosen.address for chosen in seats(run)]
+    primary = [chosen.address for chosen in find_primary_addresses(run)]
     rest = [
         entry.address
         for entry in ipadm.addresses(run)
@@ -94,7 +94,7 @@ def addresses(run: Run) -> tuple[str, ...]:
     return tuple(dict.fromkeys(primary + rest))
 
 
-def vote_candidates() -> list[str]:
+def find_quorum_disk_candidates() -> list[str]:
     """Return blank slices on disks without a pool. Any of them may be shared, and so serve as a quorum disk.
 
     The scan has a timeout, so a hung disk does not block the caller.
@@ -105,18 +105,18 @@ def vote_candidates() -> list[str]:
         disks: dict[str, list[str]] = {}
         for path in sorted(glob.glob(f"{RAW_DISKS}/*")):
             parts = _SLICE.fullmatch(os.path.basename(path))
-            if parts and parts[2] not in _NO_SLICES:
+            if parts and parts[2] not in _RESERVED_SLICES:
                 disks.setdefault(parts[1], []).append(path)
         for slices in disks.values():
-            candidates.extend(_blank(slices))
+            candidates.extend(_blank_slices(slices))
 
     scanner = threading.Thread(target=scan, daemon=True)
     scanner.start()
-    scanner.join(_DISKS_WITHIN_S)
-    return candidates[:_MOST_CANDIDATES]
+    scanner.join(_DISK_SCAN_TIMEOUT_S)
+    return candidates[:_MAX_CANDIDATES]
 
 
-def _blank(slices: list[str]) -> list[str]:
+def _blank_slices(slices: list[str]) -> list[str]:
     """Return the slices of one disk that are blank and large enough, or none if any slice holds a pool."""
     blank = []
     for path in slices:
@@ -134,14 +134,14 @@ def _blank(slices: list[str]) -> list[str]:
 def _has_room(path: str) -> bool:
     fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     try:
-        return len(os.pread(fd, 4096, VOTE_BYTES - 4096)) == 4096
+        return len(os.pread(fd, 4096, QUORUM_DISK_BYTES - 4096)) == 4096
     except OSError:
         return False
     finally:
         os.close(fd)
 
 
-def gave_up(run: Run) -> bool:
+def is_coordinator_in_maintenance(run: Run) -> bool:
     """Return whether the coordinator is in the SMF state maintenance, in which enabling it again has no effect.
 
     That happens if it was enabled before a configuration existed.
@@ -152,12 +152,12 @@ def gave_up(run: Run) -> bool:
         return False  # SMF does not respond; starting the coordinator will show the error
 
 
-def controller(run: Run) -> str:
+def find_bmc_address(run: Run) -> str:
     """Return the address of this host's BMC, read through the local driver, or "" if it is unknown."""
     tool = watchdog.program()
     for interface in ("bmc", "open") if tool else ():
         try:
-            result = run([tool, "-I", interface, "lan", "print"], timeout_s=_BMC_WITHIN_S)
+            result = run([tool, "-I", interface, "lan", "print"], timeout_s=_BMC_TIMEOUT_S)
         except CommandNotRun:
             return ""
         match = re.search(r"^IP Address\s*:\s*([0-9a-fA-F.:]+)\s*$", result.out, re.MULTILINE)

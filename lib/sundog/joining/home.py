@@ -11,18 +11,18 @@ from sundog.config.load import load, read_text_file, validate
 from sundog.config.model import Cluster
 from sundog.config.problems import ERROR
 from sundog.errors import SundogError
-from sundog.joining.draft import remark
-from sundog.joining.guest import Guest, Living, NotAdmitted, seats
-from sundog.joining.here import own_name
-from sundog.joining.places import Coordinator, Places
+from sundog.joining.draft import bmc_comment
+from sundog.joining.guest import JoiningHost, KnownNodes, NotAdmitted, choose_addresses
+from sundog.joining.here import local_node_name
+from sundog.joining.places import LocalCoordinator, NodePaths
 from sundog.resource import parameters
 from sundog.solaris.host import Host
 
 
-class Home:
+class InvitingCluster:
     """The cluster to which the inviting host adds nodes, whether or not its coordinator runs."""
 
-    def __init__(self, coordinator: Coordinator, places: Places, host: Host) -> None:
+    def __init__(self, coordinator: LocalCoordinator, places: NodePaths, host: Host) -> None:
         self.coordinator = coordinator
         self.places = places
         self.host = host
@@ -42,29 +42,29 @@ class Home:
             )
         return loaded
 
-    def living(self) -> Living:
+    def known_nodes(self) -> KnownNodes:
         status = self.coordinator.running()
         hostid = self.host.hostid()
         if status is None:
-            return Living({own_name()}, {own_name(): hostid})
+            return KnownNodes({local_node_name()}, {local_node_name(): hostid})
         nodes = status["nodes"]
-        return Living(
+        return KnownNodes(
             {name for name, node in nodes.items() if node["state"] == "up"},
             {**{name: node.get("hostid", "") for name, node in nodes.items()}, status["node"]: hostid},
         )
 
-    def with_guests(self, joiners: Sequence[Guest]) -> tuple[Cluster, Cluster]:
+    def with_joiners(self, joiners: Sequence[JoiningHost]) -> tuple[Cluster, Cluster]:
         """Return the configuration without and with the joining hosts. Raises NotAdmitted.
 
         Both are the same object if the hosts are already nodes.
         """
         old = new = self.cluster()
-        known_nodes = self.living()
+        known_nodes = self.known_nodes()
         for joiner in joiners:
-            addresses = seats(joiner, new, known_nodes)
-            new = self._with(new, joiner, addresses) if addresses else new
-            known_nodes = known_nodes.beside(joiner)
-        others = [name for name in old.nodes if name != own_name()]
+            addresses = choose_addresses(joiner, new, known_nodes)
+            new = self._with_node(new, joiner, addresses) if addresses else new
+            known_nodes = known_nodes.with_joiner(joiner)
+        others = [name for name in old.nodes if name != local_node_name()]
         if others and new is not old and self.coordinator.running() is None:
             raise NotAdmitted(
                 f"no coordinator runs on the inviting host, so {', '.join(others)} would not learn of "
@@ -73,9 +73,9 @@ class Home:
             )
         return old, new
 
-    def _with(self, cluster: Cluster, joiner: Guest, node_addresses: tuple[str, ...]) -> Cluster:
+    def _with_node(self, cluster: Cluster, joiner: JoiningHost, node_addresses: tuple[str, ...]) -> Cluster:
         addresses = ", ".join(f'"{address}"' if ":" in address else address for address in node_addresses)
-        text = with_node(cluster.source, joiner.name, f"{{addresses: [{addresses}]}}", remark(joiner.controller))
+        text = with_node(cluster.source, joiner.name, f"{{addresses: [{addresses}]}}", bmc_comment(joiner.controller))
         if size_of(text) > MAX_FILE_BYTES:
             raise NotAdmitted(larger_than_limit(f"with {joiner.name}, cluster.yaml"), SHRINK_REMEDY)
         reading = validate(

@@ -20,25 +20,25 @@ from sundog.config.install import (
 from sundog.errors import SundogError
 
 
-class Laying:
+class StagedInstall:
     """Stages the files on construction. Raises SundogError, and leaves nothing behind, if a file cannot be written."""
 
     def __init__(self, key_file: str, key: bytes, source: str, files: Mapping[str, str], directory: str) -> None:
         self.key_file = key_file
         self.texts = files_to_write(source, files, directory)
-        self.new_key = not _has(key_file, key)
+        self.new_key = not _has_key(key_file, key)
         texts = {path: text.encode() for path, text in self.texts.items()}
         try:
             for path, text in {**({key_file: key} if self.new_key else {}), **texts}.items():
                 os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
                 write_synced(temp_path(path), text, PRIVATE_MODE)
         except OSError as error:
-            self.drop()
+            self.abort()
             raise SundogError(
                 f"{error.filename}: {error.strerror}", f"run it as root; is {directory} writable?"
             ) from None
 
-    def settle(self) -> None:
+    def commit(self) -> None:
         """Put all files in place, cluster.yaml last. Raises SundogError."""
         try:
             if self.new_key:
@@ -48,19 +48,19 @@ class Laying:
             for path in self.texts:
                 commit_temp_file(path)
         except OSError as error:
-            self.drop()
+            self.abort()
             raise SundogError(
                 f"{error.filename2 or error.filename}: {error.strerror}",
                 "check the file and which program writes it, then try again",
             ) from None
 
-    def drop(self) -> None:
+    def abort(self) -> None:
         """Remove the staged files that are not yet in place."""
         with contextlib.suppress(OSError):
             discard_temp_files((self.key_file, *self.texts))
 
 
-def _has(path: str, key: bytes) -> bool:
+def _has_key(path: str, key: bytes) -> bool:
     """Return whether this key is already installed. Raises SundogError if a different key is."""
     try:
         with open(path, "rb") as file:

@@ -6,17 +6,17 @@ from typing import Callable, Optional
 
 from sundog.errors import SundogError
 
-_LOOK_S = 0.5
+_POLL_INTERVAL_S = 0.5
 
 
-class NotAll(SundogError):
+class JoinersMissing(SundogError):
     """Not all invited hosts have reached the barrier."""
 
     def __init__(self) -> None:
         super().__init__("not all hosts that were invited with this code have joined", "join again")
 
 
-class Meeting:
+class JoinBarrier:
     """A barrier for `hosts` threads.
 
     The action runs once, when the last thread arrives, and its error is raised in all threads.
@@ -24,16 +24,16 @@ class Meeting:
 
     def __init__(self, hosts: int, action: Callable[[], None]) -> None:
         self._hosts = hosts
-        self._then = action
+        self._action = action
         self._changed = threading.Condition()
-        self._here = 0
+        self._arrived = 0
         self._round = 0
-        self._ends: dict[int, Optional[SundogError]] = {}
+        self._results: dict[int, Optional[SundogError]] = {}
 
     @property
     def missing(self) -> int:
         """The number of threads that would still be missing if one arrived now."""
-        return self._hosts - self._here - 1
+        return self._hosts - self._arrived - 1
 
     def wait(self, within_s: float, check_alive: Callable[[], None]) -> None:
         """Wait for the other threads. Raises SundogError.
@@ -44,37 +44,37 @@ class Meeting:
         deadline = time.monotonic() + within_s
         with self._changed:
             own_round = self._round
-            self._here += 1
-            if self._here == self._hosts:
-                self._end(self._outcome())
+            self._arrived += 1
+            if self._arrived == self._hosts:
+                self._finish_round(self._run_action())
             try:
                 while own_round == self._round:
-                    if not self._changed.wait(_LOOK_S):
+                    if not self._changed.wait(_POLL_INTERVAL_S):
                         check_alive()
                         if time.monotonic() > deadline:
-                            raise NotAll
+                            raise JoinersMissing
             except BaseException:
-                self._here -= own_round == self._round
+                self._arrived -= own_round == self._round
                 raise
-            error = self._ends[own_round]
+            error = self._results[own_round]
         if error is not None:
             raise error
 
-    def dismiss(self) -> None:
-        """Make the waiting threads fail with `NotAll`. The barrier can be used again."""
+    def abort(self) -> None:
+        """Make the waiting threads fail with `JoinersMissing`. The barrier can be used again."""
         with self._changed:
-            if self._here:
-                self._end(NotAll())
+            if self._arrived:
+                self._finish_round(JoinersMissing())
 
-    def _outcome(self) -> Optional[SundogError]:
+    def _run_action(self) -> Optional[SundogError]:
         try:
-            self._then()
+            self._action()
         except SundogError as error:
             return error
         return None
 
-    def _end(self, error: Optional[SundogError]) -> None:
-        self._ends[self._round] = error
+    def _finish_round(self, error: Optional[SundogError]) -> None:
+        self._results[self._round] = error
         self._round = self._round + 1
-        self._here = 0
+        self._arrived = 0
         self._changed.notify_all()

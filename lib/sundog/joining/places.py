@@ -10,7 +10,7 @@ from sundog.control.client import STOP_COMMAND
 from sundog.errors import SundogError
 
 
-class Coordinator(Protocol):
+class LocalCoordinator(Protocol):
     """This host's coordinator, as in control/client.py.
 
     Each method raises SundogError if the coordinator does not respond.
@@ -24,12 +24,12 @@ class Coordinator(Protocol):
     def apply(self, source: str, files: dict[str, str]) -> tuple[str, int]: ...
 
 
-class InCluster(SundogError):
+class AlreadyInCluster(SundogError):
     """This host is, or was, in a cluster."""
 
 
 @dataclass(frozen=True)
-class Places:
+class NodePaths:
     etc: str = DIRECTORY
     var: str = "/var/sundog"
 
@@ -41,27 +41,29 @@ class Places:
     def key(self) -> str:
         return os.path.join(self.etc, "key")
 
-    def must_be_free(self, coordinator: Coordinator) -> None:
-        """Raise `InCluster` if this host has a configuration, a running coordinator or a ledger."""
+    def check_not_in_cluster(self, coordinator: LocalCoordinator) -> None:
+        """Raise `AlreadyInCluster` if this host has a configuration, a running coordinator or a ledger."""
         if os.path.isdir(self.etc) and not os.access(self.etc, os.W_OK):
             raise SundogError(f"{self.etc} cannot be written", "run it as root")
         if os.path.exists(self.file):
-            raise InCluster(
-                f"this host is in {self._cluster()} already: {self.file}",
+            raise AlreadyInCluster(
+                f"this host is in {self._describe_cluster()} already: {self.file}",
                 f"'sundog invite' adds other hosts. If this host has left that cluster permanently: {STOP_COMMAND}; "
                 f"then remove the contents of {self.etc} and {self.var}",
             )
         status = coordinator.running()
         if status is not None:
-            raise InCluster(f"this host is in cluster {status['cluster']}: its coordinator runs", "sundog status")
+            raise AlreadyInCluster(
+                f"this host is in cluster {status['cluster']}: its coordinator runs", "sundog status"
+            )
         ledger = os.path.join(self.var, "ledger")
         if os.path.exists(ledger) and os.path.getsize(ledger):
-            raise InCluster(
+            raise AlreadyInCluster(
                 f"this host was in a cluster, and still has its ledger: {ledger}",
                 f"if it will not rejoin that cluster, remove the contents of {self.var}",
             )
 
-    def _cluster(self) -> str:
+    def _describe_cluster(self) -> str:
         from sundog.resource import parameters
 
         cluster = validate_file(self.file, parameters()).cluster

@@ -11,20 +11,20 @@ import secrets
 ROUNDS = 600_000  # OWASP's figure for PBKDF2-HMAC-SHA256
 SIZE = 32  # the size of a salt, a nonce and a proof, in bytes
 # Both role labels have the same length.
-GUEST = b"guest"
-HOST = b"host!"
+JOINER_ROLE = b"guest"
+INVITER_ROLE = b"host!"
 
 
-def fresh() -> bytes:
+def random_bytes() -> bytes:
     return secrets.token_bytes(SIZE)
 
 
-def stretched(code: str, salt: bytes) -> bytes:
+def derive_key(code: str, salt: bytes) -> bytes:
     """Derive the key from the code. This deliberately takes some tenths of a second."""
     return hashlib.pbkdf2_hmac("sha256", code.encode(), salt, ROUNDS)
 
 
-def proof(key: bytes, role: bytes, certificate: bytes, salt: bytes, nonces: bytes) -> bytes:
+def compute_proof(key: bytes, role: bytes, certificate: bytes, salt: bytes, nonces: bytes) -> bytes:
     """Compute the proof for one role.
 
     `certificate` is the inviter's, in DER, as the prover sees it. `nonces` is the inviter's nonce followed by the
@@ -33,5 +33,5 @@ def proof(key: bytes, role: bytes, certificate: bytes, salt: bytes, nonces: byte
     return hmac.digest(key, b"sundog join " + role + hashlib.sha256(certificate).digest() + salt + nonces, "sha256")
 
 
-def holds(given: bytes, key: bytes, role: bytes, certificate: bytes, salt: bytes, nonces: bytes) -> bool:
-    return hmac.compare_digest(given, proof(key, role, certificate, salt, nonces))
+def is_valid_proof(given: bytes, key: bytes, role: bytes, certificate: bytes, salt: bytes, nonces: bytes) -> bool:
+    return hmac.compare_digest(given, compute_proof(key, role, certificate, salt, nonces))

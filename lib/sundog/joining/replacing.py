@@ -4,24 +4,24 @@ from typing import Callable, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
-from sundog.joining.guest import Guest, NotAdmitted, lacking_addresses
-from sundog.joining.home import Home
-from sundog.joining.places import Coordinator, Places
+from sundog.joining.guest import JoiningHost, NotAdmitted, missing_addresses
+from sundog.joining.home import InvitingCluster
+from sundog.joining.places import LocalCoordinator, NodePaths
 from sundog.solaris.host import Host
 
 
-class ReplacingHome(Home):
+class ReplacingCluster(InvitingCluster):
     """Admits only the host `node`. `revoke` replaces the node in the cluster, and returns the new version."""
 
     def __init__(
-        self, coordinator: Coordinator, places: Places, host: Host, node: str, revoke: Callable[[], int]
+        self, coordinator: LocalCoordinator, places: NodePaths, host: Host, node: str, revoke: Callable[[], int]
     ) -> None:
         super().__init__(coordinator, places, host)
         self.node = node
         self._revoke = revoke
         self.version: Optional[int] = None
 
-    def with_guests(self, joiners: Sequence[Guest]) -> tuple[Cluster, Cluster]:
+    def with_joiners(self, joiners: Sequence[JoiningHost]) -> tuple[Cluster, Cluster]:
         cluster = self.cluster()
         if self.node not in cluster.nodes:
             raise NotAdmitted(f"{self.node} has been removed from the cluster meanwhile", "'sundog invite' adds it")
@@ -31,13 +31,13 @@ class ReplacingHome(Home):
                     f"this code is for {self.node}, and the host is called {joiner.name}",
                     f"give the host the name {self.node}; 'sundog invite' adds a host of another name",
                 )
-            missing = lacking_addresses(joiner, cluster)
+            missing = missing_addresses(joiner, cluster)
             if missing:
                 raise NotAdmitted(
                     f"the host does not have the address {', '.join(missing)} of node {self.node}",
                     f"create it with 'ipadm create-addr', or apply other addresses for {self.node} first",
                 )
-        return super().with_guests(joiners)
+        return super().with_joiners(joiners)
 
     def apply(self, old: Cluster, new: Cluster) -> str:
         """Replace the node, once the host has staged the files.

@@ -254,11 +254,11 @@ def test_a_disk_with_reservations_may_have_another_path_on_each_node() -> None:
 def test_a_host_whose_controller_another_nodes_fence_names_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = read(TEXT).cluster
     assert cluster is not None
-    monkeypatch.setattr("sundog.joining.here.controller", lambda run: "10.9.0.2")
+    monkeypatch.setattr("sundog.joining.here.find_bmc_address", lambda run: "10.9.0.2")
     [said] = controller_objections(cluster, "n1")
     assert said.startswith("fence device of n2: 10.9.0.2 is the controller of this host, n1, which would be")
     assert controller_objections(cluster, "n2") == []
-    monkeypatch.setattr("sundog.joining.here.controller", lambda run: "")
+    monkeypatch.setattr("sundog.joining.here.find_bmc_address", lambda run: "")
     assert controller_objections(cluster, "n1") == []
 
 

@@ -13,24 +13,27 @@ from sundog.cli.main import run, sundog
 from sundog.config.load import validate_file
 from sundog.control.client import START_COMMAND
 from sundog.joining import here
-from sundog.joining.draft import Draft
-from sundog.joining.here import Seat
-from sundog.joining.places import Places
+from sundog.joining.draft import InitialConfig
+from sundog.joining.here import HostAddress
+from sundog.joining.places import NodePaths
 from sundog.link.key import load_key
 from sundog.resource import parameters
 from unit.scripted import Script
 
-SEATS = [Seat("net0", "10.0.0.1", "10.0.0.0/24", True), Seat("net1", "192.168.7.1", "192.168.7.0/24", False)]
+SEATS = [
+    HostAddress("net0", "10.0.0.1", "10.0.0.0/24", True),
+    HostAddress("net1", "192.168.7.1", "192.168.7.0/24", False),
+]
 
 
 @pytest.fixture(autouse=True)
-def places(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Places:
-    found = Places(str(tmp_path / "etc"), str(tmp_path / "var"))
+def places(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> NodePaths:
+    found = NodePaths(str(tmp_path / "etc"), str(tmp_path / "var"))
     monkeypatch.setattr(init, "PLACES", found)
-    monkeypatch.setattr(here, "own_name", lambda: "n1")
-    monkeypatch.setattr(here, "seats", lambda run: SEATS)
-    monkeypatch.setattr(here, "vote_candidates", lambda: [str(tmp_path / "disk")])
-    monkeypatch.setattr(here, "controller", lambda run: "10.9.0.1")
+    monkeypatch.setattr(here, "local_node_name", lambda: "n1")
+    monkeypatch.setattr(here, "find_primary_addresses", lambda run: SEATS)
+    monkeypatch.setattr(here, "find_quorum_disk_candidates", lambda: [str(tmp_path / "disk")])
+    monkeypatch.setattr(here, "find_bmc_address", lambda run: "10.9.0.1")
     (tmp_path / "disk").write_bytes(bytes(1 << 20))
     return found
 
@@ -45,7 +48,7 @@ def said(capsys: pytest.CaptureFixture[str]) -> tuple[str, str]:
 
 
 def test_a_cluster_begins_with_a_key_and_a_file_that_check_takes(
-    tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert begin(tmp_path, "--name", "shop") == 0
     out, _ = said(capsys)
@@ -58,7 +61,7 @@ def test_a_cluster_begins_with_a_key_and_a_file_that_check_takes(
 
 
 def test_what_it_offers_as_comments_can_be_used_as_well(tmp_path: Path) -> None:
-    text = Draft("shop", "n1", tuple(SEATS), controller="10.9.0.1").text()
+    text = InitialConfig("shop", "n1", tuple(SEATS), controller="10.9.0.1").text()
     file = tmp_path / "cluster.yaml"
     lines = []
     for line in text.splitlines()[2:]:
@@ -73,12 +76,12 @@ def test_what_it_offers_as_comments_can_be_used_as_well(tmp_path: Path) -> None:
 
 def test_ipv6_alone(tmp_path: Path) -> None:
     file = tmp_path / "cluster.yaml"
-    file.write_text(Draft("shop", "n1", (Seat("net0", "fd00::1", "fd00::/64", True),)).text())
+    file.write_text(InitialConfig("shop", "n1", (HostAddress("net0", "fd00::1", "fd00::/64", True),)).text())
     cluster = validate_file(str(file), parameters()).cluster
     assert cluster is not None and cluster.nodes["n1"].addresses == ("fd00::1",)
 
 
-def test_as_json(tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]) -> None:
+def test_as_json(tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixture[str]) -> None:
     disk = str(tmp_path / "disk")
     assert begin(tmp_path, "--name", "shop", "--link", "10.0.0.0/24", "--vote-disk", disk, "--json") == 0
     answer = json.loads(said(capsys)[0])
@@ -100,7 +103,7 @@ def test_as_json(tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[s
     assert cluster is not None and list(cluster.holders) == ["disk1"]
 
 
-def test_at_a_terminal_it_asks(tmp_path: Path, places: Places, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_at_a_terminal_it_asks(tmp_path: Path, places: NodePaths, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(init, "is_terminal", lambda: True)
     done = CliRunner().invoke(
         sundog,
@@ -123,7 +126,7 @@ def test_a_script_is_asked_nothing_and_told_what_it_lacks(tmp_path: Path, capsys
     assert not (tmp_path / "etc").exists()
 
 
-def test_a_key_that_is_there_stays(tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_key_that_is_there_stays(tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixture[str]) -> None:
     Path(places.etc).mkdir()
     key = "c3Vu" * 10 + "c3U=\n"
     Path(places.key).write_text(key)
@@ -136,7 +139,7 @@ def test_a_key_that_is_there_stays(tmp_path: Path, places: Places, capsys: pytes
 
 
 def test_a_host_that_is_in_a_cluster_or_was_is_refused(
-    tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixture[str]
 ) -> None:
     Path(places.var).mkdir()
     (Path(places.var) / "ledger").write_text("votes")
@@ -152,7 +155,7 @@ def test_a_host_that_is_in_a_cluster_or_was_is_refused(
 
 
 def test_a_partition_that_holds_something_is_no_vote_disk_and_nothing_is_written(
-    tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "disk").write_bytes(b"precious" * 100000)
     assert begin(tmp_path, "--name", "shop", "--vote-disk", str(tmp_path / "disk")) != 0
@@ -179,14 +182,14 @@ def look(table: str) -> Script:
 
 def test_of_each_interface_one_address_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
-    assert here.seats(look(ADDRESSES)) == [*SEATS, Seat("net4", "fd00::1", "fd00::/64", True)]
-    assert here.addresses(look(ADDRESSES)) == ("10.0.0.1", "192.168.7.1", "fd00::1", "10.0.0.7", "10.0.0.9")
+    assert here.find_primary_addresses(look(ADDRESSES)) == [*SEATS, HostAddress("net4", "fd00::1", "fd00::/64", True)]
+    assert here.find_all_addresses(look(ADDRESSES)) == ("10.0.0.1", "192.168.7.1", "fd00::1", "10.0.0.7", "10.0.0.9")
 
 
 def test_an_address_that_another_machine_has_as_well_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
     with pytest.raises(Exception, match="address 10.0.0.1 of net0 is taken"):
-        here.seats(look("net0/v4:static:duplicate:10.0.0.1/24\n"))
+        here.find_primary_addresses(look("net0/v4:static:duplicate:10.0.0.1/24\n"))
 
 
 def test_the_controller_is_asked_for_its_address(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -199,9 +202,9 @@ def test_the_controller_is_asked_for_its_address(monkeypatch: pytest.MonkeyPatch
     script = Script(
         {"ipmitool -I bmc lan print": (1, "", "Could not open device"), "ipmitool -I open lan print": (0, told, "")}
     )
-    assert here.controller(script) == "10.9.0.1"
+    assert here.find_bmc_address(script) == "10.9.0.1"
     script.answers["ipmitool -I open lan print"] = (1, "", "Could not open device")
-    assert here.controller(script) == ""
+    assert here.find_bmc_address(script) == ""
 
 
 def test_a_coordinator_that_was_enabled_too_early_is_cleared(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -229,4 +232,4 @@ def test_blank_partitions_of_disks_without_a_pool_may_vote(tmp_path: Path, monke
     for name, text in sizes:
         (folder / name).write_bytes(text)
     monkeypatch.setattr(here, "RAW_DISKS", str(folder))
-    assert here.vote_candidates() == [str(folder / "c0t1d0s0")]
+    assert here.find_quorum_disk_candidates() == [str(folder / "c0t1d0s0")]

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from sundog.cli import invite, join
 from sundog.cli.main import run, sundog
 from sundog.joining import here, home, proof
-from sundog.joining.places import Places
+from sundog.joining.places import NodePaths
 
 KEY = "c3Vu" * 10 + "c3U=\n"
 TEXT = """\
@@ -23,9 +23,9 @@ links: {{lo: {{type: lan, network: 127.0.0.0/24}}}}
 
 
 @pytest.fixture
-def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Places, Places]]:
+def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[NodePaths, NodePaths]]:
     """Set up n1, which is in a cluster, and n2, which is not. The thread that runs a command determines its host."""
-    first, second = (Places(str(tmp_path / name), str(tmp_path / "var")) for name in ("n1", "n2"))
+    first, second = (NodePaths(str(tmp_path / name), str(tmp_path / "var")) for name in ("n1", "n2"))
     Path(first.etc).mkdir()
     Path(first.file).write_text(TEXT.format(key=first.key))
     Path(first.key).write_text(KEY)
@@ -33,10 +33,10 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Pla
     monkeypatch.setattr(proof, "ROUNDS", 1000)
     monkeypatch.setattr(invite, "PLACES", first)
     monkeypatch.setattr(join, "PLACES", second)
-    monkeypatch.setattr(home, "own_name", lambda: "n1")
-    monkeypatch.setattr(here, "own_name", lambda: "n2" if threading.current_thread().name == "n2" else "n1")
-    monkeypatch.setattr(here, "addresses", lambda run: ("127.0.0.2",))
-    monkeypatch.setattr(here, "controller", lambda run: "")
+    monkeypatch.setattr(home, "local_node_name", lambda: "n1")
+    monkeypatch.setattr(here, "local_node_name", lambda: "n2" if threading.current_thread().name == "n2" else "n1")
+    monkeypatch.setattr(here, "find_all_addresses", lambda run: ("127.0.0.2",))
+    monkeypatch.setattr(here, "find_bmc_address", lambda run: "")
     for module, hostid in ((invite, "00000001"), (join, "00000002")):
         monkeypatch.setattr(module, "Host", lambda hostid=hostid: Hostid(hostid))
     yield first, second
@@ -48,7 +48,10 @@ class Hostid:
 
 
 def test_a_host_joins_by_what_the_other_shows(
-    hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    hosts: tuple[NodePaths, NodePaths],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
 ) -> None:
     shown: list[Any] = []
     ended: list[int] = []
@@ -73,10 +76,10 @@ def test_a_host_joins_by_what_the_other_shows(
         other = threading.Thread(target=lambda: ended.append(run(words)), name="n2")
         other.start()
         other.join()
-        reception.over.wait(5)
+        reception.finished.wait(5)
 
     monkeypatch.setattr(invite, "wait_for_joiners", type_it)
-    monkeypatch.setattr(invite.Door, "open", on_any_port(invite.Door.open))
+    monkeypatch.setattr(invite.InvitationListener, "open", on_any_port(invite.InvitationListener.open))
     # Both hosts share this machine, so the key is already at its path.
     assert run(["--control", str(tmp_path / "control"), "invite", "--json"]) == 0
     joined, done = [json.loads(line) for line in capsys.readouterr()[0].splitlines()]
@@ -105,7 +108,10 @@ def on_any_port(open_: Any) -> Any:
 
 
 def test_a_host_that_is_in_a_cluster_is_refused_before_anybody_is_asked(
-    hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    hosts: tuple[NodePaths, NodePaths],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
 ) -> None:
     monkeypatch.setattr(join, "PLACES", hosts[0])
     (tmp_path / "code").write_text("")
@@ -129,7 +135,7 @@ def test_a_host_that_is_in_a_cluster_is_refused_before_anybody_is_asked(
 
 
 def test_what_is_no_code_is_said_at_once_and_asked_for_again(
-    hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    hosts: tuple[NodePaths, NodePaths], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(join, "is_terminal", lambda: True)
     knocked: list[str] = []
@@ -138,8 +144,8 @@ def test_what_is_no_code_is_said_at_once_and_asked_for_again(
         knocked.append(code)
         raise join.BadCode("far enough")
 
-    monkeypatch.setattr(join, "knock", knock)
-    good = join.read(" ".join(invite.code.make().split()))
+    monkeypatch.setattr(join, "connect_to_inviter", knock)
+    good = join.parse_code(" ".join(invite.code.generate_code().split()))
     done = CliRunner().invoke(
         sundog, ["--control", str(tmp_path / "control"), "join", "n1"], input=f"acorn acorn\n{good}\n"
     )
@@ -147,7 +153,7 @@ def test_what_is_no_code_is_said_at_once_and_asked_for_again(
 
 
 def test_the_code_is_no_argument_and_a_script_says_where_it_is(
-    hosts: tuple[Places, Places], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    hosts: tuple[NodePaths, NodePaths], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["join", "n1", "acorn", "bridge"]) == 2
     assert run(["--control", str(tmp_path / "control"), "join", "n1"]) == 2
@@ -155,7 +161,10 @@ def test_the_code_is_no_argument_and_a_script_says_where_it_is(
 
 
 def test_who_is_in_no_cluster_invites_nobody(
-    hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    hosts: tuple[NodePaths, NodePaths],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
 ) -> None:
     monkeypatch.setattr(invite, "PLACES", hosts[1])
     assert run(["--control", str(tmp_path / "control"), "invite"]) == 1
@@ -163,9 +172,12 @@ def test_who_is_in_no_cluster_invites_nobody(
 
 
 def test_nobody_comes(
-    hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    hosts: tuple[NodePaths, NodePaths],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
 ) -> None:
     monkeypatch.setattr(invite, "CODE_LIFETIME_S", 0.01)
-    monkeypatch.setattr(invite.Door, "open", on_any_port(invite.Door.open))
+    monkeypatch.setattr(invite.InvitationListener, "open", on_any_port(invite.InvitationListener.open))
     assert run(["--control", str(tmp_path / "control"), "invite"]) == 4
     assert "the code has expired; 'sundog invite' shows another one" in capsys.readouterr()[1]

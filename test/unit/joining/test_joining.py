@@ -13,14 +13,14 @@ from sundog.config.load import validate_file
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.joining import code, door, home, proof
-from sundog.joining.door import Door
-from sundog.joining.entering import NotJoined, Offer, enter
-from sundog.joining.guest import Guest, NotAdmitted, guest_of
-from sundog.joining.home import Home
-from sundog.joining.knock import NotLetIn, knock
-from sundog.joining.line import LineLost
-from sundog.joining.places import Places
-from sundog.joining.reception import Reception
+from sundog.joining.door import InvitationListener
+from sundog.joining.entering import JoinOffer, NotJoined, join_cluster
+from sundog.joining.guest import JoiningHost, NotAdmitted, parse_joining_host
+from sundog.joining.home import InvitingCluster
+from sundog.joining.knock import JoinHandshakeFailed, connect_to_inviter
+from sundog.joining.line import JoinConnectionLost
+from sundog.joining.places import NodePaths
+from sundog.joining.reception import Inviter
 from sundog.link.tcp.certificate import Certificate, certificate
 from sundog.resource import parameters
 from unit.coordinator import Coordinator, status
@@ -38,7 +38,7 @@ links:
 groups:
   web: {{nodes: [n1], resources: {{ip: {{type: floating-ip, address: 10.0.0.100/24}}}}}}
 """
-N2 = Guest("n2", ("10.0.0.2", "192.168.7.2", "172.16.0.2"), "00000002", 0.0, "10.9.0.2")
+N2 = JoiningHost("n2", ("10.0.0.2", "192.168.7.2", "172.16.0.2"), "00000002", 0.0, "10.9.0.2")
 
 
 @pytest.fixture(scope="module")
@@ -49,18 +49,20 @@ def paper() -> Certificate:
 class Site(NamedTuple):
     """The inviting node n1, and a host that may join. Each has its own directory for /etc/sundog."""
 
-    home: Home
+    home: InvitingCluster
     etc: Path
-    guest: Places
-    reception: Reception
+    guest: NodePaths
+    reception: Inviter
     code: str
     port: int
     told: list[str]
 
-    def join(self, guest: Guest = N2, typed: str = "", agrees: Callable[[Offer], bool] = lambda offer: True) -> Any:
-        line = knock("127.0.0.1", self.port, typed or self.code)
+    def join(
+        self, guest: JoiningHost = N2, typed: str = "", agrees: Callable[[JoinOffer], bool] = lambda offer: True
+    ) -> Any:
+        line = connect_to_inviter("127.0.0.1", self.port, typed or self.code)
         try:
-            return enter(line, guest, self.guest, agrees, self.told.append)
+            return join_cluster(line, guest, self.guest, agrees, self.told.append)
         finally:
             line.close()
 
@@ -73,8 +75,8 @@ class Site(NamedTuple):
 @pytest.fixture
 def site(tmp_path: Path, paper: Certificate, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
     monkeypatch.setattr(proof, "ROUNDS", 1000)
-    monkeypatch.setattr(door, "_WRONG_COSTS_S", 0.0)
-    monkeypatch.setattr(home, "own_name", lambda: "n1")
+    monkeypatch.setattr(door, "_FAILURE_DELAY_S", 0.0)
+    monkeypatch.setattr(home, "local_node_name", lambda: "n1")
     etc = tmp_path / "n1"
     other = tmp_path / "n2"
     etc.mkdir()
@@ -84,13 +86,14 @@ def site(tmp_path: Path, paper: Certificate, monkeypatch: pytest.MonkeyPatch) ->
     (etc / "key").write_text(KEY)
     monkeypatch.setattr("sundog.joining.reception.load_key_text", lambda path: (etc / "key").read_text())
     told: list[str] = []
-    reception = Reception(
-        Home(Control(str(tmp_path / "control")), Places(str(etc)), host(hostid=(0, "1\n", ""))[0]), told.append
+    reception = Inviter(
+        InvitingCluster(Control(str(tmp_path / "control")), NodePaths(str(etc)), host(hostid=(0, "1\n", ""))[0]),
+        told.append,
     )
-    words = code.make()
-    entrance = Door(words, paper, reception.welcome, told.append)
+    words = code.generate_code()
+    entrance = InvitationListener(words, paper, reception.handle_join, told.append)
     ((_, port),) = entrance.open(["127.0.0.1"], 0)
-    yield Site(reception.home, etc, Places(str(other)), reception, words, port, told)
+    yield Site(reception.home, etc, NodePaths(str(other)), reception, words, port, told)
     entrance.close()
 
 
@@ -109,9 +112,9 @@ def coordinator(site: Site) -> Iterator[Coordinator]:
 
 
 def test_a_host_that_has_the_code_gets_key_and_configuration_and_is_in_it(site: Site) -> None:
-    offers: list[Offer] = []
+    offers: list[JoinOffer] = []
     cluster = site.join(agrees=lambda offer: not offers.append(offer))  # type: ignore[func-returns-value]
-    assert offers == [Offer("shop", ("n1",), "n2", ("10.0.0.2", "192.168.7.2"))]
+    assert offers == [JoinOffer("shop", ("n1",), "n2", ("10.0.0.2", "192.168.7.2"))]
     assert cluster.nodes["n2"].addresses == ("10.0.0.2", "192.168.7.2")
     assert site.left == ["cluster.yaml", "key"]
     text = Path(site.guest.file).read_text()
@@ -119,8 +122,8 @@ def test_a_host_that_has_the_code_gets_key_and_configuration_and_is_in_it(site: 
     assert "# upstairs\n  n2: {addresses: [10.0.0.2, 192.168.7.2]}    # its controller is 10.9.0.2\n" in text
     key = Path(site.guest.key)
     assert key.read_text() == KEY and stat.S_IMODE(key.stat().st_mode) == 0o600
-    assert site.reception.over.wait(5) and [guest.name for guest in site.reception.joined] == ["n2"]
-    with pytest.raises((NotJoined, LineLost, NotLetIn)):
+    assert site.reception.finished.wait(5) and [guest.name for guest in site.reception.joined] == ["n2"]
+    with pytest.raises((NotJoined, JoinConnectionLost, JoinHandshakeFailed)):
         site.join(replace(N2, name="n3", hostid="3"))
 
 
@@ -164,13 +167,13 @@ def test_what_the_cluster_refuses_leaves_nothing_on_the_host(
     )
     with pytest.raises(NotJoined, match="nobody leads; wait"):
         site.join()
-    assert site.left == [] and not site.reception.over.is_set()
+    assert site.left == [] and not site.reception.finished.is_set()
 
 
 def test_a_wrong_code_is_refused_and_the_right_one_counts_on(site: Site) -> None:
     for _ in range(5):
-        with pytest.raises(NotLetIn, match="the code does not match the current invitation"):
-            site.join(typed=code.make())
+        with pytest.raises(JoinHandshakeFailed, match="the code does not match the current invitation"):
+            site.join(typed=code.generate_code())
     assert site.left == [] and site.told == ["127.0.0.1 has tried a wrong code"] * 5
     site.join()
 
@@ -178,9 +181,9 @@ def test_a_wrong_code_is_refused_and_the_right_one_counts_on(site: Site) -> None
 def test_who_has_not_got_the_code_is_told_nothing_and_gives_nothing(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(door.proof, "holds", lambda given, key, role, *seen: role == proof.GUEST)
-    with pytest.raises(NotLetIn, match="the connection is being intercepted"):
-        site.join(typed=code.make())
+    monkeypatch.setattr(door.proof, "is_valid_proof", lambda given, key, role, *seen: role == proof.JOINER_ROLE)
+    with pytest.raises(JoinHandshakeFailed, match="the connection is being intercepted"):
+        site.join(typed=code.generate_code())
     assert site.left == []
 
 
@@ -216,7 +219,7 @@ def test_a_host_that_does_not_fit_is_refused_with_the_reason_and_nothing_is_writ
     with pytest.raises(NotJoined, match=why):
         site.join(replace(N2, **change))
     assert site.left == [] and (site.etc / "cluster.yaml").read_text() == before
-    assert "is refused" in site.told[0] and not site.reception.over.is_set()
+    assert "is refused" in site.told[0] and not site.reception.finished.is_set()
 
 
 def test_of_a_running_cluster_every_node_is_known_by_its_hostid(site: Site, coordinator: Coordinator) -> None:
@@ -253,7 +256,7 @@ def test_who_does_not_want_that_cluster_writes_nothing(site: Site) -> None:
 def test_one_code_lets_one_host_in(site: Site) -> None:
     refused: list[str] = []
 
-    def agrees(offer: Offer) -> bool:
+    def agrees(offer: JoinOffer) -> bool:
         """While the operator decides, another host connects with the same code."""
         with pytest.raises(NotJoined) as error:
             site.join(replace(N2, name="n3", hostid="3", addresses=("10.0.0.3",)))
@@ -277,23 +280,23 @@ def test_several_hosts_join_together_and_get_the_same_configuration(site: Site, 
         site.join(replace(N2, name="n4", hostid="4", addresses=("10.0.0.4",)), agrees=lambda offer: False)
     assert not first and site.left == ["key"], "a host that cancels does not dismiss the others"
     (tmp_path / "n3").mkdir()
-    n3 = site._replace(guest=Places(str(tmp_path / "n3")))
+    n3 = site._replace(guest=NodePaths(str(tmp_path / "n3")))
     with pytest.raises(NotJoined, match="address 10.0.0.2 of n3 is taken: it is that of node n2"):
         n3.join(replace(N2, name="n3", hostid="3"))
     cluster = n3.join(replace(N2, name="n3", hostid="3", addresses=("10.0.0.3",)))
     n2.join()
     assert list(cluster.nodes) == ["n1", "n2", "n3"] and first[0].digest == cluster.digest
-    assert (site.etc / "cluster.yaml").read_text() == cluster.source and host_.over.wait(5)
+    assert (site.etc / "cluster.yaml").read_text() == cluster.source and host_.finished.wait(5)
 
 
 def test_who_waits_for_others_and_goes_away_can_come_again(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("sundog.joining.meeting._LOOK_S", 0.01)
+    monkeypatch.setattr("sundog.joining.meeting._POLL_INTERVAL_S", 0.01)
     site.reception.__init__(site.home, site.told.append, 2)  # type: ignore[misc]
-    line = knock("127.0.0.1", site.port, site.code)
-    line.say(host=replace(N2, clock=time.time()).plain())
-    assert line.hear(5)["ok"] is True
-    line.say(joins=True)
-    assert line.hear(5) == {"waits": 1}
+    line = connect_to_inviter("127.0.0.1", site.port, site.code)
+    line.send(host=replace(N2, clock=time.time()).plain())
+    assert line.receive(5)["ok"] is True
+    line.send(joins=True)
+    assert line.receive(5) == {"waits": 1}
     line.close()
     wait_for(lambda: any("did not join" in text for text in site.told))
     waiting = threading.Thread(target=lambda: pytest.raises(NotJoined, site.join))
@@ -329,11 +332,11 @@ def test_a_host_whose_line_broke_at_the_end_joins_again(site: Site, monkeypatch:
     def cut(old: Any, new: Any) -> str:
         said = apply(old, new)
         if broken.pop():
-            raise LineLost("the wire was cut")
+            raise JoinConnectionLost("the wire was cut")
         return said
 
     monkeypatch.setattr(site.home, "apply", cut)
-    with pytest.raises(LineLost, match="join again; an existing entry does not prevent that"):
+    with pytest.raises(JoinConnectionLost, match="join again; an existing entry does not prevent that"):
         site.join()
     assert site.left == [] and "n2" in (site.etc / "cluster.yaml").read_text()
     broken.append(None)
@@ -361,4 +364,4 @@ def test_while_the_cluster_does_not_run_the_third_host_has_to_wait(site: Site) -
 )
 def test_words_that_are_no_host_are_refused(plain: Any) -> None:
     with pytest.raises(NotAdmitted):
-        guest_of(plain)
+        parse_joining_host(plain)

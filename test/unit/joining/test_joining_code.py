@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sundog.joining.code import BadCode, coded, make, read
+from sundog.joining.code import BadCode, encode_code, generate_code, parse_code
 from sundog.joining.words import WORDS
 
 
@@ -16,7 +16,7 @@ def test_the_words_are_told_by_their_first_letters() -> None:
 
 @given(st.integers(0, 2**60 - 1))
 def test_a_code_is_read_as_it_is_said(number: int) -> None:
-    code = coded(number)
+    code = encode_code(number)
     assert len(code.split()) == 6
     for typed in (
         code,
@@ -26,11 +26,11 @@ def test_a_code_is_read_as_it_is_said(number: int) -> None:
         code.replace(" ", ",\t"),
         " ".join(word[:4] for word in code.split()),
     ):
-        assert read(typed) == code
+        assert parse_code(typed) == code
 
 
 def test_two_codes_differ() -> None:
-    assert make() != make()
+    assert generate_code() != generate_code()
 
 
 @pytest.mark.parametrize(
@@ -43,7 +43,7 @@ def test_two_codes_differ() -> None:
 )
 def test_what_is_no_code_is_refused_without_repeating_it(typed: str, told: str) -> None:
     with pytest.raises(BadCode) as refused:
-        read(typed)
+        parse_code(typed)
     assert told in str(refused.value)
     assert not any(word in str(refused.value) for word in ("above", "qwertz"))
 
@@ -51,10 +51,10 @@ def test_what_is_no_code_is_refused_without_repeating_it(typed: str, told: str) 
 def test_two_words_that_have_changed_places_are_told_before_anything_is_sent() -> None:
     refused = 0
     for number in range(100):
-        words = coded(number << 40 | number + 7).split()
+        words = encode_code(number << 40 | number + 7).split()
         words[1], words[2] = words[2], words[1]
         try:
-            read(" ".join(words))
+            parse_code(" ".join(words))
         except BadCode as error:
             refused += "swapped" in str(error)
     assert refused > 90

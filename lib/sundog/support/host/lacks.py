@@ -191,7 +191,7 @@ def controller_objections(cluster: Cluster, name: str) -> list[str]:
     """
     from ipaddress import ip_address
 
-    from sundog.joining.here import controller
+    from sundog.joining.here import find_bmc_address
     from sundog.solaris.run import run
 
     others = {
@@ -201,7 +201,7 @@ def controller_objections(cluster: Cluster, name: str) -> list[str]:
         for level in levels
         if hasattr(level.params, "address") and name in cluster.nodes
     }
-    own = controller(run) if others else ""
+    own = find_bmc_address(run) if others else ""
     node = others.get(ip_address(own)) if own else None
     return (
         [
