@@ -17,7 +17,7 @@ from sundog.console.login.sessions import Sessions
 from sundog.console.settings import ConsoleSettings
 from sundog.control.rights import Rights
 from sundog.errors import SundogError
-from sundog.journal.writer import Journal
+from sundog.journal.writer import JournalWriter
 from sundog.text import clean
 
 #: Takes a user, password and address. Returns the reason for refusing the login, or "".
@@ -59,7 +59,7 @@ class HttpRefusal(SundogError):
 class ConsoleState:
     """The console's cluster feeds, sessions and journal. Create it inside the event loop."""
 
-    def __init__(self, settings: ConsoleSettings, passwords: PasswordCheck, journal: Journal) -> None:
+    def __init__(self, settings: ConsoleSettings, passwords: PasswordCheck, journal: JournalWriter) -> None:
         self.settings = settings
         self.passwords = passwords
         self._journal = journal

@@ -21,7 +21,7 @@ from sundog.incident import facts
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.read import FILE
 from sundog.incident.times import format_timestamp
-from sundog.journal.writer import Entry, Journal, stamped
+from sundog.journal.writer import Entry, JournalWriter, make_entry
 
 MAX_FILE_BYTES = 1 << 20
 #: A cluster without a leader is reported after this time.
@@ -55,7 +55,7 @@ class HistoryRecorder:
         clock: Optional[ClusterClock] = None,
         cluster: str = "",
     ) -> None:
-        self._file = Journal(os.path.join(directory, FILE), log_line, MAX_FILE_BYTES, 0)
+        self._file = JournalWriter(os.path.join(directory, FILE), log_line, MAX_FILE_BYTES, 0)
         self._node = node
         self._log = log
         self._ledger = ledger
@@ -113,13 +113,15 @@ class HistoryRecorder:
 
     def record_shutdown(self) -> None:
         """Record an orderly shutdown of the coordinator, so that the silence after it counts as planned."""
-        self._write_local(stamped("NODE-LEAVES", "notice", f"{self._node} shuts down its coordinator", "", self._node))
+        self._write_local(
+            make_entry("NODE-LEAVES", "notice", f"{self._node} shuts down its coordinator", "", self._node)
+        )
 
     def record_stopped_groups(self, groups: Collection[str]) -> None:
         """Record the groups that the coordinator stopped at its shutdown, when no leader was there to record it."""
         if groups:
             text = f"{self._node} has stopped its groups without a leader: {', '.join(sorted(groups))}"
-            self._write_local(stamped("NODE-LEAVES", "notice", text, "", self._node, {"stopped": sorted(groups)}))
+            self._write_local(make_entry("NODE-LEAVES", "notice", text, "", self._node, {"stopped": sorted(groups)}))
 
     def _release_withheld(self, ledger: Ledger) -> None:
         """Record the failures that outlast their suspension. Drop those of groups that no longer run on this node."""
@@ -130,7 +132,7 @@ class HistoryRecorder:
             elif entry.state == ONLINE and not _is_suspended(failure, ledger.maintenance):
                 del self._withheld[group, resource]
                 self._write_local(
-                    stamped(
+                    make_entry(
                         failure["code"],
                         failure["severity"],
                         failure["text"],
@@ -218,7 +220,11 @@ class HistoryRecorder:
             if (previous_node or line.node) in self._orders:
                 extra_keys["seen"] = self._orders[previous_node or line.node]
             self._write(
-                {**stamped(line.code, line.severity, line.text, line.group, line.node, fields), **extra_keys, **marks}
+                {
+                    **make_entry(line.code, line.severity, line.text, line.group, line.node, fields),
+                    **extra_keys,
+                    **marks,
+                }
             )
             if line.group and not late:
                 self._track_downtime(line.group, before, after, leads, silent_s)
@@ -304,7 +310,7 @@ class HistoryRecorder:
             self._reported_leaderless = True
             planned = {"planned": 1} if whole.is_stopped(self._ledger()) else {}
             self._write_local(
-                {**stamped("NO-LEADER", "error", text, "", self._node), "silent_s": round(silent_s, 3), **planned}
+                {**make_entry("NO-LEADER", "error", text, "", self._node), "silent_s": round(silent_s, 3), **planned}
             )
 
     def _report_leader(self, leader: str) -> None:
@@ -316,7 +322,7 @@ class HistoryRecorder:
             self._log("LEADER-BACK", "notice", f"{leader} is the leader")
         if self._must_record_leader:
             self._write_local(
-                stamped(
+                make_entry(
                     "LEADER-BACK",
                     "notice",
                     f"{leader} is the leader",

@@ -32,7 +32,7 @@ from sundog.daemon.operations import Answer, ClientCall, load_handlers, one_line
 from sundog.daemon.reports.defects import InternalError
 from sundog.daemon.tasks import TaskSet
 from sundog.errors import SundogError
-from sundog.journal.writer import Journal
+from sundog.journal.writer import JournalWriter
 from sundog.resource.parts.instances import zones_of
 from sundog.solaris.rbac import peer_uid
 
@@ -51,7 +51,7 @@ _THROTTLE_DELAY_S = 0.003
 class ControlServer:
     """Serves the control socket at `path`."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, path: str, daemon: Daemon, journal: Journal) -> None:
+    def __init__(self, loop: asyncio.AbstractEventLoop, path: str, daemon: Daemon, journal: JournalWriter) -> None:
         self.loop = loop
         self.path = path
         self.daemon = daemon
@@ -213,7 +213,7 @@ class ControlServer:
             if is_root(call.uid):
                 raise
             if self._take_log_quota(call):
-                self.journal.say(traceback.format_exc())
+                self.journal.log_line(traceback.format_exc())
         finally:
             self._connected -= 1
             self._users[call.uid] -= not is_root(call.uid)
@@ -276,7 +276,7 @@ class ControlServer:
             # does. support/anonymous/sources.py finds the user's name by the wording of this message.
             message = one_line(f"'{call.name}' of {call.caller.by or call.caller.user} has failed: {error!r}")
             if self._take_log_quota(call):
-                self.journal.say(traceback.format_exc())
+                self.journal.log_line(traceback.format_exc())
                 self.daemon.log("REQUEST-FAILED", "error", message)
             await call.send_reply(error_reply(InternalError(message, "this is a bug in Sundog; please report it")))
 

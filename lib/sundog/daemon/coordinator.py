@@ -81,7 +81,7 @@ class Coordinator(Protocol):
         more: Mapping[str, Any] = {},
         fields: Mapping[str, Any] = {},
     ) -> None:
-        """Write an entry to the journal. `fields` holds the facts of the text for programs (see `stamped`)."""
+        """Write an entry to the journal. `fields` holds the facts of the text for programs (see `make_entry`)."""
 
     def submit(self, *new_events: events.Event) -> None:
         """Submit events to the core."""

@@ -124,7 +124,7 @@ class Daemon:
         self.store = store
         self.journal = journal
         self.terminate = terminate
-        self.defects = InternalErrors(name, loop.time, journal.say)
+        self.defects = InternalErrors(name, loop.time, journal.log_line)
         self.node_timestamps = NodeTimestamps(cluster.timing.timeout_s, loop.time())
         self._disk_heartbeats, self._attaching = DiskHeartbeatWatch(node, self.log), Reattacher(self)
         self._maintenance_expiry = MaintenanceExpiry(self, lambda group: self.survey.check_all(group))
@@ -183,7 +183,7 @@ class Daemon:
         self.history_recorder = HistoryRecorder(
             self.name,
             os.path.dirname(self.journal.path),
-            self.journal.say,
+            self.journal.log_line,
             self.log,
             lambda: self.node.ledger,
             clock,
@@ -220,7 +220,7 @@ class Daemon:
         entry = self.journal.add(code, severity, text, group, node or self.name, more, fields)
         if severity in ("warning", "error"):
             # The SMF log is where an operator looks first when svcs -x names this service.
-            self.journal.say(f"{code}: {entry['text']}")
+            self.journal.log_line(f"{code}: {entry['text']}")
 
     def _record_in_history(self, entry: Entry) -> None:
         with self.defects.suppress(HISTORY):

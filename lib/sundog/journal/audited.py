@@ -11,28 +11,28 @@ from typing import Callable
 from sundog.incident import copies, reader
 from sundog.incident.clocks import seq_of
 from sundog.incident.copies import AuditFile
-from sundog.journal.writer import LARGEST, RECENT, Entry, Journal, last_entries
+from sundog.journal.writer import MAX_FILE_BYTES, RECENT_ENTRIES, Entry, JournalWriter, read_last_entries
 
 
-class AuditedJournal(Journal):
+class AuditedJournal(JournalWriter):
     """A journal with numbered entries.
 
     `seq` is the last number; it continues from the files, and depends on no clock.
     """
 
     def __init__(
-        self, path: str, log_line: Callable[[str], None], largest: int = LARGEST, recent: int = RECENT
+        self, path: str, log_line: Callable[[str], None], largest: int = MAX_FILE_BYTES, recent: int = RECENT_ENTRIES
     ) -> None:
         self.seq = 0
-        self._copies: dict[AuditFile, Journal] = {}
+        self._copies: dict[AuditFile, JournalWriter] = {}
         super().__init__(path, log_line, largest, recent)
         self._first_seq = self.seq
-        self._run = os.urandom(4).hex()
-        self._used = self._shares_used()
+        self._run_id = os.urandom(4).hex()
+        self._bytes_used = self._measure_shares()
 
     def _read(self, count: int) -> tuple[list[Entry], bool]:
         paths = [self.path, *(copies.path_of(self.path, copy) for copy in copies.AUDIT_FILES)]
-        files = [last_entries(path, max(count, 1)) for path in paths]
+        files = [read_last_entries(path, max(count, 1)) for path in paths]
         entries = list(copies.merge_in_order(file_entries for file_entries, _ in files))
         self.seq = max(map(seq_of, entries), default=0)
         # Before the first entry of a file that has more, the merged entries would have gaps.
@@ -42,7 +42,7 @@ class AuditedJournal(Journal):
         skipped = next((index for index, entry in enumerate(entries) if seq_of(entry) >= start), 0)
         return entries[skipped:], all(is_all for _, is_all in files)
 
-    def _shares_used(self) -> "Counter[AuditFile]":
+    def _measure_shares(self) -> "Counter[AuditFile]":
         """Return the bytes that each kind of line takes in the current file."""
         used: "Counter[AuditFile]" = Counter()
         marks = tuple(f'"code":"{code}"'.encode() for code in copies.BY_CODE)
@@ -68,19 +68,19 @@ class AuditedJournal(Journal):
         copy = copies.audit_file_for(entry)
         if copy is not None:
             if copy not in self._copies:
-                self._copies[copy] = Journal(copies.path_of(self.path, copy), self.say, copy.largest, 0)
+                self._copies[copy] = JournalWriter(copies.path_of(self.path, copy), self.log_line, copy.largest, 0)
             self._copies[copy].put(entry)
-            if self._used[copy] + len(line) > copy.share * self.largest:
+            if self._bytes_used[copy] + len(line) > copy.share * self.largest:
                 return
-            self._used[copy] += len(line)
+            self._bytes_used[copy] += len(line)
         super()._store(entry, line)
 
-    def _rotated(self) -> None:
-        self._used.clear()
+    def _on_rotated(self) -> None:
+        self._bytes_used.clear()
 
     def cursor(self) -> str:
         """Return the position after the last entry, with which a follower can resume."""
-        return f"{self._run}:{self.seq}"
+        return f"{self._run_id}:{self.seq}"
 
     def seq_at(self, cursor: str) -> int:
         """Return the number of the last entry that the follower with `cursor` has seen.
@@ -89,7 +89,7 @@ class AuditedJournal(Journal):
         """
         run, _, number = cursor.partition(":")
         seq = int(number) if number.isdecimal() and len(number) < 20 else self.seq
-        return seq if run == self._run else min(seq, self._first_seq)
+        return seq if run == self._run_id else min(seq, self._first_seq)
 
     def close(self) -> None:
         super().close()

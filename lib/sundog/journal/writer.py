@@ -16,15 +16,15 @@ from sundog.text import masked, printable, shorten_message
 Entry = dict[str, Any]
 Follower = Callable[[Entry], None]
 
-LARGEST = 4 << 20
-RECENT = 1000
+MAX_FILE_BYTES = 4 << 20
+RECENT_ENTRIES = 1000
 #: The limit on an entry's text, in characters.
-LONGEST_TEXT = 4000
+MAX_TEXT_LENGTH = 4000
 #: The bytes that are read from the end of a file for each requested entry.
-_BYTES_OF_AN_ENTRY = 2048
+_BYTES_PER_ENTRY = 2048
 
 
-class Journal:
+class JournalWriter:
     """Appends entries to `path`. When the file reaches `largest` bytes, it is renamed to `path`.1 and a new one begins.
 
     A journal that cannot be written must not stop a failover. A lost entry is counted in `lost` and reported on
@@ -33,26 +33,26 @@ class Journal:
     """
 
     def __init__(
-        self, path: str, log_line: Callable[[str], None], largest: int = LARGEST, recent: int = RECENT
+        self, path: str, log_line: Callable[[str], None], largest: int = MAX_FILE_BYTES, recent: int = RECENT_ENTRIES
     ) -> None:
         self.path = path
-        self.say = log_line
+        self.log_line = log_line
         self.largest = largest
         self.lost = 0
         self._followers: list[Follower] = []
-        self._cut = _ends_inside_a_line(path)
+        self._has_partial_line = _ends_inside_a_line(path)
         entries, is_all = self._read(recent)
         self._recent: deque[Entry] = deque(entries, recent)
-        self._unread = not is_all  # the files have entries that were never in memory
+        self._has_unread = not is_all  # the files have entries that were never in memory
         self._file: Optional[FileIO] = None
-        self._stuck = False  # the file is too large, and this has been reported
+        self._rotation_failed = False  # the file is too large, and this has been reported
         try:
             self._open()
         except OSError as error:
-            self.say(f"{path}: {error.strerror}")
+            self.log_line(f"{path}: {error.strerror}")
 
     def _read(self, count: int) -> tuple[list[Entry], bool]:
-        return last_entries(self.path, count)
+        return read_last_entries(self.path, count)
 
     def add(
         self,
@@ -65,7 +65,7 @@ class Journal:
         fields: Mapping[str, Any] = {},
     ) -> Entry:
         """Create and write one entry, and return it. The keys of `more` come last."""
-        entry = {**stamped(code, severity, text, group, node, fields), **more}
+        entry = {**make_entry(code, severity, text, group, node, fields), **more}
         self.put(entry)
         return entry
 
@@ -81,10 +81,10 @@ class Journal:
             self._write(line)
         except OSError as error:
             self.lost += 1
-            self.say(f"{self.path}: {error.strerror}; lost: {entry['code']} {entry['text']}")
-        self._turn()
+            self.log_line(f"{self.path}: {error.strerror}; lost: {entry['code']} {entry['text']}")
+        self._rotate_if_full()
 
-    def _rotated(self) -> None:
+    def _on_rotated(self) -> None:
         """Called when a new file begins."""
 
     def _open(self) -> FileIO:
@@ -95,35 +95,35 @@ class Journal:
     def _write(self, line: bytes) -> None:
         """Append one line. Raises OSError."""
         file = self._open()
-        data = (b"\n" if self._cut else b"") + line
+        data = (b"\n" if self._has_partial_line else b"") + line
         written = file.write(data)
-        self._cut = self._cut and not written or 0 < written < len(data)
+        self._has_partial_line = self._has_partial_line and not written or 0 < written < len(data)
         if written < len(data):
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
-    def _turn(self) -> None:
+    def _rotate_if_full(self) -> None:
         """Begin a new file if this one is full. If that fails, the file continues to grow."""
         try:
             if self._file is None or self._file.tell() < self.largest:
                 return
-            self._shut()
+            self._close_file()
             try:
                 os.replace(self.path, self.path + ".1")
-                self._rotated()
+                self._on_rotated()
             finally:
                 self._open()
-            self._stuck = False
+            self._rotation_failed = False
         except OSError as error:
-            if not self._stuck:
-                self.say(f"{self.path}: cannot rotate the journal: {error.strerror}")
-            self._stuck = True
+            if not self._rotation_failed:
+                self.log_line(f"{self.path}: cannot rotate the journal: {error.strerror}")
+            self._rotation_failed = True
 
     def last(self, lines: int) -> list[Entry]:
         return list(self._recent)[-lines:] if lines > 0 else []
 
     def has_older(self) -> bool:
         """Return whether the files may have entries that `last` does not return."""
-        return self._unread or len(self._recent) == self._recent.maxlen
+        return self._has_unread or len(self._recent) == self._recent.maxlen
 
     def follow(self, follower: Follower) -> Callable[[], None]:
         """Call `follower` with every new entry. Return a function that unsubscribes it."""
@@ -131,16 +131,16 @@ class Journal:
         return lambda: self._followers.remove(follower)
 
     def close(self) -> None:
-        self._shut()
+        self._close_file()
 
-    def _shut(self) -> None:
+    def _close_file(self) -> None:
         file = self._file
         self._file = None
         if file is not None:
             file.close()
 
 
-def stamped(code: str, severity: str, text: str, group: str, node: str, fields: Mapping[str, Any] = {}) -> Entry:
+def make_entry(code: str, severity: str, text: str, group: str, node: str, fields: Mapping[str, Any] = {}) -> Entry:
     """Return an entry with the current time: `at` is this host's monotonic clock, and `time` is UTC.
 
     `fields` holds the facts of the text for programs, as JSON values: `resource`, `monitor`, `cause`. An entry without
@@ -153,30 +153,30 @@ def stamped(code: str, severity: str, text: str, group: str, node: str, fields: 
         "severity": severity,
         "group": printable(group),
         "node": printable(node),
-        "text": _cleaned(text),
+        "text": _sanitise(text),
         "at": round(time.monotonic(), 6),
     }
-    return {**entry, "fields": _cleaned(fields)} if fields else entry
+    return {**entry, "fields": _sanitise(fields)} if fields else entry
 
 
-def _cleaned(value: Any) -> Any:
+def _sanitise(value: Any) -> Any:
     """Mask secrets, replace unprintable characters and limit the length of every text in the value.
 
     Any text in an entry may quote a command, a server or a user.
     """
     if isinstance(value, str):
-        return shorten_message(masked(printable(value)), LONGEST_TEXT)
+        return shorten_message(masked(printable(value)), MAX_TEXT_LENGTH)
     if isinstance(value, Mapping):
-        return {key: _cleaned(item) for key, item in value.items()}
-    return list(map(_cleaned, value)) if isinstance(value, (list, tuple)) else value
+        return {key: _sanitise(item) for key, item in value.items()}
+    return list(map(_sanitise, value)) if isinstance(value, (list, tuple)) else value
 
 
-def last_entries(path: str, count: int) -> tuple[list[Entry], bool]:
+def read_last_entries(path: str, count: int) -> tuple[list[Entry], bool]:
     """Return up to `count` entries from the end of a journal and its rotated file, and whether those are all."""
     entries: list[Entry] = []
     for file_path in (path, path + ".1") if count else ():
         try:
-            lines, is_all = reader.last_lines(file_path, count * _BYTES_OF_AN_ENTRY + reader.LONGEST_LINE)
+            lines, is_all = reader.last_lines(file_path, count * _BYTES_PER_ENTRY + reader.LONGEST_LINE)
         except OSError:
             continue
         wanted = lines[-count:]

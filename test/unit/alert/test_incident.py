@@ -14,7 +14,7 @@ from sundog.errors import ConfigProblem
 from sundog.incident import words
 from sundog.incident.read import FILE, read_history
 from sundog.incident.story import Incident, build_incidents, format_timestamp, parse_timestamp
-from sundog.journal.writer import Journal
+from sundog.journal.writer import JournalWriter
 
 DATA = Path(__file__).parents[2] / "data/chronicles"
 BEGAN = parse_timestamp("2026-12-21T12:00:00.000Z")
@@ -220,7 +220,7 @@ def test_what_has_changed_while_a_host_was_away_is_marked_so(tmp_path: Path) -> 
 
 
 def test_what_only_the_owner_knows_is_copied_from_its_journal(tmp_path: Path) -> None:
-    journal = Journal(str(tmp_path / "journal"), print)
+    journal = JournalWriter(str(tmp_path / "journal"), print)
     told = HistoryRecorder("n2", str(tmp_path), print, lambda *_: None)
     journal.follow(told.record_journal_entry)
     follow(told, ledger(6), ledger(7))

@@ -12,7 +12,7 @@ from sundog.daemon.chronicle import HistoryRecorder
 from sundog.incident import words
 from sundog.incident.read import read_history
 from sundog.incident.story import build_incidents
-from sundog.journal.writer import stamped
+from sundog.journal.writer import make_entry
 
 
 class Owner:
@@ -27,7 +27,7 @@ class Owner:
         self.chronicle = HistoryRecorder("n2", self.folder, print, lambda *_: None, lambda: self.ledger)
 
     def says(self, code: str, text: str) -> None:
-        self.chronicle.record_journal_entry(stamped(code, "warning", text, "web", "n2"))
+        self.chronicle.record_journal_entry(make_entry(code, "warning", text, "web", "n2"))
 
     def finds_ill(self, reason: str = "it is halted") -> None:
         self.says("RESOURCE-ILL", f"zone of group web is ill on n2: {reason}")

@@ -13,7 +13,7 @@ from typing import Any, Iterator
 import pytest
 
 from sundog.alert.syslog import Syslog
-from sundog.journal.writer import Journal
+from sundog.journal.writer import JournalWriter
 
 
 class Syslogd:
@@ -69,8 +69,8 @@ def entry(text: str, severity: str = "notice") -> dict[str, Any]:
 def test_an_entry_is_a_line_with_its_code_and_its_priority(
     tmp_path: Any, syslogd: Syslogd, severity: str, priority: int
 ) -> None:
-    Journal(str(tmp_path / "journal"), print).add("FENCE-UNREACHABLE", "warning", "of an earlier run")
-    journal = Journal(str(tmp_path / "journal"), print)
+    JournalWriter(str(tmp_path / "journal"), print).add("FENCE-UNREACHABLE", "warning", "of an earlier run")
+    journal = JournalWriter(str(tmp_path / "journal"), print)
     journal.follow(Syslog(syslogd).take)
     journal.add("FENCE-UNREACHABLE", severity, "n2: ipmi does not answer", node="n2")
     assert syslogd.next() == (priority, "FENCE-UNREACHABLE n2: ipmi does not answer")

@@ -16,7 +16,7 @@ from sundog.console.endpoints import Endpoint, LocalEndpoint
 from sundog.console.main import listen
 from sundog.console.settings import ConsoleSettings
 from sundog.console.state import ConsoleState
-from sundog.journal.writer import Journal
+from sundog.journal.writer import JournalWriter
 
 #: Every user has this password. A coordinator gives root all rights.
 USER = "root"
@@ -133,7 +133,7 @@ def serve(clusters, folder, listener=None, **settings):
         port = listener.getsockname()[1]
         served = Served(Path(folder) / f"console-{port}", port)
         certificate = tls.self_signed_context(str(served.folder))
-        journal = Journal(str(served.folder / "journal"), lambda text: None)
+        journal = JournalWriter(str(served.folder / "journal"), lambda text: None)
         given = ConsoleSettings(
             {
                 name: [one if isinstance(one, Endpoint) else LocalEndpoint(str(one)) for one in ways]

@@ -14,7 +14,7 @@ from sundog.daemon.control import ControlServer
 from sundog.daemon.guard.deadline import DeadlineKeeper
 from sundog.errors import NotPermitted
 from sundog.failfast.server import FailfastState
-from sundog.journal.writer import Journal
+from sundog.journal.writer import JournalWriter
 
 
 class Counter:
@@ -86,14 +86,14 @@ class Call:
         return await self.line()
 
 
-def serve(tmp_path, scene: Callable[[Call, Counter, ControlServer, Journal], Any]) -> list[Any]:
+def serve(tmp_path, scene: Callable[[Call, Counter, ControlServer, JournalWriter], Any]) -> list[Any]:
     """Run the scene. Return the errors that reached the loop's exception handler, which would end the daemon."""
     defects: list[Any] = []
 
     async def run() -> None:
         asyncio.get_running_loop().set_exception_handler(lambda loop, context: defects.append(context["exception"]))
         desk = Counter()
-        journal = Journal(str(tmp_path / "journal"), lambda text: None)
+        journal = JournalWriter(str(tmp_path / "journal"), lambda text: None)
         control = ControlServer(asyncio.get_running_loop(), str(tmp_path / "control"), desk, journal)
         await control.open()
         try:
@@ -108,14 +108,14 @@ def serve(tmp_path, scene: Callable[[Call, Counter, ControlServer, Journal], Any
 
 
 def test_every_user_may_connect(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         assert stat.S_IMODE((tmp_path / "control").stat().st_mode) == 0o666
 
     serve(tmp_path, scene)
 
 
 def test_a_refusal_comes_with_its_remedy(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         said = await call.ask({"op": "permit", "fmri": "x", "group": "web", "resource": "ip"})
         assert said == {
             "ok": False,
@@ -128,7 +128,7 @@ def test_a_refusal_comes_with_its_remedy(tmp_path):
 
 
 def test_an_outcome_is_handed_on_with_the_methods_words(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         said = await call.ask(
             {
                 "op": "outcome",
@@ -163,7 +163,7 @@ def test_an_outcome_is_handed_on_with_the_methods_words(tmp_path):
 
 
 def test_an_outcome_may_say_what_was_started_and_hear_that_it_is_of_no_use_to_try_again(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         told = {"op": "outcome", "fmri": "f", "group": "web", "method": "start", "ok": True}
         assert await call.ask({**told, "known": {"pool tank": "17"}}) == {"ok": True}
         assert desk.known == [("web", {"pool tank": "17"})]
@@ -175,7 +175,7 @@ def test_an_outcome_may_say_what_was_started_and_hear_that_it_is_of_no_use_to_tr
 
 
 def test_nonsense_is_refused_and_the_connection_goes_on(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         for nonsense in (
             b"hello",
             b"[]",
@@ -199,7 +199,7 @@ def test_nonsense_is_refused_and_the_connection_goes_on(tmp_path):
 def test_a_line_that_is_too_long_is_refused_and_nobody_need_wait_for_the_answer(tmp_path, monkeypatch) -> None:
     monkeypatch.setattr("sundog.daemon.control.MAX_LINE_BYTES", 1000)
 
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         with socket.socket(socket.AF_UNIX) as hasty:
             hasty.connect(call.path)
             hasty.sendall(b"x" * 2000)
@@ -215,7 +215,7 @@ def test_a_line_that_is_too_long_is_refused_and_nobody_need_wait_for_the_answer(
 
 
 def test_a_defect_in_an_operation_is_not_taken_for_a_mistake_of_the_client(tmp_path) -> None:
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         desk.request = lambda request: int(request.group)
         call.writer.write(b'{"op": "request", "request": "clear", "group": "web"}\n')
         assert await call.reader.read() == b""
@@ -224,7 +224,7 @@ def test_a_defect_in_an_operation_is_not_taken_for_a_mistake_of_the_client(tmp_p
 
 
 def test_a_defect_in_an_operation_that_only_reads_is_answered_and_ends_nothing(tmp_path) -> None:
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         answer = await call.ask({"op": "explain", "group": "web"})
         assert (answer["ok"], answer["code"]) == (False, "internal-error")
         assert "has failed: ValueError" in answer["error"]
@@ -235,7 +235,7 @@ def test_a_defect_in_an_operation_that_only_reads_is_answered_and_ends_nothing(t
 
 
 def test_a_watcher_gets_a_line_at_every_change_and_none_for_the_passing_of_time(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         first = await call.ask({"op": "watch"})
         assert first["status"]["groups"]["web"]["state"] == "offline"
         control.notify_watchers()
@@ -264,7 +264,7 @@ def test_a_change_after_a_calm_is_told_sooner_than_the_next():
 
 
 def test_a_watcher_that_hangs_up_is_forgotten_at_once(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         async with Call(str(tmp_path / "control")) as other:
             await other.ask({"op": "watch"})
             assert len(control._watchers) == 1
@@ -275,7 +275,7 @@ def test_a_watcher_that_hangs_up_is_forgotten_at_once(tmp_path):
 
 
 def test_the_log_is_given_and_followed(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         journal.add("A", "info", "one")
         journal.add("A", "info", "two")
         assert (await call.ask({"op": "log", "lines": 1}))["entry"]["text"] == "two"
@@ -382,7 +382,7 @@ def test_the_daemon_itself_resets_a_host_whose_deadline_has_passed(tmp_path):
 
 
 def test_who_follows_the_journal_and_does_not_read_is_told_how_much_is_left_out(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         backlog = LogBacklog()
         for number in range(MAX_BUFFERED + 7):
             backlog.add({"text": str(number)})
@@ -398,7 +398,7 @@ def test_who_follows_the_journal_and_does_not_read_is_told_how_much_is_left_out(
 def test_so_many_may_follow_and_others_are_still_answered(tmp_path, monkeypatch):
     monkeypatch.setattr("sundog.daemon.control.MAX_FOLLOWERS", 2)
 
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         async with Call(call.path) as one, Call(call.path) as two, Call(call.path) as three:
             assert (await one.ask({"op": "watch"}))["ok"]
             journal.add("X", "notice", "text")
@@ -416,7 +416,7 @@ def test_so_many_may_follow_and_others_are_still_answered(tmp_path, monkeypatch)
 def test_clients_leave_descriptors_for_everything_else(tmp_path, monkeypatch):
     monkeypatch.setattr("sundog.daemon.control.max_connections", lambda: 2)
 
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         assert (await call.ask({"op": "status"}))["ok"]
         async with Call(call.path) as two:
             assert (await two.ask({"op": "status"}))["ok"]
@@ -433,7 +433,7 @@ def test_clients_leave_descriptors_for_everything_else(tmp_path, monkeypatch):
 
 
 def test_who_asks_and_what_an_operator_notes_is_in_the_journal(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         await call.ask({"op": "request", "request": "move", "group": "web", "node": "n2", "by": "ann as root"})
         await call.ask({"op": "request", "request": "clear", "group": "web"})
         assert (
@@ -456,7 +456,7 @@ def test_a_configuration_that_waits_for_a_node_to_leave_is_one_request_in_the_jo
 
     monkeypatch.setattr("sundog.daemon.operations.configuration._apply", apply)
 
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: Journal) -> None:
+    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
         for source in ("less", "less", "less", "more", "more"):
             await call.ask({"op": "apply", "source": source, "files": {}, "by": "ann"})
         assert desk.said == [("ASKED", "notice", "ann asks: apply a configuration", "")] * 3

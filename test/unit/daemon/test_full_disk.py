@@ -13,7 +13,7 @@ import pytest
 from sundog.failfast import server
 from sundog.failfast.server import MappedDeadline, now
 from sundog.journal import writer as journal
-from sundog.journal.writer import Journal
+from sundog.journal.writer import JournalWriter
 
 LIBRARY = str(Path(server.__file__).parents[2])
 SAYING = [
@@ -73,7 +73,7 @@ class Kept:
     def __init__(self, place: Path) -> None:
         self.path = place / "journal"
         self.logged = []
-        self.journal = Journal(str(self.path), self.logged.append, largest=600)
+        self.journal = JournalWriter(str(self.path), self.logged.append, largest=600)
 
     def add(self, text: str) -> None:
         self.journal.add("C", "notice", text)
@@ -146,7 +146,7 @@ def test_a_line_that_was_cut_short_costs_no_other_line(tmp_path, monkeypatch):
     kept.add("003")
     assert kept.journal.lost == 1 and "lost: C 002" in kept.logged[0]
     kept.journal.close()
-    again = Journal(str(kept.path), kept.logged.append)
+    again = JournalWriter(str(kept.path), kept.logged.append)
     assert [entry["text"] for entry in again.last(5)] == ["001", "003"]
     again.close()
 

@@ -18,7 +18,7 @@ from sundog.daemon.boot import load_stored_state
 from sundog.daemon.holders.known import QuorumDeviceRegistry
 from sundog.daemon.settings.bundle import BundleStore
 from sundog.daemon.store import VoteStore
-from sundog.journal.writer import Journal
+from sundog.journal.writer import JournalWriter
 from sundog.link.key import load_key
 from sundog.link.partition.disk import SlotDisk
 from sundog.resource import parameters
@@ -75,7 +75,7 @@ def test_the_places_of_vote_holders_are_known(host: Path) -> None:
 
 
 def test_the_journal_goes_on(host: Path) -> None:
-    journal = Journal(str(host / "var/sundog/journal"), print)
+    journal = JournalWriter(str(host / "var/sundog/journal"), print)
     assert {"LEADER-ELECTED", "JOINED", "MOVE"} <= {entry["code"] for entry in journal.last(100)}
     journal.add("TEST", "notice", "one more")
     assert journal.last(1)[0]["text"] == "one more"

@@ -14,7 +14,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.boot import load_boot_id, load_stored_state, set_aside_cloned_vote_file
 from sundog.daemon.store import _HEADER, _MAGIC, SLOT_BYTES, StoreFailed, VoteStore, _digest
 from sundog.errors import ConfigProblem, SundogError
-from sundog.journal.writer import Journal
+from sundog.journal.writer import JournalWriter
 from sundog.link.codec import pack
 
 
@@ -232,21 +232,21 @@ def test_the_boot_id_stays_until_the_next_boot(tmp_path):
 
 def test_the_journal_is_there_again_after_a_restart_even_with_a_torn_last_line(tmp_path):
     path = tmp_path / "journal"
-    journal = Journal(str(path), lambda text: None)
+    journal = JournalWriter(str(path), lambda text: None)
     journal.add("JOINED", "info", "n1 joined", node="n1")
     journal.close()
     with path.open("a") as file:
         file.write('{"time": "2026')
-    again = Journal(str(path), lambda text: None)
+    again = JournalWriter(str(path), lambda text: None)
     assert [entry["code"] for entry in again.last(10)] == ["JOINED"]
     again.add("LEFT", "info", "n1 left", node="n1")
     again.close()
-    assert [entry["code"] for entry in Journal(str(path), lambda text: None).last(10)] == ["JOINED", "LEFT"]
+    assert [entry["code"] for entry in JournalWriter(str(path), lambda text: None).last(10)] == ["JOINED", "LEFT"]
 
 
 def test_the_journal_takes_a_bounded_space(tmp_path):
     path = tmp_path / "journal"
-    journal = Journal(str(path), lambda text: None, largest=2000)
+    journal = JournalWriter(str(path), lambda text: None, largest=2000)
     for number in range(100):
         journal.add("TICK", "info", f"entry {number}")
     journal.close()
@@ -256,7 +256,7 @@ def test_the_journal_takes_a_bounded_space(tmp_path):
 
 
 def test_a_follower_gets_every_new_entry_until_it_stops(tmp_path):
-    journal = Journal(str(tmp_path / "journal"), lambda text: None)
+    journal = JournalWriter(str(tmp_path / "journal"), lambda text: None)
     got = []
     stop = journal.follow(lambda entry: got.append(entry["text"]))
     journal.add("A", "info", "one", group="web")

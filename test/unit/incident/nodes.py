@@ -10,7 +10,7 @@ from sundog.daemon.history_store import HistoryStore
 from sundog.incident import queries
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.facts import check_result_fields
-from sundog.journal.writer import stamped
+from sundog.journal.writer import make_entry
 
 NAMES = ("n1", "n2", "n3")
 BEGAN = 1_700_000_000.0
@@ -72,7 +72,7 @@ class Node:
         """Log an entry whose text is nonsense, so that only its fields can have an effect."""
         self.chronicle.failing_for_s = lambda group, resource: failing_s
         self.chronicle.record_journal_entry(
-            stamped(code, "warning", "lorem ipsum", group, self.name, check_result_fields("no answer", **found))
+            make_entry(code, "warning", "lorem ipsum", group, self.name, check_result_fields("no answer", **found))
         )
 
     def fetches(self, other):

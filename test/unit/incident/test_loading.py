@@ -8,13 +8,13 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.reports.defects import InternalErrors
-from sundog.journal.writer import stamped
+from sundog.journal.writer import make_entry
 from sundog.peers import PeerClient
 
 
 def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(tmp_path):
     record = {
-        **stamped("RESOURCE-ILL", "error", "db of group db is ill", "db", "n1"),
+        **make_entry("RESOURCE-ILL", "error", "db of group db is ill", "db", "n1"),
         "ledger": 3,
         "own": 1,
         "order": 7.0,

@@ -12,7 +12,7 @@ from typing import Any, Callable, Optional
 
 from sundog.incident.entries import LAST_WORDS, LONGEST_LAST_WORDS
 from sundog.journal.audited import AuditedJournal
-from sundog.journal.writer import Entry, Journal, stamped
+from sundog.journal.writer import Entry, JournalWriter, make_entry
 from sundog.link.codec import ROOM
 from sundog.link.lan import Lan
 from sundog.text import shorten_message
@@ -37,8 +37,8 @@ class FinalLog:
         self._lan = lan
         self._journal = journal
         self._understood = understood
-        self._store = Journal(
-            os.path.join(os.path.dirname(journal.path), LAST_WORDS), journal.say, _KEPT_BYTES, _KEPT_LINES
+        self._store = JournalWriter(
+            os.path.join(os.path.dirname(journal.path), LAST_WORDS), journal.log_line, _KEPT_BYTES, _KEPT_LINES
         )
         self._final = False
         lan.last_words = self._receive
@@ -87,7 +87,7 @@ class FinalLog:
             return
         self._final = final
         own = [entry for entry in self._journal.last(LINES) if "host" not in entry and _is_complete(entry)]
-        announcement = stamped("LAST-WORDS", "error", why, "", self._lan.name)
+        announcement = make_entry("LAST-WORDS", "error", why, "", self._lan.name)
         self._lan.send_last_words("reason", _pack_lines([announcement]))
         self._lan.send_last_words("lines", _pack_lines(own))
 

@@ -16,7 +16,7 @@ from sundog.control.rights import Rights, filter_reply
 from sundog.daemon.callers import Caller, CallerDirectory
 from sundog.daemon.changes.versions import ChangeOrigin
 from sundog.daemon.loop import Daemon
-from sundog.journal.writer import Journal
+from sundog.journal.writer import JournalWriter
 from sundog.json_types import Answer as Answer
 from sundog.text import clean
 
@@ -31,7 +31,7 @@ class HandlerServices(Protocol):
     loop: asyncio.AbstractEventLoop
     path: str
     daemon: Daemon
-    journal: Journal
+    journal: JournalWriter
     callers: CallerDirectory
     unfinished_source: str
 
