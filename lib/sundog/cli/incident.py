@@ -11,7 +11,7 @@ from sundog.control.client import Control
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import queries, words
 from sundog.incident.read import DIRECTORY
-from sundog.language import local
+from sundog.language import localise
 from sundog.support.journals import report_skipped
 from sundog.terminal import show
 
@@ -92,7 +92,7 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
         raise ConfigProblem("no incidents are recorded", "see 'sundog log' for the journal")
     details = answer["incidents"][0]
     session.print_result(
-        f"{details['headline']}\n\n{words.render_report(details, local)}".rstrip(),
+        f"{details['headline']}\n\n{words.render_report(details, localise)}".rstrip(),
         {"ok": True, "incident": details, "skipped": answer["skipped"]},
     )
 

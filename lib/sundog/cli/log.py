@@ -14,7 +14,7 @@ from sundog.config.fields import BadValue
 from sundog.errors import SundogError
 from sundog.incident import entries
 from sundog.incident.entries import SEVERITIES, EntryFilter
-from sundog.language import local as local_words
+from sundog.language import localise as local_words
 from sundog.support import journals
 from sundog.terminal import show
 

@@ -20,7 +20,7 @@ import click
 from sundog.cli.parts.session import BAD, EXITS, FAILED, NO_DAEMON, Failed, Session, as_json
 from sundog.control.client import CONTROL, NoDaemon
 from sundog.errors import ConfigProblem, SundogError
-from sundog.language import local
+from sundog.language import localise
 from sundog.solaris.log import harmless
 from sundog.solaris.output import printing
 
@@ -154,13 +154,13 @@ def run(args: Optional[Sequence[str]] = None) -> int:
             error.show()
         return error.exit_code
     except (click.Abort, KeyboardInterrupt):
-        click.echo(f"sundog: {local('interrupted')}", err=True)
+        click.echo(f"sundog: {localise('interrupted')}", err=True)
         return FAILED
     except SundogError as error:
         if session.json:
             click.echo(as_json({**error.answer(), **session.facts}))
         else:
-            click.echo(harmless(f"sundog: {local(str(error))}"), err=True)
+            click.echo(harmless(f"sundog: {localise(str(error))}"), err=True)
         return exit_status(error)
     return status if isinstance(status, int) else 0
 

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
-from sundog.language import LANGUAGES, catalogue
+from sundog.language import LANGUAGES, load_catalogue
 from sundog.version import VERSION
 
 HERE = Path(__file__).parent
@@ -29,7 +29,9 @@ def routes() -> list[Route]:
         *(_static_route(url, path.read_bytes(), _MEDIA_TYPES[path.suffix]) for url, path in files.items()),
         *(
             _static_route(
-                f"/language/{code}.json", json.dumps(catalogue(code), ensure_ascii=False).encode(), "application/json"
+                f"/language/{code}.json",
+                json.dumps(load_catalogue(code), ensure_ascii=False).encode(),
+                "application/json",
             )
             for code in LANGUAGES
         ),

@@ -17,12 +17,12 @@ ENGLISH = "en"
 LANGUAGES = {ENGLISH: "English", "ja": "日本語"}
 _PHRASES = ("why", "age")
 _MATCHES = {"why": ".+?", "age": ".+?", "text": ".+?", "names": "[^ ]+?(?:, [^ ]+?)*"}
-_PLACE = r"\{(\w+)\}"
+_PLACEHOLDER = r"\{(\w+)\}"
 #: A longer text is the output of some program, and would be slow to match.
-_LONGEST = 600
+_MAX_LENGTH = 600
 
 
-def chosen(environment: Mapping[str, str], encoding: str) -> str:
+def choose_language(environment: Mapping[str, str], encoding: str) -> str:
     """Return the language of the locale (environ(7)), or English if it has no catalogue or does not fit the
     encoding.
     """
@@ -36,7 +36,7 @@ def chosen(environment: Mapping[str, str], encoding: str) -> str:
 
 
 @lru_cache(maxsize=None)
-def catalogue(code: str) -> Mapping[str, str]:
+def load_catalogue(code: str) -> Mapping[str, str]:
     """Return the mapping from English to the language. It is empty for English."""
     import json
     from pathlib import Path
@@ -48,29 +48,32 @@ def catalogue(code: str) -> Mapping[str, str]:
     return {**{key.replace("`", "'"): text.replace("`", "'") for key, text in entries.items()}, **entries}
 
 
-def local(text: str) -> str:
+def localise(text: str) -> str:
     """Translate `text` into the language of this process, line by line."""
-    code = chosen(os.environ, getattr(sys.stdout, "encoding", None) or "ascii")
+    code = choose_language(os.environ, getattr(sys.stdout, "encoding", None) or "ascii")
     if code == ENGLISH:
         return text
-    return re.sub(r"\S.*", lambda line: translated(line.group(), code), text)
+    return re.sub(r"\S.*", lambda line: translate_line(line.group(), code), text)
 
 
-def translated(text: str, code: str) -> str:
+def translate_line(text: str, code: str) -> str:
     """Translate one line. Clauses between semicolons are translated separately."""
-    if len(text) > _LONGEST:
+    if len(text) > _MAX_LENGTH:
         return text
-    return catalogue(code).get(text) or "; ".join(_clause(clause, code) for clause in text.split("; "))
+    return load_catalogue(code).get(text) or "; ".join(_translate_clause(clause, code) for clause in text.split("; "))
 
 
-def _clause(text: str, code: str) -> str:
-    if text in catalogue(code):
-        return catalogue(code)[text]
+def _translate_clause(text: str, code: str) -> str:
+    if text in load_catalogue(code):
+        return load_catalogue(code)[text]
     for literal, key in _templates(code):
         match = _pattern(key).fullmatch(text) if literal in text else None
         if match:
-            return catalogue(code)[key].format_map(
-                {name: _clause(value, code) if name in _PHRASES else value for name, value in match.groupdict().items()}
+            return load_catalogue(code)[key].format_map(
+                {
+                    name: _translate_clause(value, code) if name in _PHRASES else value
+                    for name, value in match.groupdict().items()
+                }
             )
     return text
 
@@ -81,14 +84,16 @@ def _templates(code: str) -> list[tuple[str, str]]:
 
     The most specific keys come first.
     """
-    keys = sorted((key for key in catalogue(code) if "{" in key), key=lambda key: -len(re.sub(_PLACE, "", key)))
-    return [(max(re.split(_PLACE, key)[::2], key=len), key) for key in keys]
+    keys = sorted(
+        (key for key in load_catalogue(code) if "{" in key), key=lambda key: -len(re.sub(_PLACEHOLDER, "", key))
+    )
+    return [(max(re.split(_PLACEHOLDER, key)[::2], key=len), key) for key in keys]
 
 
 def _pattern(key: str) -> Pattern[str]:
     return re.compile(
         "".join(
             f"(?P<{part}>{_MATCHES.get(part, '[^ ]+?')})" if index % 2 else re.escape(part)
-            for index, part in enumerate(re.split(_PLACE, key))
+            for index, part in enumerate(re.split(_PLACEHOLDER, key))
         )
     )

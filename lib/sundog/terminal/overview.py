@@ -7,7 +7,7 @@ The coordinator reports the problems. A coordinator of an earlier version sends 
 from datetime import datetime, timezone
 from typing import Any, Collection, Iterable, Mapping, Sequence
 
-from sundog.language import local
+from sundog.language import localise
 from sundog.terminal import problems, show
 from sundog.terminal.colour import coloured
 from sundog.terminal.show import Page, printable
@@ -39,7 +39,7 @@ def overview(status: Status, without_standby: Alone, page: Page, every: bool = F
     if status.get("mode") == "single":
         first = f"single host {status['node']}, configuration {status.get('config_version')}"
         without_standby = {}
-    lines = [line for text in (first, status.get("waits")) if text for line in show.wrapped(local(text), page.width)]
+    lines = [line for text in (first, status.get("waits")) if text for line in show.wrapped(localise(text), page.width)]
     troubled: Collection[str]
     if "problems" in status:
         troubled = [name for name, group in status["groups"].items() if not group.get("serving")]
@@ -58,7 +58,7 @@ def overview(status: Status, without_standby: Alone, page: Page, every: bool = F
     end = [
         line
         for text in (*versions(status), *notes, *arbiter(status))
-        for line in show.wrapped(local(text), page.width, "  ")
+        for line in show.wrapped(localise(text), page.width, "  ")
     ]
     end = ["", *end] if end else []
     room = page.height - TAKEN - len(lines) - len(end) - 2
@@ -80,7 +80,7 @@ def verdict(status: Status, page: Page, every: bool) -> list[str]:
     stale = [line for name, group in status["groups"].items() for line in show.stale_pools(name, group)]
     known = problems.lines((problem for problem in shown if problem["severity"] != "unknown"), every)
     unknown = problems.lines((problem for problem in shown if problem["severity"] == "unknown"), every)
-    line = local(f"health: {health}")
+    line = localise(f"health: {health}")
     return [
         coloured(line, _HEALTH_COLOURS.get(health, "yellow")) if page.width else line,
         *section("PROBLEMS", [*known, *stale], page, "red"),
@@ -90,8 +90,8 @@ def verdict(status: Status, page: Page, every: bool) -> list[str]:
 
 def section(head: str, items: Sequence[str], page: Page, colour: str) -> list[str]:
     """Return a heading with its indented items, or no lines if there are no items."""
-    lines = [line for text in items for line in show.wrapped(f"  {printable(local(text))}", page.width, "    ")]
-    return ["", coloured(local(head), f"bold {colour}") if page.width else local(head), *lines] if lines else []
+    lines = [line for text in items for line in show.wrapped(f"  {printable(localise(text))}", page.width, "    ")]
+    return ["", coloured(localise(head), f"bold {colour}") if page.width else localise(head), *lines] if lines else []
 
 
 def maintenance(status: Status) -> list[str]:
@@ -162,7 +162,7 @@ def groups(status: Status, troubled: Collection[str], page: Page, max_lines: int
     summary = f"{more} {'more ' if rows else ''}groups are online and healthy: 'sundog status --all' lists them"
     return [
         *(show.table(show.GROUP_HEAD, rows, page, cut=True).split("\n") if rows or not more else []),
-        *([local(summary)] if more else []),
+        *([localise(summary)] if more else []),
     ]
 
 

@@ -4,7 +4,7 @@ from itertools import groupby
 from typing import Any, Callable, Iterable, Mapping
 
 from sundog.health.problem import join_names
-from sundog.language import local
+from sundog.language import localise
 from sundog.terminal import show
 
 Problem = Mapping[str, Any]
@@ -15,8 +15,8 @@ MOST_OF_A_CODE = 4
 
 def describe(problem: Problem) -> str:
     """Return the message with its age and remedy."""
-    message, remedy = (local(show.printable(problem[key])) for key in ("message", "remedy"))
-    return f"{message} ({local(show.age(problem['since_s']))}); {remedy}"
+    message, remedy = (localise(show.printable(problem[key])) for key in ("message", "remedy"))
+    return f"{message} ({localise(show.age(problem['since_s']))}); {remedy}"
 
 
 def lines(problems: Iterable[Problem], every: bool, prefix: Callable[[Problem], str] = lambda problem: "") -> list[str]:
@@ -28,5 +28,5 @@ def lines(problems: Iterable[Problem], every: bool, prefix: Callable[[Problem], 
         result += [prefix(problem) + describe(problem) for problem in alike[:shown]]
         if alike[shown:]:
             names = join_names(list(dict.fromkeys(problem["subject"]["name"] for problem in alike[shown:])))
-            result.append(prefix(alike[0]) + local(f"{len(alike) - shown} more of this kind: {names}"))
+            result.append(prefix(alike[0]) + localise(f"{len(alike) - shown} more of this kind: {names}"))
     return result

@@ -6,7 +6,7 @@ from datetime import date, datetime
 from functools import lru_cache
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.language import local
+from sundog.language import localise
 from sundog.solaris.log import harmless
 from sundog.terminal.colour import coloured
 from sundog.text import printable as printable
@@ -58,9 +58,9 @@ def page() -> Page:
 
 def table(head: Row, rows: Sequence[Row], on: Optional[Page] = None, cut: bool = False) -> str:
     """Format a table with aligned columns. With `cut`, the last column is truncated instead of wrapped."""
-    worded = lru_cache(maxsize=None)(local)  # hundreds of rows may have the same text
+    worded = lru_cache(maxsize=None)(localise)  # hundreds of rows may have the same text
     rows = [_laid_out([worded(cell) if name in _WORDY else cell for name, cell in zip(head, row)]) for row in rows]
-    head = [_widened(local(name)) for name in head]
+    head = [_widened(localise(name)) for name in head]
     width = (on or page()).width
     return (drawn(head, rows, width, cut) if width else plain(head, rows)).replace(_HALF, "")
 
@@ -104,7 +104,9 @@ def drawn(head: Row, rows: Sequence[Row], width: int, cut: bool = False) -> str:
 
 
 def painted(cell: str) -> str:
-    word = cell if cell.isascii() else next((state for state in COLOURS if local(state) == cell.replace(_HALF, "")), "")
+    word = (
+        cell if cell.isascii() else next((state for state in COLOURS if localise(state) == cell.replace(_HALF, "")), "")
+    )
     return coloured(cell, COLOURS[word]) if word in COLOURS else cell
 
 

@@ -8,7 +8,7 @@ import pytest
 from sundog.cli.main import run
 from sundog.incident import story, words
 from sundog.incident.read import FILE
-from sundog.language import translated
+from sundog.language import translate_line
 from unit.alert.test_incident import BEGAN, db, entry, lost
 
 BY_MONITOR = "sql: monitor page: refused"
@@ -69,7 +69,7 @@ def test_a_group_that_stays_ill_by_a_monitor_names_it_too():
 def test_every_advice_is_a_sentence_of_the_catalogue(lines):
     """The console translates each piece of advice as a whole."""
     assert todo(lines)
-    for clause in (clause for one in todo(lines) for clause in translated(one, "ja").split("; ")):
+    for clause in (clause for one in todo(lines) for clause in translate_line(one, "ja").split("; ")):
         assert not clause.isascii(), clause
 
 

@@ -8,10 +8,10 @@ import pytest
 
 import sundog
 from sundog.cli.main import run
-from sundog.language import catalogue, chosen, translated
+from sundog.language import choose_language, load_catalogue, translate_line
 from sundog.terminal import show
 
-JAPANESE = catalogue("ja")
+JAPANESE = load_catalogue("ja")
 
 
 @pytest.fixture
@@ -32,7 +32,7 @@ def japanese(monkeypatch):
     ],
 )
 def test_the_locale_chooses_the_language(environment, encoding, code):
-    assert chosen(environment, encoding) == code
+    assert choose_language(environment, encoding) == code
 
 
 def test_the_catalogue_has_every_text_of_the_console():
@@ -47,7 +47,7 @@ def test_a_translation_has_the_places_of_its_key():
 
 
 def test_reasons_are_translated_in_turn_but_no_name_and_no_users_text():
-    assert translated("group down stops on up: an operator drained up: {why} down; unheard of", "ja") == (
+    assert translate_line("group down stops on up: an operator drained up: {why} down; unheard of", "ja") == (
         "グループ down を up で停止します: オペレータが up を退避しました: {why} down; unheard of"
     )
 

@@ -9,7 +9,7 @@ from sundog.cli.parts.session import FAILED, Session
 from sundog.cli.parts.wait import GroupGoal
 from sundog.control.client import Control
 from sundog.errors import SundogError
-from sundog.language import local
+from sundog.language import localise
 from sundog.terminal import show
 
 _PREVIEW_TIMEOUT_S = 120.0
@@ -101,7 +101,7 @@ def warn_of_unverified_monitors(session: Session, groups: Collection[str], reque
             )
     for line in (line for group in warnings if group in stopped for line in warnings[group]):
         session.close()
-        click.echo(f"{local('warning')}: {show.printable(local(line))}", err=True)
+        click.echo(f"{localise('warning')}: {show.printable(localise(line))}", err=True)
 
 
 def format_preview(preview: Mapping[str, Any]) -> Iterator[str]:
