@@ -30,7 +30,7 @@ _NEXT_LINK_S = 0.25
 _CONNECT_TIMEOUT_S = 10.0
 
 T = TypeVar("T")
-Opened = tuple[sealed.Ciphered, asyncio.StreamWriter]
+Opened = tuple[sealed.TlsStream, asyncio.StreamWriter]
 #: The errors of a connection that breaks or does not deliver a JSON object.
 CONNECTION_ERRORS = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, ValueError, RecursionError)
 
@@ -208,11 +208,11 @@ async def _open(peer_name: str, address: str, port: int, key: bytes) -> Opened:
     reader, writer = await asyncio.open_connection(address, port)
     try:
         challenge = await reader.readexactly(sealed.SIZE)
-        if not sealed.offered(key, challenge):
+        if not sealed.is_tls_offered(key, challenge):
             raise PeerTooOld(
                 f"{peer_name} offers no encrypted connection: it has an earlier version, another key, or no openssl"
             )
-        stream = await sealed.asked(reader, writer, key, challenge, REQUEST)
+        stream = await sealed.request_tls(reader, writer, key, challenge, REQUEST)
         if stream is None:
             raise Unreachable(f"{peer_name} has another key")
         if not await read(stream):
@@ -226,7 +226,7 @@ async def _open(peer_name: str, address: str, port: int, key: bytes) -> Opened:
         raise
 
 
-async def write(stream: sealed.Ciphered, message: Mapping[str, Any]) -> None:
+async def write(stream: sealed.TlsStream, message: Mapping[str, Any]) -> None:
     """Send one length-prefixed JSON message. Raises one of `CONNECTION_ERRORS`."""
     text = json.dumps(message, separators=(",", ":")).encode()
     if len(text) > MAX_BYTES:
@@ -234,7 +234,7 @@ async def write(stream: sealed.Ciphered, message: Mapping[str, Any]) -> None:
     await stream.write(len(text).to_bytes(4, "big") + text)
 
 
-async def read(stream: sealed.Ciphered, largest: int = MAX_BYTES) -> Answer:
+async def read(stream: sealed.TlsStream, largest: int = MAX_BYTES) -> Answer:
     """Read one length-prefixed JSON message. Raises one of `CONNECTION_ERRORS`."""
     size = int.from_bytes(await stream.readexactly(4), "big")
     if size > largest:

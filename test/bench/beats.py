@@ -28,7 +28,7 @@ from sundog.config.sections import paths  # noqa: E402
 from sundog.core.ledger.effects import Activate, Send, SendEmptyFrame, VoteState  # noqa: E402
 from sundog.core.ledger.events import Activated, Adopted, Boot, Event, Tick  # noqa: E402
 from sundog.core.node import Node  # noqa: E402
-from sundog.link.lan import Lan  # noqa: E402
+from sundog.link.lan import HeartbeatLinks  # noqa: E402
 
 _STEP_S = 0.01
 _KEY = bytes(32)
@@ -68,8 +68,8 @@ class Wire:
                 lan.greet(link)
             self.happen(name, Adopted({}))
 
-    def lan(self, name: str) -> Lan:
-        lan = Lan(
+    def lan(self, name: str) -> HeartbeatLinks:
+        lan = HeartbeatLinks(
             self.loop,
             self.cluster,
             name,
@@ -88,7 +88,7 @@ class Wire:
             if isinstance(effect, Send):
                 self.lans[name].send(effect.to, effect.body)
             elif isinstance(effect, SendEmptyFrame):
-                self.lans[name].hail(effect.to)
+                self.lans[name].send_keepalive(effect.to)
             elif isinstance(effect, Activate):
                 self.happen(name, Activated(effect.group, effect.permit.epoch, True))
 

@@ -21,7 +21,7 @@ sys.path.insert(0, str(TOP / "lib"))
 
 from sundog.core.ledger.frames import Block  # noqa: E402
 from sundog.core.ledger.ledger import GroupEntry, Ledger  # noqa: E402
-from sundog.link.witness import Witness  # noqa: E402
+from sundog.link.witness import WitnessClient  # noqa: E402
 from sunlab.measure.cost import cpu_s, resident_mb  # noqa: E402
 
 BEAT_S = 0.2
@@ -51,7 +51,7 @@ def block(writer: str, counter: int) -> Block:
 
 
 def beat(port: int, cluster: str, name: str, until: float, writes: bool) -> None:
-    node = Witness("127.0.0.1", port, cluster, name, KEY, 5.0)
+    node = WitnessClient("127.0.0.1", port, cluster, name, KEY, 5.0)
     for counter in range(1 << 30):
         if time.monotonic() >= until:
             break
@@ -74,7 +74,7 @@ def measured(port: int, pid: int, clusters: int, seconds: float) -> dict[str, fl
     for node in nodes:
         node.join()
     cpu = 100 * (cpu_s(pid) - before) / (time.monotonic() - at)
-    one = Witness("127.0.0.1", port, "c0", "n1", KEY, 5.0)
+    one = WitnessClient("127.0.0.1", port, "c0", "n1", KEY, 5.0)
     took = []
     for counter in range(300):
         at = time.monotonic()

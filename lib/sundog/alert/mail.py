@@ -168,9 +168,9 @@ def _send_by_smtp(params: Params, message: Message, mail: bytes) -> None:
 
 
 def _password(params: Params) -> str:
-    from sundog.link.key import password_of
+    from sundog.link.key import read_password
 
-    password = password_of(params.password_file) if params.user and params.password_file else ""
+    password = read_password(params.password_file) if params.user and params.password_file else ""
     if not f"{params.user}{password}".isascii():
         raise SundogError(
             f"the user of {params.server} or the password in {params.password_file} is not ASCII",

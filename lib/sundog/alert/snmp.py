@@ -237,15 +237,15 @@ def _use_installed_aes() -> None:
 
 
 def _credentials(snmp: Any, params: Params) -> Any:
-    from sundog.link.key import password_of
+    from sundog.link.key import read_password
 
     if params.user is None:
         return snmp.CommunityData(
-            "sundog", (password_of(params.community_file) if params.community_file else "public").encode()
+            "sundog", (read_password(params.community_file) if params.community_file else "public").encode()
         )
     if params.privacy_file:
         _use_installed_aes()
-    passwords = {path: password_of(path).encode() for path in (params.password_file, params.privacy_file) if path}
+    passwords = {path: read_password(path).encode() for path in (params.password_file, params.privacy_file) if path}
     for path, password in passwords.items():
         if len(password) < _SHORTEST_PASSWORD:
             raise ConfigProblem(

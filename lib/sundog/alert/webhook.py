@@ -130,9 +130,9 @@ def _alertmanager_bodies(params: Params, message: Message) -> list[Any]:
 
 
 def _token(params: Params) -> str:
-    from sundog.link.key import password_of
+    from sundog.link.key import read_password
 
-    token = password_of(params.token_file) if params.token_file else ""
+    token = read_password(params.token_file) if params.token_file else ""
     if not token.isascii() or not token.isprintable():
         raise SundogError(
             f"the token in {params.token_file} contains characters that are invalid in an HTTP header",
@@ -143,12 +143,12 @@ def _token(params: Params) -> str:
 
 def _request(params: Params, method: str, url: str, body: bytes = b"") -> "Response":
     from sundog.alert.parts import http
-    from sundog.link.key import password_of
+    from sundog.link.key import read_password
 
     headers = {"Content-Type": "application/json"} if body else {}
     if params.token_file and params.format != "pagerduty":
         headers["Authorization"] = f"Bearer {_token(params)}"
-    login = f"{params.proxy_user}:{password_of(params.proxy_password_file)}" if params.proxy_password_file else ""
+    login = f"{params.proxy_user}:{read_password(params.proxy_password_file)}" if params.proxy_password_file else ""
     proxy = http.Proxy(params.proxy, login) if params.proxy else None
     return http.request(
         method, url, body, headers, certificate=params.certificate, proxy=proxy, wants_body=method == "GET"

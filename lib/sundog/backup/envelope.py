@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from sundog.config.install import write_synced
 from sundog.errors import SundogError
-from sundog.link.tcp.certificate import openssl
+from sundog.link.tcp.certificate import find_openssl
 from sundog.solaris.run import CommandFailed, run
 
 MAGIC = b"SUNDOG-BACKUP\n"
@@ -139,7 +139,7 @@ def _openssl_enc(direction: str, key: bytes, text: str) -> str:
             write_synced(key_file, key.hex().encode() + b"\n", 0o600)
             result = run(
                 [
-                    openssl(),
+                    find_openssl(),
                     "enc",
                     "-aes-256-cbc",
                     direction,

@@ -13,7 +13,7 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.control.client import STOP_COMMAND
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.key import Key, accepted, parse_key
+from sundog.link.key import ClusterKey, accepted_keys, parse_key
 from sundog.resource import parameters
 from sundog.secret.store import SecretStore
 from sundog.solaris import smf
@@ -38,7 +38,7 @@ class Backup(NamedTuple):
 
     contents: BackupContents
     cluster: Cluster
-    key: Optional[Key]
+    key: Optional[ClusterKey]
 
     def data_by_path(self) -> dict[str, bytes]:
         store = SecretStore()
@@ -132,7 +132,7 @@ def require_same_cluster(backup: Backup, configuration: Optional[bytes], key_tex
         host_key = parse_key(key_text or b"", cluster.key_file)
     except ConfigProblem:
         return False
-    if backup.key is not None and set(accepted(host_key)).isdisjoint(accepted(backup.key)):
+    if backup.key is not None and set(accepted_keys(host_key)).isdisjoint(accepted_keys(backup.key)):
         raise OtherCluster(
             "the backup is of another cluster, or older than a change of the key: "
             f"{cluster.key_file} holds another key",

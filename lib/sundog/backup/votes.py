@@ -21,11 +21,11 @@ from sundog.config.install import write_synced
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import SundogError
-from sundog.link.holder import HolderFailed, HolderRefused
+from sundog.link.holder import QuorumDeviceFailed, QuorumDeviceRefused
 from sundog.link.partition import initdisk
 from sundog.link.partition.disk import DiskUnusable
-from sundog.link.witness import Witness
-from sundog.link.zookeeper import PathGone, ZooKeeper
+from sundog.link.witness import WitnessClient
+from sundog.link.zookeeper import PathGone, ZooKeeperClient
 
 _TIMEOUT_S = 10.0
 
@@ -107,7 +107,7 @@ class QuorumDeviceSurvey:
         )
 
     def _inspect_witness(self, holder: WitnessHolder) -> None:
-        witness = Witness(
+        witness = WitnessClient(
             holder.address, holder.port, self.cluster.name, "sundog-restore", self.key, _TIMEOUT_S, holder.name
         )
         self.cleanup.callback(witness.close)
@@ -126,13 +126,13 @@ class QuorumDeviceSurvey:
             )
 
     def _inspect_zookeeper(self, holder: ZooKeeperHolder) -> None:
-        ensemble = ZooKeeper(self._with_credentials(holder), self.cluster.name, self.key, _TIMEOUT_S, anew=False)
+        ensemble = ZooKeeperClient(self._with_credentials(holder), self.cluster.name, self.key, _TIMEOUT_S, anew=False)
         self.cleanup.callback(ensemble.close)
         try:
             ledger = newest_ledger(ensemble.exchange(None))
         except PathGone:
             return
-        except HolderRefused as error:
+        except QuorumDeviceRefused as error:
             raise ForeignPath(
                 error.what,
                 "check that this is the right backup; if that path is left over, delete it from the ensemble",
@@ -161,7 +161,7 @@ class QuorumDeviceSurvey:
             try:
                 write_synced(os.path.join(directory, name), data, 0o600)
             except OSError as error:
-                raise HolderFailed(f"{directory}: {error.strerror}") from None
+                raise QuorumDeviceFailed(f"{directory}: {error.strerror}") from None
             return os.path.join(directory, name)
 
         return replace(

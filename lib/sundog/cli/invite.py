@@ -15,7 +15,7 @@ from sundog.joining.home import InvitingCluster
 from sundog.joining.line import PORT
 from sundog.joining.places import NodePaths
 from sundog.joining.reception import Inviter, load_key_text
-from sundog.link.tcp.certificate import certificate
+from sundog.link.tcp.certificate import create_certificate
 from sundog.solaris.host import Host
 from sundog.solaris.log import harmless
 
@@ -98,7 +98,7 @@ def accept_joiners(
 
     reception = Inviter(home, print_progress, hosts)
     join_code = code.generate_code()
-    listener = InvitationListener(join_code, certificate(), reception.handle_join, print_progress)
+    listener = InvitationListener(join_code, create_certificate(), reception.handle_join, print_progress)
     try:
         listening = listener.open(cluster.nodes[own_name].addresses, port)
     except PortInUse:

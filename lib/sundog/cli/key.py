@@ -16,7 +16,7 @@ from sundog.config.model import Cluster, DiskHolder, DiskLink, WitnessHolder
 from sundog.config.sections import paths
 from sundog.control.client import NoDaemon
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.key import Key, accepted, load_key, witness_key, written
+from sundog.link.key import ClusterKey, accepted_keys, derive_witness_key, format_key_file, load_key
 from sundog.link.tcp import rekey
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
@@ -81,18 +81,18 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
     new = load_key(file)
     if new.also:
         raise ConfigProblem(f"{file}: it holds two keys", "name a file with only the new key")
-    if own.also and new not in accepted(own):
+    if own.also and new not in accepted_keys(own):
         raise ConfigProblem(
             f"{cluster.key_file}: this node is already changing to a different key than the one in {file}",
             "finish that change first, with its own file; or, if no other node has that key, abandon it: (umask 077; "
             f"head -1 {cluster.key_file} > {file}.before); sundog key change {file}.before",
         )
     step = rekey.next_step(own, new)
-    if accepted(step) != accepted(own):
-        blockers = find_blockers(cluster, here, own, new, away) if new in accepted(own) else []
+    if accepted_keys(step) != accepted_keys(own):
+        blockers = find_blockers(cluster, here, own, new, away) if new in accepted_keys(own) else []
         if blockers:
             raise Failed("; ".join(blockers), f"then repeat here: sundog key change {file}")
-        write_atomically(cluster.key_file, written(step), 0o600)
+        write_atomically(cluster.key_file, format_key_file(step), 0o600)
         session.record_change()
         restart_coordinator(session, list(paths.lan_endpoints(cluster, here).values()), own, step, new)
     session.record_change(False)
@@ -110,7 +110,7 @@ def load_configuration() -> Cluster:
     return read(read_text_file(path), str(path))
 
 
-def find_blockers(cluster: Cluster, here: str, own: Key, new: Key, away: tuple[str, ...]) -> list[str]:
+def find_blockers(cluster: Cluster, here: str, own: ClusterKey, new: ClusterKey, away: tuple[str, ...]) -> list[str]:
     """Return a message, with its remedy, for each node or quorum device that this node's next step would cut off."""
     wanted = (rekey.SPEAKS,) if own == new else (rekey.SPEAKS, rekey.ACCEPTS)
     blockers = []
@@ -118,7 +118,7 @@ def find_blockers(cluster: Cluster, here: str, own: Key, new: Key, away: tuple[s
         key_state = (
             rekey.SPEAKS
             if node in away
-            else asyncio.run(rekey.standing(paths.lan_endpoints(cluster, node).values(), own, new))
+            else asyncio.run(rekey.query_key_state(paths.lan_endpoints(cluster, node).values(), own, new))
         )
         if key_state == rekey.SILENT:
             blockers.append(
@@ -134,10 +134,10 @@ def find_blockers(cluster: Cluster, here: str, own: Key, new: Key, away: tuple[s
     return blockers + (find_devices_with_old_key(cluster, here, new) if own == new else [])
 
 
-def find_devices_with_old_key(cluster: Cluster, here: str, new: Key) -> list[str]:
+def find_devices_with_old_key(cluster: Cluster, here: str, new: ClusterKey) -> list[str]:
     """Return a message for each quorum disk, heartbeat disk and witness that still uses the old key."""
     from sundog.link.partition import initdisk
-    from sundog.link.witness import Witness
+    from sundog.link.witness import WitnessClient
 
     blockers = []
     disks = [
@@ -146,14 +146,14 @@ def find_devices_with_old_key(cluster: Cluster, here: str, new: Key) -> list[str
         if isinstance(disk, (DiskHolder, DiskLink))
     ]
     for device in dict.fromkeys(disk.devices.get(here, disk.device) for disk in disks):
-        if not initdisk.life(device, cluster.name, new):
+        if not initdisk.read_store_id(device, cluster.name, new):
             blockers.append(
                 f"{device} has the old key: sundog quorum init-disk {device} --force sundog, then wait until "
                 "'sundog quorum status' shows that it answers"
             )
     for holder in cluster.holders.values():
         if isinstance(holder, WitnessHolder):
-            client = Witness(holder.address, holder.port, cluster.name, "new-key", new, 5.0, holder.name)
+            client = WitnessClient(holder.address, holder.port, cluster.name, "new-key", new, 5.0, holder.name)
             try:
                 client.exchange(None)
             except SundogError as error:
@@ -163,7 +163,9 @@ def find_devices_with_old_key(cluster: Cluster, here: str, new: Key) -> list[str
     return blockers
 
 
-def restart_coordinator(session: Session, endpoints: Endpoints, old: Key, key: Key, new: Key) -> None:
+def restart_coordinator(
+    session: Session, endpoints: Endpoints, old: ClusterKey, key: ClusterKey, new: ClusterKey
+) -> None:
     """Restart this node's coordinator, if it runs, so that it reads the key file. Wait until it has a lease again."""
     from sundog.solaris import smf
     from sundog.solaris.run import run
@@ -178,7 +180,7 @@ def restart_coordinator(session: Session, endpoints: Endpoints, old: Key, key: K
     # Probe with a key to which the restarted coordinator responds differently than the old one.
     shown, wanted = (new, rekey.ACCEPTS if key != new else rekey.SPEAKS) if key.also else (old.also[0], rekey.REFUSES)
     until = time.monotonic() + _RESTART_TIMEOUT_S
-    while asyncio.run(rekey.standing(endpoints, key, shown)) != wanted or not has_lease(session):
+    while asyncio.run(rekey.query_key_state(endpoints, key, shown)) != wanted or not has_lease(session):
         if time.monotonic() > until:
             raise TimedOut(
                 "the coordinator on this node has restarted, but has no lease yet",
@@ -215,7 +217,7 @@ def witness(session: Session, name: str, file: str) -> None:
     if os.path.lexists(file):
         raise ConfigProblem(f"{file} already exists", "name a new file")
     try:
-        write_synced(file, written(witness_key(key, name)), 0o600)
+        write_synced(file, format_key_file(derive_witness_key(key, name)), 0o600)
     except OSError as error:
         raise ConfigProblem(f"{file}: {error.strerror}", "name a file in a writable directory") from None
     session.record_change()

@@ -23,7 +23,7 @@ from sundog.control.rights import CONSOLE_USER
 from sundog.errors import ConfigProblem, SundogError
 from sundog.folders import make_directory, make_run_directory
 from sundog.journal.audited import AuditedJournal
-from sundog.link.tcp.connections import raise_limit
+from sundog.link.tcp.connections import raise_descriptor_limit
 from sundog.solaris.log import log
 from sundog.solaris.output import printing
 from sundog.version import VERSION
@@ -169,7 +169,7 @@ def serve(path: str, background: bool) -> int:
     from sundog.console.app import ConsoleServer
     from sundog.console.state import ConsoleState
 
-    raise_limit()
+    raise_descriptor_limit()
     certificate = config.certificate or tls.self_signed_context(tls.DIRECTORY, tls.listening_addresses(config.address))
     if config.certificate is None:
         log_line(f"the certificate has the SHA-256 fingerprint {tls.fingerprint(tls.DIRECTORY)}")

@@ -22,7 +22,7 @@ from sundog.console import tls, validity
 from sundog.console.endpoints import PORT, Endpoint, LocalEndpoint, RemoteEndpoint
 from sundog.control.client import CLUSTER_FILE, CONTROL
 from sundog.errors import ConfigProblem
-from sundog.link.key import password_of
+from sundog.link.key import read_password
 from sundog.solaris.rbac import is_user_name
 
 FILE = "/etc/sundog/console.yaml"
@@ -231,7 +231,7 @@ def _local_cluster_names(path: str) -> list[str]:
 
 
 def _read_token(path: str) -> str:
-    secret = password_of(path).strip()
+    secret = read_password(path).strip()
     if not re.fullmatch("[!-~]{32,512}", secret):
         raise ConfigProblem(
             f"{path}: a token has 32 to 512 ASCII characters and no space",
@@ -284,7 +284,7 @@ def _build_settings(
             oidc.value("issuer"),
             oidc.value("console_url").rstrip("/"),
             oidc.value("client_id"),
-            read(oidc, "secret_file", password_of),
+            read(oidc, "secret_file", read_password),
             read(oidc, "ca_file", lambda path: tls.client_context(path, by_name=True)),
             oidc.value("claim", "email"),
             _read_accounts(oidc.record("users")),

@@ -12,7 +12,7 @@ from typing import Sequence
 
 from sundog.console.validity import read_validities
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.key import must_be_private
+from sundog.link.key import require_private_file
 from sundog.link.tcp.certificate import write_certificate
 from sundog.solaris.net import ipadm
 from sundog.solaris.run import Run, run
@@ -41,7 +41,7 @@ subjectAltName = {names}
 
 def server_context(certificate: str, key: str) -> ssl.SSLContext:
     """Return a server context with this certificate and key. Raise `ConfigProblem` if they cannot be used."""
-    must_be_private(key)
+    require_private_file(key)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     try:

@@ -24,7 +24,7 @@ from sundog.daemon.settings.layouts import LayoutReports
 from sundog.daemon.settings.settle import ConfigRollout
 from sundog.daemon.store import VoteStore
 from sundog.errors import SundogError
-from sundog.link.lan import Lan
+from sundog.link.lan import HeartbeatLinks
 
 
 class ControlSocket(Protocol):
@@ -55,7 +55,7 @@ class Coordinator(Protocol):
     execution: GroupExecutor
     fencer: Fencer
     host_health: HostHealth
-    lan: Lan
+    lan: HeartbeatLinks
     layouts: LayoutReports
     failfast_settings: FailfastSettings
     pinger: Pinger

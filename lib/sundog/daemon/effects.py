@@ -54,7 +54,7 @@ class EffectRunner:
             self._daemon.log(code, "error", f"{kind}: {text}")
 
     def _greet(self, effect: effects.SendEmptyFrame) -> None:
-        self._daemon.lan.hail(effect.to)
+        self._daemon.lan.send_keepalive(effect.to)
 
     def _store(self, effect: effects.Store) -> None:
         self._daemon.store.save(effect.stored)

@@ -74,7 +74,7 @@ from sundog.incident import cluster_clock
 from sundog.journal.audited import AuditedJournal
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
-from sundog.link.lan import Lan
+from sundog.link.lan import HeartbeatLinks
 from sundog.peers import PeerClient
 
 _FAILFAST_TIMEOUT_S = 1.0
@@ -148,7 +148,7 @@ class Daemon:
 
     def attach(
         self,
-        lan: Lan,
+        lan: HeartbeatLinks,
         deadline: DeadlineKeeper,
         execution: GroupExecutor,
         rollout: ConfigRollout,
@@ -265,7 +265,7 @@ class Daemon:
         if isinstance(event, events.FrameReceived):
             self.node_timestamps.record_heartbeat(event.sender, now)
         elif isinstance(event, events.Configured):
-            self.lan.follow(event.cluster)
+            self.lan.reconfigure(event.cluster)
             self.quorum_devices.reconfigure(event.cluster)
         before = self.node.ledger
         effects = self.node.step(now, event)
@@ -324,7 +324,7 @@ class Daemon:
                 return
             self._tick.cancel()
         self._tick = self.loop.call_at(at, self._on_tick)
-        self.lan.beats_at(at)
+        self.lan.set_next_tick(at)
 
     def _on_tick(self) -> None:
         assert self._tick is not None

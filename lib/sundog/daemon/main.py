@@ -75,8 +75,8 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.ending import reset_host
 from sundog.folders import PRIVATE, make_directory, make_files_private, make_run_directory
 from sundog.journal.audited import AuditedJournal
-from sundog.link.lan import Lan
-from sundog.link.tcp.connections import could_not_accept, raise_limit
+from sundog.link.lan import HeartbeatLinks
+from sundog.link.tcp.connections import is_accept_failure, raise_descriptor_limit
 from sundog.monitord import questions
 from sundog.peers import PeerClient
 from sundog.resource.parts.layout import LayoutFailed
@@ -337,7 +337,7 @@ class DaemonRun:
         self.readiness = Readiness(daemon, self.host, self.identity, self.slow_pool)
         self.shutdown = Shutdown(daemon, self.host, self.readiness, self.smf_pool, self.begun)
         boot = (self.boot.boot_id, self.boot.incarnation)
-        lan = Lan(loop, cluster, self.name, boot, self.key, daemon.submit, daemon.log)
+        lan = HeartbeatLinks(loop, cluster, self.name, boot, self.key, daemon.submit, daemon.log)
         deadline = DeadlineKeeper(
             loop,
             os.path.join(paths.run, "coordinator"),
@@ -509,7 +509,7 @@ class DaemonRun:
         SMF then starts a new daemon, which adopts the running groups.
         """
         error = context.get("exception")
-        if could_not_accept(context):
+        if is_accept_failure(context):
             self._log_accept_failure(error)
             return
         if is_abandoned_error(context):
@@ -550,7 +550,7 @@ def main(arguments: Optional[list[str]] = None) -> int:
 
 def run_coordinator() -> int:
     """Run this host's coordinator, and return its exit status."""
-    raise_limit()
+    raise_descriptor_limit()
     asyncio.set_event_loop_policy(DeadlineClockPolicy())
     realtime_error = be_urgent()
     if realtime_error:

@@ -299,7 +299,7 @@ class RedfishDevice(Device):
     def _tls_context(self) -> ssl.SSLContext:
         file = self.params.certificate
         try:
-            return pinned.context("" if file == "unchecked" else file)
+            return pinned.create_client_context("" if file == "unchecked" else file)
         except (OSError, ssl.SSLError) as error:
             raise FenceFailed(f"certificate {file}: {error}", "write the BMC's certificate into it, as PEM") from None
 

@@ -24,9 +24,9 @@ def init_cluster(draft: InitialConfig, places: NodePaths) -> tuple[ValidationRes
         raise ConfigError(reading.problems)
     key, is_new_key = _load_or_create_key(draft)
     if draft.vote_disk:
-        from sundog.link.partition.initdisk import must_be_usable
+        from sundog.link.partition.initdisk import require_usable
 
-        must_be_usable(draft.vote_disk, draft.cluster, (draft.node,), base64.b64decode(key.split()[0]))
+        require_usable(draft.vote_disk, draft.cluster, (draft.node,), base64.b64decode(key.split()[0]))
     staged = StagedInstall(draft.key_file, key, text, {}, places.etc)
     staged.commit()
     return reading, is_new_key

@@ -13,7 +13,7 @@ from typing import Any, Callable, Sequence, Union
 from sundog.errors import SundogError
 from sundog.joining import proof
 from sundog.joining.line import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
-from sundog.link.tcp.certificate import Certificate
+from sundog.link.tcp.certificate import TemporaryCertificate
 
 VERSION = 1
 _AUTHENTICATION_TIMEOUT_S = 30.0  # the 600,000 PBKDF2 rounds take long on a slow processor
@@ -34,7 +34,7 @@ class InvitationListener:
     """Accepts TLS connections, authenticates them by the invitation code, and passes them to a handler."""
 
     def __init__(
-        self, code: str, certificate: Certificate, handle_join: JoinHandler, report: Callable[[str], None]
+        self, code: str, certificate: TemporaryCertificate, handle_join: JoinHandler, report: Callable[[str], None]
     ) -> None:
         self.certificate = certificate
         self.handle_join = handle_join

@@ -121,7 +121,7 @@ def _blank_slices(slices: list[str]) -> list[str]:
     blank = []
     for path in slices:
         try:
-            content = label.found(path)
+            content = label.detect_contents(path)
         except OSError:
             continue  # there is no such slice
         if content is None and _has_room(path):

@@ -9,7 +9,7 @@ from sundog.errors import SundogError
 from sundog.joining import proof
 from sundog.joining.door import VERSION, parse_hex
 from sundog.joining.line import MAX_SHORT_MESSAGE_BYTES, JoinConnection, printable_field
-from sundog.link.tcp.certificate import guests_context
+from sundog.link.tcp.certificate import unverified_client_context
 
 _CONNECT_TIMEOUT_S = 10.0
 _REPLY_TIMEOUT_S = 30.0
@@ -33,7 +33,7 @@ def connect_to_inviter(host: str, port: int, code: str) -> JoinConnection:
             f"check that 'sundog invite' is still waiting there, and that no firewall blocks TCP port {port}",
         ) from None
     try:
-        connection = JoinConnection(guests_context().wrap_socket(sock, server_hostname=None))
+        connection = JoinConnection(unverified_client_context().wrap_socket(sock, server_hostname=None))
     except OSError as error:
         sock.close()
         raise JoinHandshakeFailed(

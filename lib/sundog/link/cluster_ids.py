@@ -8,7 +8,7 @@ from sundog.config.model import Cluster
 from sundog.link.frame import cluster_id
 
 
-class ClusterIds:
+class ClusterIdSelector:
     """The cluster IDs that this node sends and accepts.
 
     `by_ledger` is True if this node's ledger stores the timeouts. The node then communicates with nodes that have any
@@ -22,22 +22,22 @@ class ClusterIds:
         # forever.
         self._answer = cluster_id(f"{cluster.name}, answer")
         self._answered: set[str] = set()
-        self.follow(cluster)
+        self.reconfigure(cluster)
 
-    def follow(self, cluster: Cluster) -> None:
+    def reconfigure(self, cluster: Cluster) -> None:
         self.own = cluster_id(f"{cluster.name}, L {cluster.timing.timeout_s:g} s")
 
-    def to(self, peer: str) -> bytes:
+    def id_for_peer(self, peer: str) -> bytes:
         """Return the ID to put into frames for `peer`."""
         if self.by_ledger:
             return self._any
         return self._answer if peer in self._answered else self.own
 
-    def expected(self, named: bytes) -> bytes:
+    def expected_id(self, named: bytes) -> bytes:
         """Return the ID against which to verify a frame that carries the ID `named`."""
         return named if named in (self._any, self._answer) else self.own
 
-    def heard(self, peer: str, named: bytes) -> None:
+    def record_received_id(self, peer: str, named: bytes) -> None:
         """Record the ID that an authenticated frame from `peer` carried."""
         if named == self._any:
             self._answered.add(peer)

@@ -28,15 +28,15 @@ Decode = Callable[[Any], Any]
 _ENCODER = json.JSONEncoder(separators=(",", ":"), allow_nan=False, check_circular=False)
 
 #: The limit on the decompressed size of a peer's message, in bytes.
-LARGEST = 8 << 20
+MAX_DECOMPRESSED_BYTES = 8 << 20
 #: The payload of a 1200-byte datagram, after its header, names and MAC. Every network path carries 1200 bytes
 #: unfragmented (RFC 9000, section 14). A larger datagram may be lost every time, if the path drops fragments or a
 #: switch has no jumbo frames.
-ROOM = 1050
+MAX_PAYLOAD_BYTES = 1050
 #: Longer text is compressed harder, because the ledger of 500 groups must fit into one slot of a quorum disk.
-_LONG = 32 << 10
-_REMEMBERED = 4  # encoded ledgers that are cached
-_ENTRIES = 2048  # group entries that are cached; nearly all stay the same from one ledger to the next
+_STRONG_COMPRESSION_BYTES = 32 << 10
+_CACHED_LEDGERS = 4  # encoded ledgers that are cached
+_CACHED_ENTRIES = 2048  # group entries that are cached; nearly all stay the same from one ledger to the next
 _PLAIN = b"j"
 _PACKED = b"z"
 _WITH_CAUSES = (GroupEntry, Failure, frames.GroupReport)
@@ -51,23 +51,23 @@ class FrameError(SundogError):
         self.reason = reason
 
 
-def garbage(what: str) -> FrameError:
+def malformed_frame_error(what: str) -> FrameError:
     return FrameError("garbage", what)
 
 
 def pack(value: Any) -> bytes:
     """Encode a dataclass as bytes, compressed if it is too large for one datagram."""
-    return _written(_plain(value))
+    return _serialize(_to_json(value))
 
 
 def unpack(kind: type, packed: bytes) -> Any:
     """Decode the output of `pack` into an instance of the dataclass `kind`. Raises FrameError."""
-    return decoder(kind)(_parse(packed))
+    return decoder_for(kind)(_parse(packed))
 
 
 def pack_body(body: frames.Body) -> bytes:
     """Encode a frame body, preceded by its class name."""
-    return _written([type(body).__name__, _plain(body)])
+    return _serialize([type(body).__name__, _to_json(body)])
 
 
 class BodyPacker:
@@ -87,11 +87,11 @@ class BodyPacker:
         return self._last[1]
 
 
-def _written(plain: Any) -> bytes:
+def _serialize(plain: Any) -> bytes:
     text = _ENCODER.encode(plain).encode()
-    if len(text) < ROOM:
+    if len(text) < MAX_PAYLOAD_BYTES:
         return _PLAIN + text
-    if len(text) < _LONG:
+    if len(text) < _STRONG_COMPRESSION_BYTES:
         return _PACKED + zlib.compress(text, 1)
     # A large ledger is full of random digits, which compress better when short matches are ignored.
     deflate = zlib.compressobj(8, zlib.DEFLATED, zlib.MAX_WBITS, 9, zlib.Z_FILTERED)
@@ -100,61 +100,63 @@ def _written(plain: Any) -> bytes:
 
 def unpack_body(packed: bytes) -> frames.Body:
     """Decode one of the frame bodies of core/ledger/frames.py. Raises FrameError."""
-    beat = _BEAT.fullmatch(packed)
+    beat = _HEARTBEAT_PATTERN.fullmatch(packed)
     if beat is not None:
         kind, seq, sent_at, rest = beat.groups()
-        return _BODIES[kind.decode()](int(seq), float(sent_at), *_rest(kind, rest))  # type: ignore[no-any-return]
+        return _BODIES[kind.decode()](int(seq), float(sent_at), *_decode_heartbeat_tail(kind, rest))  # type: ignore[no-any-return]
     tagged = _parse(packed)
     if not (isinstance(tagged, list) and len(tagged) == 2 and isinstance(tagged[0], str)):
-        raise garbage("the body has no class name")
+        raise malformed_frame_error("the body has no class name")
     kind = _BODIES.get(tagged[0])
     if kind is None:
-        raise garbage(f"unknown body {tagged[0][:40]!r}")
-    return decoder(kind)(tagged[1])  # type: ignore[no-any-return]
+        raise malformed_frame_error(f"unknown body {tagged[0][:40]!r}")
+    return decoder_for(kind)(tagged[1])  # type: ignore[no-any-return]
 
 
 #: Matches a heartbeat or its reply. Most consecutive ones differ only in the sequence number and the send time.
-_BEAT = re.compile(rb'j\["(Heartbeat|Grant)",\[(0|[1-9]\d{0,17}),((?:0|[1-9]\d{0,17})\.\d{1,17}),(.*)\]\]', re.DOTALL)
+_HEARTBEAT_PATTERN = re.compile(
+    rb'j\["(Heartbeat|Grant)",\[(0|[1-9]\d{0,17}),((?:0|[1-9]\d{0,17})\.\d{1,17}),(.*)\]\]', re.DOTALL
+)
 
 
 @lru_cache(maxsize=256)
-def _rest(kind: bytes, text: bytes) -> Sequence[Any]:
+def _decode_heartbeat_tail(kind: bytes, text: bytes) -> Sequence[Any]:
     """Decode the fields after the sequence number and the send time. Raises FrameError; errors are not cached."""
-    parts, least = _parts(_BODIES[kind.decode()])
-    return _fixed(parts[2:], least - 2)(_parse(_PLAIN + b"[" + text + b"]"))  # type: ignore[no-any-return]
+    parts, least = _field_decoders(_BODIES[kind.decode()])
+    return _tuple_decoder(parts[2:], least - 2)(_parse(_PLAIN + b"[" + text + b"]"))  # type: ignore[no-any-return]
 
 
-_BARE = frozenset((str, int, float, bool, type(None)))
+_JSON_SCALARS = frozenset((str, int, float, bool, type(None)))
 
 
-def _plain(value: Any) -> Any:
+def _to_json(value: Any) -> Any:
     kind = value.__class__
-    return value if kind in _BARE else _form(kind)(value)
+    return value if kind in _JSON_SCALARS else _encoder_for(kind)(value)
 
 
 @lru_cache(maxsize=None)
-def _form(kind: Any) -> Callable[[Any], Any]:
+def _encoder_for(kind: Any) -> Callable[[Any], Any]:
     """Return the function that converts a value of this class to plain JSON."""
     if issubclass(kind, str):
         return str.__str__  # a member of a string enum is encoded as its value
     if issubclass(kind, (tuple, list)):
-        return _listed
+        return _encode_sequence
     if issubclass(kind, collections.abc.Mapping):
-        return lambda value: {key: _plain(item) for key, item in value.items()}
+        return lambda value: {key: _to_json(item) for key, item in value.items()}
     names = [field.name for field in fields(kind)]
     if len(names) == 1:
-        return lambda value: [_plain(getattr(value, *names))]
+        return lambda value: [_to_json(getattr(value, *names))]
     values = operator.attrgetter(*names)
     read: Callable[[Any], Any] = (lambda value: values(value.without_sentence())) if kind in _WITH_CAUSES else values
     defaults = formats.added_fields(kind)
     if kind is Ledger:
-        return _remembering(_grown(read, defaults))
+        return _with_ledger_cache(_encoder_omitting_defaults(read, defaults))
     if kind is GroupEntry:
-        return _once_for_each(id, _grown(read, defaults))
-    return _grown(read, defaults) if defaults else lambda value: _listed(read(value))
+        return _memoize(id, _encoder_omitting_defaults(read, defaults))
+    return _encoder_omitting_defaults(read, defaults) if defaults else lambda value: _encode_sequence(read(value))
 
 
-def _remembering(form: Callable[[Any], Any]) -> Callable[[Any], Any]:
+def _with_ledger_cache(form: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Cache the most recently encoded ledgers, by identity. All threads share the cache.
 
     The same frozen ledger is stored, sent and written to quorum disks in every heartbeat interval.
@@ -166,13 +168,13 @@ def _remembering(form: Callable[[Any], Any]) -> Callable[[Any], Any]:
         cached = next((pair for pair in recent if pair[0] is value), None)
         if cached is None:
             cached = (value, form(value))
-            recent = (cached, *recent[: _REMEMBERED - 1])
+            recent = (cached, *recent[: _CACHED_LEDGERS - 1])
         return cached[1]
 
     return plain
 
 
-def _once_for_each(key_of: Callable[[Any], Any], convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
+def _memoize(key_of: Callable[[Any], Any], convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Cache the results of `convert` by key. The cache keeps each value alive, so that its id() cannot be reused."""
     cache: dict[Any, tuple[Any, Any]] = {}
 
@@ -180,7 +182,7 @@ def _once_for_each(key_of: Callable[[Any], Any], convert: Callable[[Any], Any]) 
         key = key_of(value)
         cached = cache.get(key)
         if cached is None:
-            if len(cache) >= _ENTRIES:
+            if len(cache) >= _CACHED_ENTRIES:
                 cache.clear()
             cached = cache[key] = (value, convert(value))
         return cached[1]
@@ -188,15 +190,17 @@ def _once_for_each(key_of: Callable[[Any], Any], convert: Callable[[Any], Any]) 
     return converted
 
 
-def _spelled(plain: Any) -> str:
+def _exact_repr(plain: Any) -> str:
     """Return a cache key that, unlike ==, distinguishes 1 from 1.0 and true."""
     try:
         return repr(plain)
     except RecursionError:
-        raise garbage("nested too deeply") from None
+        raise malformed_frame_error("nested too deeply") from None
 
 
-def _grown(read: Callable[[Any], tuple[Any, ...]], defaults: Mapping[str, Any]) -> Callable[[Any], Any]:
+def _encoder_omitting_defaults(
+    read: Callable[[Any], tuple[Any, ...]], defaults: Mapping[str, Any]
+) -> Callable[[Any], Any]:
     """Return an encoder that omits the trailing fields of later formats while they hold their defaults."""
     last = tuple(defaults.values())[::-1]
 
@@ -207,149 +211,153 @@ def _grown(read: Callable[[Any], tuple[Any, ...]], defaults: Mapping[str, Any]) 
             if values[kept - 1] != default:
                 break
             kept -= 1
-        return _listed(values[:kept])
+        return _encode_sequence(values[:kept])
 
     return plain
 
 
-def _listed(values: Sequence[Any]) -> Sequence[Any]:
-    return values if _BARE.issuperset(map(type, values)) else [_plain(item) for item in values]
+def _encode_sequence(values: Sequence[Any]) -> Sequence[Any]:
+    return values if _JSON_SCALARS.issuperset(map(type, values)) else [_to_json(item) for item in values]
 
 
 def _parse(packed: bytes) -> Any:
     try:
-        text = _text(packed).decode()
+        text = _decompress(packed).decode()
         value, end = _DECODER.raw_decode(text)
     except (ValueError, RecursionError) as error:
-        raise garbage(f"not JSON: {error}") from None
+        raise malformed_frame_error(f"not JSON: {error}") from None
     if end != len(text):
-        raise garbage("more than one JSON value")
+        raise malformed_frame_error("more than one JSON value")
     return value
 
 
-def _text(packed: bytes) -> bytes:
+def _decompress(packed: bytes) -> bytes:
     form = packed[:1]
     rest = packed[1:]
     if form == _PLAIN:
         return rest
     if form != _PACKED:
-        raise garbage("neither plain nor compressed")
+        raise malformed_frame_error("neither plain nor compressed")
     inflate = zlib.decompressobj()
     try:
-        text = inflate.decompress(rest, LARGEST)
+        text = inflate.decompress(rest, MAX_DECOMPRESSED_BYTES)
     except zlib.error as error:
-        raise garbage(f"does not unpack: {error}") from None
+        raise malformed_frame_error(f"does not unpack: {error}") from None
     if not inflate.eof or inflate.unused_data:
-        raise garbage("the compressed data is incomplete, too large, or followed by more data")
+        raise malformed_frame_error("the compressed data is incomplete, too large, or followed by more data")
     return text
 
 
-def _no_constant(name: str) -> None:
+def _reject_constant(name: str) -> None:
     raise ValueError(f"{name} is not a number")
 
 
-_DECODER = json.JSONDecoder(parse_constant=_no_constant)
+_DECODER = json.JSONDecoder(parse_constant=_reject_constant)
 
 
 @lru_cache(maxsize=None)
-def decoder(kind: Any) -> Decode:
+def decoder_for(kind: Any) -> Decode:
     """Return the function that converts plain JSON to a value of the annotation `kind`, or raises FrameError."""
     if kind is GroupEntry:
-        return _once_for_each(_spelled, _dataclass(kind))
+        return _memoize(_exact_repr, _dataclass_decoder(kind))
     if is_dataclass(kind):
-        return _dataclass(kind)
+        return _dataclass_decoder(kind)
     origin = typing.get_origin(kind)
     args = typing.get_args(kind)
     if origin is typing.Union and len(args) == 2 and type(None) in args:
-        return _optional(decoder(next(arg for arg in args if arg is not type(None))))
+        return _optional_decoder(decoder_for(next(arg for arg in args if arg is not type(None))))
     if origin is typing.Literal:
-        return _exactly(type(args[0]))  # a later version may send a value that is not listed
+        return _scalar_decoder(type(args[0]))  # a later version may send a value that is not listed
     if origin is tuple:
-        return _sequence(decoder(args[0])) if args[-1] is Ellipsis else _fixed(tuple(decoder(arg) for arg in args))
+        return (
+            _sequence_decoder(decoder_for(args[0]))
+            if args[-1] is Ellipsis
+            else _tuple_decoder(tuple(decoder_for(arg) for arg in args))
+        )
     if origin is not None and issubclass(origin, collections.abc.Mapping):
-        return _mapping(decoder(args[1]))
+        return _mapping_decoder(decoder_for(args[1]))
     if kind is float:
-        return _float
+        return _decode_float
     if kind in (int, str, bool):
-        return _exactly(kind)
+        return _scalar_decoder(kind)
     raise TypeError(f"no way to decode {kind}")
 
 
-def _exactly(kind: type) -> Decode:
+def _scalar_decoder(kind: type) -> Decode:
     def decode(plain: Any) -> Any:
         if type(plain) is not kind:
-            raise garbage(f"{kind.__name__} expected, got {type(plain).__name__}")
+            raise malformed_frame_error(f"{kind.__name__} expected, got {type(plain).__name__}")
         return plain
 
     return decode
 
 
-def _float(plain: Any) -> float:
+def _decode_float(plain: Any) -> float:
     if type(plain) is float and -math.inf < plain < math.inf:
         return plain
     if type(plain) not in (int, float):
-        raise garbage(f"number expected, got {type(plain).__name__}")
+        raise malformed_frame_error(f"number expected, got {type(plain).__name__}")
     try:
         value = float(plain)
     except OverflowError:
-        raise garbage("number out of range") from None
+        raise malformed_frame_error("number out of range") from None
     if not math.isfinite(value):
-        raise garbage("number out of range")
+        raise malformed_frame_error("number out of range")
     return value
 
 
-def _optional(inner: Decode) -> Decode:
+def _optional_decoder(inner: Decode) -> Decode:
     return lambda plain: None if plain is None else inner(plain)
 
 
-def _sequence(item: Decode) -> Decode:
+def _sequence_decoder(item: Decode) -> Decode:
     def decode(plain: Any) -> tuple[Any, ...]:
         if type(plain) is not list:
-            raise garbage("list expected")
+            raise malformed_frame_error("list expected")
         return tuple(map(item, plain))
 
     return decode
 
 
-def _fixed(items: tuple[Decode, ...], least: Optional[int] = None) -> Decode:
+def _tuple_decoder(items: tuple[Decode, ...], least: Optional[int] = None) -> Decode:
     """Return a decoder for a list of fixed length. `least` is the minimum number of items; None requires all."""
     fewest = len(items) if least is None else least
 
     def decode(plain: Any) -> tuple[Any, ...]:
         if type(plain) is not list or not fewest <= len(plain) <= len(items):
-            raise garbage(f"list of {len(items)} expected")
+            raise malformed_frame_error(f"list of {len(items)} expected")
         return tuple([item(element) for item, element in zip(items, plain)])
 
     return decode
 
 
-def _mapping(item: Decode) -> Decode:
+def _mapping_decoder(item: Decode) -> Decode:
     def decode(plain: Any) -> dict[str, Any]:
         if type(plain) is not dict:
-            raise garbage("mapping expected")
+            raise malformed_frame_error("mapping expected")
         return {key: item(element) for key, element in plain.items()}
 
     return decode
 
 
 @lru_cache(maxsize=None)
-def _parts(kind: Any) -> tuple[tuple[Decode, ...], int]:
+def _field_decoders(kind: Any) -> tuple[tuple[Decode, ...], int]:
     """Return a decoder for each field of the dataclass, and the number of fields that every format has."""
     hints = typing.get_type_hints(kind)
     parts = []
     for field in fields(kind):
-        part = decoder(hints[field.name])
+        part = decoder_for(hints[field.name])
         # The core reads a default of None outside Optional as empty. It is encoded as null.
-        parts.append(_optional(part) if field.default is not MISSING and field.default is None else part)
+        parts.append(_optional_decoder(part) if field.default is not MISSING and field.default is None else part)
     return tuple(parts), len(parts) - len(formats.added_fields(kind))
 
 
-def _dataclass(kind: Any) -> Decode:
-    parts, least = _parts(kind)
+def _dataclass_decoder(kind: Any) -> Decode:
+    parts, least = _field_decoders(kind)
 
     def decode(plain: Any) -> Any:
         if type(plain) is not list or not least <= len(plain) <= len(parts):
-            raise garbage(f"{kind.__name__} expected")
+            raise malformed_frame_error(f"{kind.__name__} expected")
         return kind(*[part(element) for part, element in zip(parts, plain)])
 
     return (lambda plain: decode(plain).with_sentence()) if kind in _WITH_CAUSES else decode

@@ -19,30 +19,30 @@ from typing import Any, Optional
 from sundog.config.model import ZooKeeperHolder
 from sundog.errors import ConfigProblem
 from sundog.link import pinned
-from sundog.link.key import must_be_private, password_of
+from sundog.link.key import read_password, require_private_file
 
 SCHEME = "digest"
 #: The session timeout in seconds, and the longest wait for one server after all have been silent for a while.
-_SESSION_S = 4.0
+_SESSION_TIMEOUT_S = 4.0
 #: The pause between two rounds over all servers.
-_REST_S = 0.25
+_ROUND_PAUSE_S = 0.25
 
 
-def login_of(holder: ZooKeeperHolder) -> list[tuple[str, str]]:
+def load_auth_data(holder: ZooKeeperHolder) -> list[tuple[str, str]]:
     """Return the credentials that a new session sends. Raises ConfigProblem."""
-    return [(SCHEME, f"{holder.user}:{password_of(holder.password_file)}")] if holder.user else []
+    return [(SCHEME, f"{holder.user}:{read_password(holder.password_file)}")] if holder.user else []
 
 
-def tls_of(holder: ZooKeeperHolder) -> Optional[ssl.SSLContext]:
+def load_tls_context(holder: ZooKeeperHolder) -> Optional[ssl.SSLContext]:
     """Return the TLS context, or None for unencrypted connections. Raises ConfigProblem."""
     if not holder.certificate:
         return None
     file = holder.certificate
     try:
-        context = pinned.context(file)
+        context = pinned.create_client_context(file)
         if holder.client_certificate:
             file = holder.client_certificate
-            must_be_private(file)
+            require_private_file(file)
             context.load_cert_chain(file)
     except (OSError, ssl.SSLError) as error:
         raise ConfigProblem(
@@ -52,7 +52,7 @@ def tls_of(holder: ZooKeeperHolder) -> Optional[ssl.SSLContext]:
     return context
 
 
-class Session:
+class ZooKeeperSession:
     """One attempt to connect to one server. An event is set when the server answers or the attempt fails."""
 
     def __init__(self, holder: ZooKeeperHolder, server: str, within_s: float, patience_s: float) -> None:
@@ -60,37 +60,37 @@ class Session:
         from kazoo.handlers.threading import SequentialThreadingHandler
 
         self.server = server
-        self.patience_s = patience_s
+        self.connect_timeout_s = patience_s
         self.until = time.monotonic() + patience_s
-        self.news = threading.Event()
+        self.state_changed = threading.Event()
         self.failed = ""
         self.refused = False
-        self._tls = tls_of(holder)
+        self._tls = load_tls_context(holder)
         handler = SequentialThreadingHandler()
-        handler.create_connection = self._dial
+        handler.create_connection = self._create_connection
         self.client: Any = KazooClient(
             server,
-            timeout=max(_SESSION_S, 2 * within_s),
+            timeout=max(_SESSION_TIMEOUT_S, 2 * within_s),
             handler=handler,
-            auth_data=login_of(holder),
+            auth_data=load_auth_data(holder),
             connection_retry={"max_tries": -1, "max_delay": 1.0},
         )
-        self.client.add_listener(self._listen)
+        self.client.add_listener(self._on_state_change)
         self.client.start_async()
 
-    def _listen(self, _: Any) -> None:
+    def _on_state_change(self, _: Any) -> None:
         self.refused = self.refused or self.client.client_state == "AUTH_FAILED"
-        self.news.set()
+        self.state_changed.set()
 
-    def _dial(self, address: Any, *_: Any, **__: Any) -> socket.socket:
+    def _create_connection(self, address: Any, *_: Any, **__: Any) -> socket.socket:
         """Open the socket for kazoo, whose own TLS setup would trust every certificate authority of the host."""
         try:
-            sock = socket.create_connection(address, self.patience_s)
+            sock = socket.create_connection(address, self.connect_timeout_s)
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             return self._tls.wrap_socket(sock) if self._tls else sock
         except OSError as error:
             self.failed = error.strerror or str(error)
-            self.news.set()
+            self.state_changed.set()
             raise
 
     def end(self) -> None:
@@ -115,12 +115,12 @@ class Ensemble:
         logging.getLogger("kazoo").addHandler(logging.NullHandler())
         self.holder = holder
         self.within_s = within_s
-        self.session: Optional[Session] = None
-        self._turn = random.randrange(len(holder.servers))  # spreads the nodes over the servers
-        self._in_vain = 0  # servers tried since the last one that answered
+        self.session: Optional[ZooKeeperSession] = None
+        self._server_index = random.randrange(len(holder.servers))  # spreads the nodes over the servers
+        self._failed_attempts = 0  # servers tried since the last one that answered
         # Set after a round in which every server failed.
-        self._rests_until = 0.0
-        self._said = ""
+        self._paused_until = 0.0
+        self._last_error = ""
 
     def client(self, end: float) -> Any:
         """Return a client with an established session.
@@ -133,37 +133,37 @@ class Ensemble:
 
         while True:
             if self.session is None:
-                time.sleep(max(0.0, min(end, self._rests_until) - time.monotonic()))
-            session = self.session = self.session or self._next()
+                time.sleep(max(0.0, min(end, self._paused_until) - time.monotonic()))
+            session = self.session = self.session or self._start_session()
             if session.client.connected:
-                self._in_vain = 0
+                self._failed_attempts = 0
                 return session.client
             if session.refused:
-                self.pass_on()
+                self.switch_server()
                 raise AuthFailedError(f"{session.server} refuses the login")
             now = time.monotonic()
             if now >= session.until or session.failed:
-                self._said = f"{session.server}: {session.failed or 'no answer'}"
-                self.pass_on()
+                self._last_error = f"{session.server}: {session.failed or 'no answer'}"
+                self.switch_server()
             elif now < end:
-                session.news.wait(min(end, session.until) - now)
-                session.news.clear()
+                session.state_changed.wait(min(end, session.until) - now)
+                session.state_changed.clear()
             if now >= end:
-                raise KazooTimeoutError(f"{self._said}, no connection to any server".lstrip(", "))
+                raise KazooTimeoutError(f"{self._last_error}, no connection to any server".lstrip(", "))
 
-    def _next(self) -> Session:
+    def _start_session(self) -> ZooKeeperSession:
         servers = self.holder.servers
-        rounds = self._in_vain // len(servers)
-        patience_s = min(max(_SESSION_S, self.within_s), self.within_s / 2 * 2 ** min(rounds, 10))
-        return Session(self.holder, servers[self._turn % len(servers)], self.within_s, patience_s)
+        rounds = self._failed_attempts // len(servers)
+        patience_s = min(max(_SESSION_TIMEOUT_S, self.within_s), self.within_s / 2 * 2 ** min(rounds, 10))
+        return ZooKeeperSession(self.holder, servers[self._server_index % len(servers)], self.within_s, patience_s)
 
-    def pass_on(self) -> None:
+    def switch_server(self) -> None:
         """Close the session, so that the next attempt uses the next server."""
         self.close()
-        self._turn += 1
-        self._in_vain += 1
-        if self._in_vain % len(self.holder.servers) == 0:
-            self._rests_until = time.monotonic() + _REST_S
+        self._server_index += 1
+        self._failed_attempts += 1
+        if self._failed_attempts % len(self.holder.servers) == 0:
+            self._paused_until = time.monotonic() + _ROUND_PAUSE_S
 
     def close(self) -> None:
         session = self.session

@@ -14,13 +14,13 @@ from functools import lru_cache
 from typing import NamedTuple, Optional
 
 from sundog.core.ledger.frames import Body
-from sundog.link.codec import FrameError, garbage, unpack_body
-from sundog.link.key import accepted
+from sundog.link.codec import FrameError, malformed_frame_error, unpack_body
+from sundog.link.key import accepted_keys
 
 MAGIC = b"SDOG"
 VERSION = 1
-_HEAD = struct.Struct(">4sB8sI8s8sQBB")
-_MAC = 32
+_HEADER = struct.Struct(">4sB8sI8s8sQBB")
+_MAC_BYTES = 32
 NO_SESSION = bytes(8)
 
 
@@ -44,54 +44,54 @@ def cluster_id(name: str) -> bytes:
 
 
 @lru_cache(maxsize=8)
-def _keyed(key: bytes) -> hmac.HMAC:
+def _hmac_for_key(key: bytes) -> hmac.HMAC:
     return hmac.new(key, digestmod="sha256")
 
 
 def mac(key: bytes, text: bytes) -> bytes:
     """Return the HMAC-SHA256 (RFC 2104) of `text`. Caching the keyed state halves the time of hmac.digest."""
-    keyed = _keyed(key).copy()
+    keyed = _hmac_for_key(key).copy()
     keyed.update(text)
     return keyed.digest()
 
 
-def seal(frame: Frame, cluster: bytes, key: bytes) -> bytes:
+def encode_frame(frame: Frame, cluster: bytes, key: bytes) -> bytes:
     """Return the authenticated datagram for `frame`."""
     sender = frame.sender.encode()
     boot_id = frame.boot_id.encode()
-    head = _HEAD.pack(
+    head = _HEADER.pack(
         MAGIC, VERSION, cluster, frame.incarnation, frame.session, frame.echo, frame.seq, len(sender), len(boot_id)
     )
     text = head + sender + boot_id + frame.packed
     return text + mac(key, text)
 
 
-def named_cluster(datagram: bytes) -> bytes:
-    """Return the cluster ID in a datagram's header, unverified. `unseal` verifies it."""
+def claimed_cluster_id(datagram: bytes) -> bytes:
+    """Return the cluster ID in a datagram's header, unverified. `decode_frame` verifies it."""
     return datagram[len(MAGIC) + 1 : len(MAGIC) + 9]
 
 
-def unseal(datagram: bytes, cluster: bytes, key: bytes) -> Frame:
+def decode_frame(datagram: bytes, cluster: bytes, key: bytes) -> Frame:
     """Verify `datagram` and return its frame, with the body still encoded.
 
     Raises FrameError with the reason garbage, unknown (another cluster) or key.
     """
-    if len(datagram) < _HEAD.size + _MAC or datagram[:4] != MAGIC:
-        raise garbage("not a Sundog frame")
-    _, version, sender_cluster, incarnation, session, echo, seq, name_size, boot_size = _HEAD.unpack_from(datagram)
+    if len(datagram) < _HEADER.size + _MAC_BYTES or datagram[:4] != MAGIC:
+        raise malformed_frame_error("not a Sundog frame")
+    _, version, sender_cluster, incarnation, session, echo, seq, name_size, boot_size = _HEADER.unpack_from(datagram)
     if version != VERSION:
-        raise garbage(f"frame version {version}")
+        raise malformed_frame_error(f"frame version {version}")
     if sender_cluster != cluster:
         raise FrameError("unknown", "frame of another cluster")
-    text = datagram[:-_MAC]
-    if not any(hmac.compare_digest(mac(candidate, text), datagram[-_MAC:]) for candidate in accepted(key)):
+    text = datagram[:-_MAC_BYTES]
+    if not any(hmac.compare_digest(mac(candidate, text), datagram[-_MAC_BYTES:]) for candidate in accepted_keys(key)):
         raise FrameError("key", "the frame's authentication does not match")
-    body_at = _HEAD.size + name_size + boot_size
+    body_at = _HEADER.size + name_size + boot_size
     if body_at > len(text):
-        raise garbage("frame shorter than its header says")
+        raise malformed_frame_error("frame shorter than its header says")
     try:
-        sender = text[_HEAD.size : _HEAD.size + name_size].decode()
-        boot_id = text[_HEAD.size + name_size : body_at].decode()
+        sender = text[_HEADER.size : _HEADER.size + name_size].decode()
+        boot_id = text[_HEADER.size + name_size : body_at].decode()
     except UnicodeDecodeError:
-        raise garbage("name is not UTF-8") from None
+        raise malformed_frame_error("name is not UTF-8") from None
     return Frame(sender, boot_id, incarnation, session, echo, seq, text[body_at:])

@@ -13,20 +13,20 @@ from typing import Any, Optional
 
 from sundog.link.codec import FrameError
 from sundog.link.frame import Frame
-from sundog.link.parts import MARK, Parts
+from sundog.link.parts import FRAGMENT_MARK, Reassembler
 
 WINDOW = 4096
-_FORGET_S = 5.0
-_MOST_RUNS = 4
+_RUN_EXPIRY_S = 5.0
+_MAX_RUNS = 4
 
 FIRST = "first"
 NEW = "new"
-AGAIN = "again"
+DUPLICATE = "again"
 GREET = "greet"
 
 
 @dataclass
-class Run:
+class PeerRun:
     """One run of a peer's daemon, and the sequence numbers received from it."""
 
     boot_id: str
@@ -34,37 +34,37 @@ class Run:
     session: bytes
     heard_at: float
     sources: dict[str, Any] = field(default_factory=dict)  # link -> source address
-    top: int = 0
+    highest_seq: int = 0
     seen: dict[int, tuple[str, ...]] = field(default_factory=dict)  # sequence number -> links on which it arrived
-    parts: Parts = field(default_factory=Parts)
+    parts: Reassembler = field(default_factory=Reassembler)
 
-    def first_seen(self, seq: int, link: str) -> bool:
+    def record_sequence(self, seq: int, link: str) -> bool:
         """Record a sequence number, and return whether it is new on all links.
 
         Raises FrameError if it has already arrived on this link, or is older than the window.
         """
         links = self.seen.get(seq, ())
-        if seq <= self.top - WINDOW or link in links:
+        if seq <= self.highest_seq - WINDOW or link in links:
             raise FrameError("stale", f"sequence {seq} was already received")
         self.seen[seq] = (*links, link)
-        self.top = max(self.top, seq)
+        self.highest_seq = max(self.highest_seq, seq)
         if len(self.seen) > 2 * WINDOW:
-            self.seen = {number: at for number, at in self.seen.items() if number > self.top - WINDOW}
+            self.seen = {number: at for number, at in self.seen.items() if number > self.highest_seq - WINDOW}
         return not links
 
 
-class Gate:
+class ReplayFilter:
     """The known runs of each peer, by node name."""
 
     def __init__(self, session: bytes) -> None:
         self.session = session
-        self.runs: dict[str, list[Run]] = {}
+        self.runs: dict[str, list[PeerRun]] = {}
 
     def admit(self, now: float, link: str, source: Any, frame: Frame) -> str:
         """Decide what to do with an authenticated frame, and return one of these:
         * `NEW`: deliver the body.
         * `FIRST`: deliver the body and reply with a hello, because the sender may not know this node's session yet.
-        * `AGAIN`: the body has already arrived on another link.
+        * `DUPLICATE`: the body has already arrived on another link.
         * `GREET`: reply with a hello and deliver nothing.
 
         Raises FrameError("stale") for a replay, and for a run that a later run of the same boot has replaced.
@@ -75,46 +75,46 @@ class Gate:
                 raise FrameError("stale", f"{frame.sender}: incarnation {frame.incarnation} has been replaced")
         if frame.echo != self.session:
             return GREET
-        run = self._run(now, frame)
+        run = self._find_or_add_run(now, frame)
         unknown = not run.seen
-        first = run.first_seen(frame.seq, link)
+        first = run.record_sequence(frame.seq, link)
         run.heard_at = now
         run.sources[link] = source
         if len(runs) > 1:
-            self._forget(now, frame.sender, run)
+            self._drop_replaced_runs(now, frame.sender, run)
         if unknown:
             return FIRST
-        return NEW if first else AGAIN
+        return NEW if first else DUPLICATE
 
-    def joined(self, frame: Frame) -> Frame:
+    def reassemble(self, frame: Frame) -> Frame:
         """Reassemble a frame that was admitted as FIRST or NEW. Raises FrameError.
 
         A frame that is not a fragment is returned unchanged. A fragment is returned with the complete body, or with an
         empty body while other fragments are missing.
         """
-        if not frame.packed.startswith(MARK):
+        if not frame.packed.startswith(FRAGMENT_MARK):
             return frame
         run = next(run for run in self.runs[frame.sender] if run.session == frame.session)
         return frame._replace(packed=run.parts.join(frame.seq, frame.packed))
 
-    def _run(self, now: float, frame: Frame) -> Run:
+    def _find_or_add_run(self, now: float, frame: Frame) -> PeerRun:
         runs = self.runs[frame.sender]
         for run in runs:
             if run.session == frame.session and run.boot_id == frame.boot_id and run.incarnation == frame.incarnation:
                 return run
-        run = Run(frame.boot_id, frame.incarnation, frame.session, now)
+        run = PeerRun(frame.boot_id, frame.incarnation, frame.session, now)
         runs.append(run)
         return run
 
-    def _forget(self, now: float, sender: str, newest: Run) -> None:
+    def _drop_replaced_runs(self, now: float, sender: str, newest: PeerRun) -> None:
         """Drop the runs that have the same boot ID or source address as `newest`, or have long been silent."""
 
-        def stays(run: Run) -> bool:
+        def stays(run: PeerRun) -> bool:
             moved = any(newest.sources.get(link) == address for link, address in run.sources.items())
-            return run is newest or not (moved or run.boot_id == newest.boot_id or now - run.heard_at > _FORGET_S)
+            return run is newest or not (moved or run.boot_id == newest.boot_id or now - run.heard_at > _RUN_EXPIRY_S)
 
-        self.runs[sender] = [run for run in self.runs[sender] if stays(run)][-_MOST_RUNS:]
+        self.runs[sender] = [run for run in self.runs[sender] if stays(run)][-_MAX_RUNS:]
 
-    def known(self, name: str, boot_id: Optional[str] = None) -> list[Run]:
+    def live_runs(self, name: str, boot_id: Optional[str] = None) -> list[PeerRun]:
         """Return the live runs of node `name`; with `boot_id`, only those of that boot."""
         return [run for run in self.runs.get(name, ()) if boot_id is None or run.boot_id == boot_id]

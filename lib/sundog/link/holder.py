@@ -6,25 +6,25 @@ from sundog.core.ledger.frames import Block
 from sundog.errors import SundogError
 
 
-class HolderFailed(SundogError):
+class QuorumDeviceFailed(SundogError):
     """The exchange failed and may be retried. It is unknown whether the block was written."""
 
 
-class HolderRefused(SundogError):
+class QuorumDeviceRefused(SundogError):
     """The quorum device is reachable, but an operator must fix something before it can vote."""
 
 
-class Passive:
+class QuorumDeviceClient:
     """One node's client for one quorum device."""
 
     # The store ID in the device's last reply; empty before the first reply.
-    life = ""
+    store_id = ""
 
     def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
         """Write `block` durably as this node's block, then return the newest block of every node. With None, only read.
 
-        Raises SundogError: `HolderFailed`, `HolderRefused` or an error specific to the device. A failure is never
-        reported as success.
+        Raises SundogError: `QuorumDeviceFailed`, `QuorumDeviceRefused` or an error specific to the device. A failure is
+        never reported as success.
         """
         raise NotImplementedError
 

@@ -11,10 +11,10 @@ from sundog.errors import ConfigProblem
 from sundog.secret.values import name_of_path
 
 KEY_BYTES = 32
-_LARGEST = 4096
+_MAX_FILE_BYTES = 4096
 
 
-class Key(bytes):
+class ClusterKey(bytes):
     """The cluster key. During a key rotation, `also` holds the second key, which is accepted but not used
     for signing.
     """
@@ -22,38 +22,38 @@ class Key(bytes):
     also: tuple[bytes, ...] = ()
 
 
-def accepted(key: bytes) -> tuple[bytes, ...]:
+def accepted_keys(key: bytes) -> tuple[bytes, ...]:
     """Return all accepted keys, the signing key first."""
     return (bytes(key), *getattr(key, "also", ()))
 
 
-def load_key(path: str) -> Key:
+def load_key(path: str) -> ClusterKey:
     """Load the key from `path`, with the second key if the file has two lines.
 
     Raises ConfigProblem if the file is missing, is readable by others, or does not hold 32 bytes in base64.
     """
-    return parse_key(_owned(f"key file {path}", path, _make_key(path)), path)
+    return parse_key(_read_private_file(f"key file {path}", path, _key_remedy(path)), path)
 
 
-def _make_key(path: str) -> str:
+def _key_remedy(path: str) -> str:
     return f"create one with: (umask 077; openssl rand -base64 32 > {path}), and copy it to every node"
 
 
-def parse_key(text: bytes, path: str) -> Key:
+def parse_key(text: bytes, path: str) -> ClusterKey:
     """Parse the contents of the key file `path`. Raises ConfigProblem."""
     lines = text.split()
-    remedy = _make_key(path)
+    remedy = _key_remedy(path)
     if len(lines) > 2:
         raise ConfigProblem(
             f"key file {path}: {len(lines)} keys", "a key file holds one key, or two during a key rotation"
         )
-    keys = [_key(path, line, remedy) for line in lines or [b""]]
-    key = Key(keys[0])
+    keys = [_decode_key(path, line, remedy) for line in lines or [b""]]
+    key = ClusterKey(keys[0])
     key.also = tuple(keys[1:])
     return key
 
 
-def _key(path: str, line: bytes, remedy: str) -> bytes:
+def _decode_key(path: str, line: bytes, remedy: str) -> bytes:
     try:
         key = base64.b64decode(line, validate=True)
     except binascii.Error:
@@ -63,12 +63,12 @@ def _key(path: str, line: bytes, remedy: str) -> bytes:
     return key
 
 
-def written(key: bytes) -> bytes:
+def format_key_file(key: bytes) -> bytes:
     """Return the contents of a key file for `key`."""
-    return b"".join(base64.b64encode(each_key) + b"\n" for each_key in accepted(key))
+    return b"".join(base64.b64encode(each_key) + b"\n" for each_key in accepted_keys(key))
 
 
-def witness_key(key: bytes, holder: str) -> bytes:
+def derive_witness_key(key: bytes, holder: str) -> bytes:
     """Derive the key for the witness that is named `holder` in the configuration.
 
     With this key, a witness can neither impersonate a node nor authenticate to another witness.
@@ -76,7 +76,7 @@ def witness_key(key: bytes, holder: str) -> bytes:
     return hmac.digest(key, b"key of the witness " + holder.encode(), "sha256")
 
 
-def must_be_ours(path: str) -> None:
+def require_trusted_owner(path: str) -> None:
     """Raise ConfigProblem if the key file's owner, who can read it, is neither root nor the current user.
 
     This check is separate from `load_key`, because it must not stop a running cluster.
@@ -87,14 +87,16 @@ def must_be_ours(path: str) -> None:
             raise ConfigProblem(f"key file {path} belongs to user {owner}, who can read it", f"chown root {path}")
 
 
-def password_of(path: str) -> str:
+def read_password(path: str) -> str:
     """Return the first line of `path`, including any spaces.
 
     Raises ConfigProblem if the file is missing, is empty or is readable by others.
     """
-    remedy = f"write the password into it{_how_to_write(path)}"
+    remedy = f"write the password into it{_secret_remedy(path)}"
     try:
-        line = _owned(f"password file {path}", path, remedy).split(b"\n")[0].rstrip(b"\r").decode("utf-8-sig")
+        line = (
+            _read_private_file(f"password file {path}", path, remedy).split(b"\n")[0].rstrip(b"\r").decode("utf-8-sig")
+        )
     except UnicodeDecodeError:
         raise ConfigProblem(f"password file {path}: it is not UTF-8", remedy) from None
     if not line:
@@ -102,19 +104,19 @@ def password_of(path: str) -> str:
     return line
 
 
-def must_be_private(path: str) -> None:
+def require_private_file(path: str) -> None:
     """Raise ConfigProblem if the file is missing or is readable by others."""
-    _owned(f"file {path}", path, f"write the private key into it{_how_to_write(path)}")
+    _read_private_file(f"file {path}", path, f"write the private key into it{_secret_remedy(path)}")
 
 
-def _how_to_write(path: str) -> str:
+def _secret_remedy(path: str) -> str:
     name = name_of_path(path)
     if name:
         return f" on every node: sundog secret set {name}"
     return f": (umask 077; cat > {path}); or use /etc/sundog/NAME, which 'sundog secret set NAME' writes on every node"
 
 
-def _owned(name: str, path: str, remedy: str) -> bytes:
+def _read_private_file(name: str, path: str, remedy: str) -> bytes:
     """Return the contents of a file that only its owner may access.
 
     Raises ConfigProblem, with the given remedy if the file cannot be read.
@@ -122,7 +124,7 @@ def _owned(name: str, path: str, remedy: str) -> bytes:
     try:
         with open(path, "rb") as file:
             mode = stat.S_IMODE(os.fstat(file.fileno()).st_mode)
-            text = file.read(_LARGEST)
+            text = file.read(_MAX_FILE_BYTES)
     except OSError as error:
         raise ConfigProblem(f"{name}: {error.strerror}", remedy) from None
     if mode & 0o077:

@@ -16,36 +16,36 @@ from sundog.config.model import Cluster, NodeSpec, SerialLink
 from sundog.config.sections import paths
 from sundog.core.ledger.events import FrameReceived
 from sundog.core.ledger.frames import Body, Refused, Write
-from sundog.link.cluster_ids import ClusterIds
+from sundog.link.cluster_ids import ClusterIdSelector
 from sundog.link.codec import BodyPacker, FrameError
-from sundog.link.frame import NO_SESSION, Frame, named_cluster, seal, unseal
-from sundog.link.gate import FIRST, GREET, NEW, Gate, Run
-from sundog.link.pace import Pace
-from sundog.link.parts import cut
+from sundog.link.frame import NO_SESSION, Frame, claimed_cluster_id, decode_frame, encode_frame
+from sundog.link.gate import FIRST, GREET, NEW, PeerRun, ReplayFilter
+from sundog.link.pace import ReceivePacer
+from sundog.link.parts import split_body
 from sundog.link.serial import SerialLine
 
 _RETRY_BIND_S = 1.0
-_MOST_AT_ONCE = 64
-_BUFFER = 1 << 18
+_MAX_BATCH = 64
+_RECEIVE_BUFFER_BYTES = 1 << 18
 SO_EXCLBIND = 0x1015  # Solaris and illumos only; Python has no constant for it
 #: The number of verified datagrams that are cached, so that their copies on other links need no second verification.
 #: This is twice what 32 nodes send in one heartbeat interval.
-_COPIES = 256
-_LAST_WORDS = b"w"  # no encoded body or fragment begins with this byte
-_MOST_TOLD = 16  # limited, because source addresses can be forged
+_CACHED_DATAGRAMS = 256
+_FINAL_LOG_MARK = b"w"  # no encoded body or fragment begins with this byte
+_MAX_REPORTED_ADDRESSES = 16  # limited, because source addresses can be forged
 
 Deliver = Callable[..., None]  # takes one or more Heard events, in order
-Tell = Callable[[str, str, str], None]  # code, severity, text
+LogEvent = Callable[[str, str, str], None]  # code, severity, text
 
 
-def _remedy(error: OSError) -> str:
+def _bind_remedy(error: OSError) -> str:
     """Return the remedy for an address that cannot be bound."""
     if error.errno == errno.EADDRINUSE:
         return "'netstat -an' shows that port in use: stop the process that uses it, or give the link another port"
     return "'ipadm show-addr' lists the addresses of this host and whether they are up"
 
 
-class Lan:
+class HeartbeatLinks:
     """All UDP and serial heartbeat links of this node.
 
     `deliver` receives an event for every authenticated frame; the frames of one socket read are passed in one call. The
@@ -60,7 +60,7 @@ class Lan:
         boot: tuple[str, int],
         key: bytes,
         deliver: Deliver,
-        tell: Tell,
+        tell: LogEvent,
     ) -> None:
         self.loop = loop
         self.cluster = cluster
@@ -68,10 +68,10 @@ class Lan:
         self.key = key
         self.boot_id, self.incarnation = boot
         self.deliver = deliver
-        self.tell = tell
-        self.ids = ClusterIds(cluster)
-        self.gate = Gate(os.urandom(8))
-        self.last_words: Callable[[str, bytes], None] = lambda sender, packed: None
+        self.log = tell
+        self.ids = ClusterIdSelector(cluster)
+        self.replay_filter = ReplayFilter(os.urandom(8))
+        self.on_final_log: Callable[[str, bytes], None] = lambda sender, packed: None
         self.received = 0
         self.sent = 0
         self.dropped: Counter[str] = Counter()
@@ -79,17 +79,17 @@ class Lan:
         self._seq = 0
         self._sockets: dict[str, socket.socket] = {}
         self._retries: dict[str, asyncio.TimerHandle] = {}
-        self._told: dict[str, str] = {}
+        self._bind_errors: dict[str, str] = {}
         self._packer = BodyPacker()
-        self._pace = Pace(cluster.timing.beat_s)
+        self._pace = ReceivePacer(cluster.timing.beat_s)
         self._polling: Optional[asyncio.TimerHandle] = None
-        self._strangers: set[str] = set()  # senders already reported in the journal
-        self._copies: dict[bytes, Frame] = {}  # recently verified datagrams
+        self._reported_addresses: set[str] = set()  # senders already reported in the journal
+        self._verified_datagrams: dict[bytes, Frame] = {}  # recently verified datagrams
         self._lines: dict[str, SerialLine] = {}
         self._peers: dict[str, dict[str, Any]] = {}
-        self._find()
+        self._load_lines_and_peers()
 
-    def _find(self) -> None:
+    def _load_lines_and_peers(self) -> None:
         """Update the serial lines and the peers from the configuration. Lines that are still configured are kept."""
         named = {
             link.name: link
@@ -100,31 +100,31 @@ class Lan:
             self._lines.pop(gone).close()
         for name, link in named.items():
             if name not in self._lines:
-                self._lines[name] = self._line(link, link.devices[self.name])
+                self._lines[name] = self._create_serial_line(link, link.devices[self.name])
         self._peers = {peer: dict(self._paths(spec)) for peer, spec in self.cluster.nodes.items() if peer != self.name}
 
-    def follow(self, cluster: Cluster) -> None:
+    def reconfigure(self, cluster: Cluster) -> None:
         """Apply a new configuration without disturbing unchanged links and nodes."""
         old = self.cluster
         old_peers = self._peers
         self.cluster = cluster
-        self.ids.follow(cluster)
+        self.ids.reconfigure(cluster)
         for name in [name for name in self._lines if cluster.links.get(name) != old.links[name]]:
             self._lines.pop(name).close()
         lines = set(self._lines)
-        self._find()
-        self._reseat(paths.lan_endpoints(old, self.name), paths.lan_endpoints(cluster, self.name))
+        self._load_lines_and_peers()
+        self._rebind(paths.lan_endpoints(old, self.name), paths.lan_endpoints(cluster, self.name))
         for name in self._lines.keys() - lines:
             self._lines[name].open()
         for peer, peer_links in self._peers.items():
             for link, _ in peer_links.items() - old_peers.get(peer, {}).items():
-                for run in self.gate.known(peer):
+                for run in self.replay_filter.live_runs(peer):
                     run.sources.pop(link, None)
                 self.greet(link, peer)
 
-    def _reseat(self, old: Mapping[str, tuple[str, int]], new: Mapping[str, tuple[str, int]]) -> None:
+    def _rebind(self, old: Mapping[str, tuple[str, int]], new: Mapping[str, tuple[str, int]]) -> None:
         for link, _ in old.items() - new.items():
-            self._told.pop(link, None)
+            self._bind_errors.pop(link, None)
             if link in self._retries:
                 self._retries.pop(link).cancel()
             if link in self._sockets:
@@ -135,12 +135,12 @@ class Lan:
     def retime(self, beat_s: float) -> None:
         self._pace.retime(beat_s)
 
-    def _line(self, link: SerialLink, device: str) -> SerialLine:
+    def _create_serial_line(self, link: SerialLink, device: str) -> SerialLine:
         def deliver(datagram: bytes) -> None:
             self._deliver(self._receive(link.name, device, datagram))
 
         return SerialLine(
-            self.loop, link.name, device, link.speed, deliver, lambda: self.greet(link.name), self.tell, self.unsent
+            self.loop, link.name, device, link.speed, deliver, lambda: self.greet(link.name), self.log, self.unsent
         )
 
     def _paths(self, peer: NodeSpec) -> Iterator[tuple[str, Any]]:
@@ -183,23 +183,25 @@ class Lan:
                 # Without this option, any user could bind the same address with SO_REUSEADDR and steal the heartbeats.
                 sock.setsockopt(socket.SOL_SOCKET, SO_EXCLBIND, 1)
             sock.bind(endpoint)
-            sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, _BUFFER)
+            sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, _RECEIVE_BUFFER_BYTES)
         except OSError as error:
             sock.close()
-            self._say_once(link, f"link {link}: cannot use {address} port {port}: {error.strerror}; {_remedy(error)}")
+            self._log_bind_error(
+                link, f"link {link}: cannot use {address} port {port}: {error.strerror}; {_bind_remedy(error)}"
+            )
             self._retries[link] = self.loop.call_later(_RETRY_BIND_S, self._bind, link, endpoint)
             return
-        if self._told.pop(link, None):
-            self.tell("LINK-BOUND", "notice", f"link {link}: {address} is available now")
+        if self._bind_errors.pop(link, None):
+            self.log("LINK-BOUND", "notice", f"link {link}: {address} is available now")
         self._sockets[link] = sock
-        if not self._pace.polls:
+        if not self._pace.is_polling:
             self._listen(link, sock)
         self.greet(link)
 
-    def _say_once(self, link: str, text: str) -> None:
-        if self._told.get(link) != text:
-            self._told[link] = text
-            self.tell("LINK-NO-ADDRESS", "error", text)
+    def _log_bind_error(self, link: str, text: str) -> None:
+        if self._bind_errors.get(link) != text:
+            self._bind_errors[link] = text
+            self.log("LINK-NO-ADDRESS", "error", text)
 
     def _unbind(self, link: str) -> None:
         sock = self._sockets.pop(link)
@@ -209,42 +211,42 @@ class Lan:
     # ---- receiving
 
     def _listen(self, link: str, sock: socket.socket) -> None:
-        self.loop.add_reader(sock.fileno(), self._readable, link, sock)
+        self.loop.add_reader(sock.fileno(), self._on_readable, link, sock)
 
-    def _readable(self, link: str, sock: socket.socket) -> None:
-        if self._pace.woken(self.loop.time()):
+    def _on_readable(self, link: str, sock: socket.socket) -> None:
+        if self._pace.record_wakeup(self.loop.time()):
             for other in self._sockets.values():
                 self.loop.remove_reader(other.fileno())
-            self._polling = self.loop.call_at(self._pace.look_at(self.loop.time()), self._look)
+            self._polling = self.loop.call_at(self._pace.next_poll_at(self.loop.time()), self._poll)
         self._drain(link, sock)
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         self._polling = None
         before = self.received
         more = [self._drain(link, sock) for link, sock in tuple(self._sockets.items())]
         now = self.loop.time()
-        if self._pace.looked(now, self.received - before):
-            self._polling = self.loop.call_at(now if any(more) else self._pace.look_at(now), self._look)
+        if self._pace.record_poll(now, self.received - before):
+            self._polling = self.loop.call_at(now if any(more) else self._pace.next_poll_at(now), self._poll)
         else:
             for link, sock in self._sockets.items():
                 self._listen(link, sock)
 
-    def beats_at(self, at: float) -> None:
+    def set_next_tick(self, at: float) -> None:
         """Note the time of the node's next timer, so that frames that arrive earlier are read before it fires."""
-        self._pace.beats_at(at)
-        self._look_sooner()
+        self._pace.set_next_tick(at)
+        self._reschedule_poll()
 
-    def _look_sooner(self) -> None:
+    def _reschedule_poll(self) -> None:
         if self._polling is not None:
-            at = self._pace.look_at(self.loop.time())
+            at = self._pace.next_poll_at(self.loop.time())
             if at < self._polling.when():
                 self._polling.cancel()
-                self._polling = self.loop.call_at(at, self._look)
+                self._polling = self.loop.call_at(at, self._poll)
 
     def _drain(self, link: str, sock: socket.socket) -> bool:
         """Read and deliver one batch of waiting datagrams. Return whether more may be waiting."""
         received_events = []
-        for _ in range(_MOST_AT_ONCE):
+        for _ in range(_MAX_BATCH):
             try:
                 datagram, source = sock.recvfrom(65536)
             except (BlockingIOError, InterruptedError):
@@ -255,7 +257,7 @@ class Lan:
                 continue
             received_events.append(self._receive(link, source, datagram))
         self._deliver(*received_events)
-        return len(received_events) == _MOST_AT_ONCE
+        return len(received_events) == _MAX_BATCH
 
     def _deliver(self, *received_events: Optional[FrameReceived]) -> None:
         events = [event for event in received_events if event is not None]
@@ -265,34 +267,34 @@ class Lan:
     def _receive(self, link: str, source: Any, datagram: bytes) -> Optional[FrameReceived]:
         self.received += 1
         try:
-            frame = self._unseal(datagram)
+            frame = self._verify(datagram)
             if frame.sender == self.name:
                 raise FrameError("unknown", f"{frame.sender} is this node")
-            verdict = self.gate.admit(self.loop.time(), link, source, frame)
+            verdict = self.replay_filter.admit(self.loop.time(), link, source, frame)
             new = verdict in (NEW, FIRST)
-            last = frame.packed.startswith(_LAST_WORDS)
-            body = self.gate.joined(frame).body if new and not last else None
+            last = frame.packed.startswith(_FINAL_LOG_MARK)
+            body = self.replay_filter.reassemble(frame).body if new and not last else None
         except FrameError as error:
             self.dropped[error.reason] += 1
             if error.reason in ("key", "unknown"):
-                self._say_stranger(link, source, error.reason)
+                self._log_foreign_sender(link, source, error.reason)
             return None
         if verdict in (GREET, FIRST):
-            self._hello(frame.sender, link, source, frame.session)
+            self._send_hello(frame.sender, link, source, frame.session)
         if new and last:
-            self.last_words(frame.sender, frame.packed[1:])
+            self.on_final_log(frame.sender, frame.packed[1:])
         # Final log lines do not count as a heartbeat, because they would delay the failover.
         if verdict == GREET or last:
             return None
         return FrameReceived(link, frame.sender, frame.boot_id, frame.incarnation, body)
 
-    def _say_stranger(self, link: str, source: Any, reason: str) -> None:
+    def _log_foreign_sender(self, link: str, source: Any, reason: str) -> None:
         """Log a sender with the wrong key, or a configured node with the wrong cluster ID, once per address.
 
         Either indicates a configuration error or an attack.
         """
         address = source[0] if isinstance(source, tuple) else source
-        if address in self._strangers or len(self._strangers) >= _MOST_TOLD:
+        if address in self._reported_addresses or len(self._reported_addresses) >= _MAX_REPORTED_ADDRESSES:
             return
         if reason == "unknown":
             node = next(
@@ -304,31 +306,31 @@ class Lan:
                 None,
             )
             if node is not None and not self.ids.by_ledger:
-                self._strangers.add(address)
-                self.tell(
+                self._reported_addresses.add(address)
+                self.log(
                     "WRONG-CLUSTER",
                     "error",
                     f"link {link}: {node} sends frames of another cluster, or has a different timing.timeout; give "
                     "both nodes the same cluster.yaml, and restart the coordinator on that node",
                 )
         else:
-            self._strangers.add(address)
-            self.tell(
+            self._reported_addresses.add(address)
+            self.log(
                 "WRONG-KEY",
                 "warning",
                 f"link {link}: {address} sends frames of cluster {self.cluster.name} with another key; give both hosts "
                 "the same key file, or rename the other cluster",
             )
 
-    def _unseal(self, datagram: bytes) -> Frame:
+    def _verify(self, datagram: bytes) -> Frame:
         """Verify a datagram and return its frame. An identical datagram on another link is not verified again."""
-        frame = self._copies.pop(datagram, None)
+        frame = self._verified_datagrams.pop(datagram, None)
         if frame is None:
-            named = named_cluster(datagram)
-            frame = self._copies[datagram] = unseal(datagram, self.ids.expected(named), self.key)
-            self.ids.heard(frame.sender, named)
-            if len(self._copies) > _COPIES:
-                del self._copies[next(iter(self._copies))]
+            named = claimed_cluster_id(datagram)
+            frame = self._verified_datagrams[datagram] = decode_frame(datagram, self.ids.expected_id(named), self.key)
+            self.ids.record_received_id(frame.sender, named)
+            if len(self._verified_datagrams) > _CACHED_DATAGRAMS:
+                del self._verified_datagrams[next(iter(self._verified_datagrams))]
         return frame
 
     # ---- sending
@@ -339,38 +341,41 @@ class Lan:
         Raises `FrameTooLarge`.
         """
         # A refusal is meant for one boot only: the legitimate node of that name must not receive it.
-        runs = self.gate.known(to, (body.boot_id or None) if isinstance(body, Refused) else None)
+        runs = self.replay_filter.live_runs(to, (body.boot_id or None) if isinstance(body, Refused) else None)
         if not runs:
             for link in self._peers.get(to, ()):
                 self.greet(link, to)
             return
         packed = self._packer.pack(body)
         for run in runs:
-            self._send_run(to, run, packed, type(body).__name__)
+            self._send_to_run(to, run, packed, type(body).__name__)
         if isinstance(body, Write):
-            self._pace.wrote(self.loop.time())
-            self._look_sooner()
+            self._pace.record_write(self.loop.time())
+            self._reschedule_poll()
 
-    def send_last_words(self, kind: str, packed: bytes) -> None:
+    def send_final_log(self, kind: str, packed: bytes) -> None:
         """Send final log lines to every node, bypassing the core (daemon/guard/last_words.py).
 
         `packed` must fit into one datagram.
         """
         for peer in self._peers:
-            for run in self.gate.known(peer):
-                self._send_run(peer, run, _LAST_WORDS + packed, kind)
+            for run in self.replay_filter.live_runs(peer):
+                self._send_to_run(peer, run, _FINAL_LOG_MARK + packed, kind)
 
-    def _send_run(self, to: str, run: Run, packed: bytes, kind: str) -> None:
-        datagrams = [seal(self._frame(run.session, part), self.ids.to(to), self.key) for part in cut(packed)]
+    def _send_to_run(self, to: str, run: PeerRun, packed: bytes, kind: str) -> None:
+        datagrams = [
+            encode_frame(self._next_frame(run.session, part), self.ids.id_for_peer(to), self.key)
+            for part in split_body(packed)
+        ]
         # A node that is not in this node's configuration is answered at its source addresses.
         for link, configured in (self._peers.get(to) or run.sources).items():
-            self._put(link, run.sources.get(link, configured), kind, *datagrams)
+            self._transmit(link, run.sources.get(link, configured), kind, *datagrams)
 
-    def hail(self, to: str) -> None:
+    def send_keepalive(self, to: str) -> None:
         """Send an empty frame to every live run of `to`, to show that each link works. Without a run, send a hello."""
-        for run in self.gate.known(to) if to in self._peers else ():
-            self._send_run(to, run, b"", "hail")
-        if to in self._peers and not self.gate.known(to):
+        for run in self.replay_filter.live_runs(to) if to in self._peers else ():
+            self._send_to_run(to, run, b"", "hail")
+        if to in self._peers and not self.replay_filter.live_runs(to):
             for link in self._peers[to]:
                 self.greet(link, to)
 
@@ -378,16 +383,16 @@ class Lan:
         """Send a hello on one link, to one peer or to all. The reply carries the peer's session."""
         for peer, peer_links in self._peers.items():
             if link in peer_links and to in (None, peer):
-                self._hello(peer, link, peer_links[link], NO_SESSION)
+                self._send_hello(peer, link, peer_links[link], NO_SESSION)
 
-    def _hello(self, to: str, link: str, address: Any, echo: bytes) -> None:
-        self._put(link, address, "", seal(self._frame(echo, b""), self.ids.to(to), self.key))
+    def _send_hello(self, to: str, link: str, address: Any, echo: bytes) -> None:
+        self._transmit(link, address, "", encode_frame(self._next_frame(echo, b""), self.ids.id_for_peer(to), self.key))
 
-    def _frame(self, echo: bytes, packed: bytes) -> Frame:
+    def _next_frame(self, echo: bytes, packed: bytes) -> Frame:
         self._seq += 1
-        return Frame(self.name, self.boot_id, self.incarnation, self.gate.session, echo, self._seq, packed)
+        return Frame(self.name, self.boot_id, self.incarnation, self.replay_filter.session, echo, self._seq, packed)
 
-    def _put(self, link: str, address: Any, kind: str, *datagrams: bytes) -> None:
+    def _transmit(self, link: str, address: Any, kind: str, *datagrams: bytes) -> None:
         if link in self._lines:
             self.sent += len(datagrams) * self._lines[link].send(kind, *datagrams)
             return

@@ -8,64 +8,64 @@ more than processing it. Three well-timed polls per heartbeat interval are enoug
 """
 
 # Fractions of the heartbeat interval.
-_SOON = 0.06
-_BEFORE = 0.025
-_PAUSE = 0.5
-_MANY = 14  # wake-ups per interval, from which polling is cheaper
-_FEW = 10  # datagrams per interval, up to which waking is cheaper
+_AFTER_WRITE = 0.06
+_BEFORE_TICK = 0.025
+_MAX_POLL_GAP = 0.5
+_START_POLLING_WAKEUPS = 14  # wake-ups per interval, from which polling is cheaper
+_STOP_POLLING_DATAGRAMS = 10  # datagrams per interval, up to which waking is cheaper
 #: Longer intervals are capped at this value. Fewer polls would save almost nothing, and each ledger change waits for
 #: two polls.
-_LONGEST_BEAT_S = 0.4
+_MAX_INTERVAL_S = 0.4
 _NEVER = float("-inf")
 
 
-class Pace:
+class ReceivePacer:
     """Decides whether and when to poll the sockets. Times are seconds on one monotonic clock."""
 
     def __init__(self, beat_s: float) -> None:
-        self.polls = False
+        self.is_polling = False
         self.retime(beat_s)
-        self._since = self._wrote_at = self._beats_at = _NEVER
+        self._since = self._wrote_at = self._next_tick_at = _NEVER
         self._count = 0  # wake-ups or polled datagrams since `_since`
 
     def retime(self, beat_s: float) -> None:
-        self._beat_s = min(beat_s, _LONGEST_BEAT_S)
+        self._beat_s = min(beat_s, _MAX_INTERVAL_S)
 
-    def wrote(self, now: float) -> None:
+    def record_write(self, now: float) -> None:
         """Record a write to a voter."""
         self._wrote_at = now
 
-    def beats_at(self, at: float) -> None:
+    def set_next_tick(self, at: float) -> None:
         """Record when the node's next timer fires."""
-        self._beats_at = at
+        self._next_tick_at = at
 
-    def look_at(self, now: float) -> float:
+    def next_poll_at(self, now: float) -> float:
         """Return the time of the next poll."""
         due = (
-            self._wrote_at + _SOON * self._beat_s,
-            self._beats_at - _BEFORE * self._beat_s,
-            now + _PAUSE * self._beat_s,
+            self._wrote_at + _AFTER_WRITE * self._beat_s,
+            self._next_tick_at - _BEFORE_TICK * self._beat_s,
+            now + _MAX_POLL_GAP * self._beat_s,
         )
         return min(at for at in due if at > now)
 
-    def woken(self, now: float) -> bool:
+    def record_wakeup(self, now: float) -> bool:
         """Record a wake-up by a datagram. Return whether to poll from now on."""
         if now > self._since + self._beat_s:
             self._since = now
             self._count = 0
         self._count += 1
-        if self._count >= _MANY:
-            self.polls = True
+        if self._count >= _START_POLLING_WAKEUPS:
+            self.is_polling = True
             self._since = now
             self._count = 0
-        return self.polls
+        return self.is_polling
 
-    def looked(self, now: float, datagrams: int) -> bool:
+    def record_poll(self, now: float, datagrams: int) -> bool:
         """Record a poll that read the given number of datagrams. Return whether to keep polling."""
         self._count += datagrams
         beats = (now - self._since) / self._beat_s
         if beats >= 2:
-            self.polls = self._count > _FEW * beats
+            self.is_polling = self._count > _STOP_POLLING_DATAGRAMS * beats
             self._since = now
             self._count = 0
-        return self.polls
+        return self.is_polling

@@ -8,35 +8,38 @@ import struct
 from typing import Sequence
 
 from sundog.errors import SundogError
-from sundog.link.codec import ROOM, garbage
+from sundog.link.codec import MAX_PAYLOAD_BYTES, malformed_frame_error
 
-MARK = b"p"  # no encoded body begins with this byte
+FRAGMENT_MARK = b"p"  # no encoded body begins with this byte
 #: The size limit of an encoded body.
-LARGEST = 60_000
-_HEAD = struct.Struct(">cBB")  # MARK, index, count
-_SIZE = ROOM - _HEAD.size
+MAX_BODY_BYTES = 60_000
+_HEADER = struct.Struct(">cBB")  # MARK, index, count
+_FRAGMENT_BYTES = MAX_PAYLOAD_BYTES - _HEADER.size
 #: The number of fragments buffered per run, enough for two bodies of the maximum size. The oldest is then dropped.
-MOST = 128
+MAX_PENDING = 128
 
 
 class FrameTooLarge(SundogError):
     """A body exceeds the size limit even after compression."""
 
 
-def cut(packed: bytes) -> Sequence[bytes]:
+def split_body(packed: bytes) -> Sequence[bytes]:
     """Return the payload of each frame: the body itself if it fits, else its fragments. Raises `FrameTooLarge`."""
-    if len(packed) <= ROOM:
+    if len(packed) <= MAX_PAYLOAD_BYTES:
         return (packed,)
-    if len(packed) > LARGEST:
+    if len(packed) > MAX_BODY_BYTES:
         raise FrameTooLarge(
-            f"a message of {len(packed)} bytes is larger than {LARGEST} bytes",
+            f"a message of {len(packed)} bytes is larger than {MAX_BODY_BYTES} bytes",
             "reduce the number of groups in the cluster",
         )
-    count = -(-len(packed) // _SIZE)
-    return [_HEAD.pack(MARK, index, count) + packed[index * _SIZE : (index + 1) * _SIZE] for index in range(count)]
+    count = -(-len(packed) // _FRAGMENT_BYTES)
+    return [
+        _HEADER.pack(FRAGMENT_MARK, index, count) + packed[index * _FRAGMENT_BYTES : (index + 1) * _FRAGMENT_BYTES]
+        for index in range(count)
+    ]
 
 
-class Parts:
+class Reassembler:
     """Buffers the fragments from one run of a sender until their body is complete."""
 
     def __init__(self) -> None:
@@ -44,11 +47,11 @@ class Parts:
 
     def join(self, seq: int, part: bytes) -> bytes:
         """Add a fragment. Return the body that it completes, or b"" while others are missing. Raises FrameError."""
-        if not _HEAD.size < len(part) <= ROOM:
-            raise garbage(f"a fragment of {len(part)} bytes")
-        _, index, count = _HEAD.unpack_from(part)
-        self.waiting[seq] = part[_HEAD.size :]
-        if len(self.waiting) > MOST:
+        if not _HEADER.size < len(part) <= MAX_PAYLOAD_BYTES:
+            raise malformed_frame_error(f"a fragment of {len(part)} bytes")
+        _, index, count = _HEADER.unpack_from(part)
+        self.waiting[seq] = part[_HEADER.size :]
+        if len(self.waiting) > MAX_PENDING:
             del self.waiting[next(iter(self.waiting))]
         numbers = range(seq - index, seq - index + count)
         if not all(number in self.waiting for number in numbers):

@@ -10,7 +10,7 @@ _NO_CHECK_TIME = 0x200000
 _LEGACY_SERVER_CONNECT = 0x4
 
 
-def context(trusted: str = "") -> ssl.SSLContext:
+def create_client_context(trusted: str = "") -> ssl.SSLContext:
     """Return a client context that trusts the certificates in the file `trusted`, or any server if that is "".
 
     Raises OSError or ssl.SSLError.

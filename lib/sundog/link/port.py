@@ -13,7 +13,7 @@ from typing import Any
 PORTS = ("/dev/term/", "/dev/cua/")
 
 
-def opened(device: str, speed: int) -> int:
+def open_port(device: str, speed: int) -> int:
     """Return a non-blocking descriptor. `speed` is in bits per second.
 
     Raises OSError, termios.error, ValueError, or ImportError if pyserial is missing.
@@ -26,7 +26,7 @@ def opened(device: str, speed: int) -> int:
         fd = os.dup(line.fileno())
     try:
         # Where flock() is emulated with fcntl(), closing pyserial's descriptor has released the lock.
-        _take(fd)
+        _lock(fd)
         _clear_inherited_modes(fd, baud)
         termios.tcflush(fd, termios.TCIOFLUSH)
     except BaseException:
@@ -42,8 +42,8 @@ def _open_with_pyserial(device: str, speed: int) -> Any:
         def _reconfigure_port(self, force_update: bool = False) -> None:
             """Lock the port before its settings change. pyserial's `exclusive` refuses a driver that has no locks."""
             if device.startswith(PORTS):
-                _close_to_users(self.fd)
-            _take(self.fd)
+                _restrict_permissions(self.fd)
+            _lock(self.fd)
             super()._reconfigure_port(force_update)
 
         def _update_dtr_state(self) -> None:
@@ -67,7 +67,7 @@ def _clear_inherited_modes(fd: int, baud: int) -> None:
     termios.tcsetattr(fd, termios.TCSANOW, [0, 0, control, 0, baud, baud, special])
 
 
-def closed(fd: int) -> None:
+def close_port(fd: int) -> None:
     """Close the port. Pending output is discarded first, because close(2) may wait for it if the cable is pulled."""
     try:
         termios.tcflush(fd, termios.TCIOFLUSH)
@@ -76,7 +76,7 @@ def closed(fd: int) -> None:
     os.close(fd)
 
 
-def _close_to_users(fd: int) -> None:
+def _restrict_permissions(fd: int) -> None:
     """The driver creates /dev/term/* with mode 0666, so that any user could take the heartbeats or lock the port."""
     with contextlib.suppress(OSError):
         mode = os.fstat(fd).st_mode
@@ -84,7 +84,7 @@ def _close_to_users(fd: int) -> None:
             os.fchmod(fd, mode & 0o700)
 
 
-def _take(fd: int) -> None:
+def _lock(fd: int) -> None:
     """Lock the port. Raises OSError if another process holds the lock."""
     try:
         fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)

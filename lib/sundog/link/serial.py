@@ -21,27 +21,27 @@ from typing import Callable, Optional
 
 from sundog.link import port
 
-PIECE = 400
+PACKET_PAYLOAD_BYTES = 400
 #: The size limit of a message, which takes several seconds to transmit.
-LARGEST = 32_000
+MAX_MESSAGE_BYTES = 32_000
 _ESCAPE = 0x7D
 _FLIP = 0x20
-_HEAD = struct.Struct(">HBB")  # datagram number, index, count
+_HEADER = struct.Struct(">HBB")  # datagram number, index, count
 _CRC = struct.Struct(">I")
-_LONGEST_PACKET = 2 * (_HEAD.size + PIECE + _CRC.size)
-_AGAIN_S = 1.0
-_MOST_PARTIAL = 4
+_MAX_PACKET_BYTES = 2 * (_HEADER.size + PACKET_PAYLOAD_BYTES + _CRC.size)
+_RETRY_OPEN_S = 1.0
+_MAX_PARTIAL = 4
 
-Tell = Callable[[str, str, str], None]  # code, severity, text
+LogEvent = Callable[[str, str, str], None]  # code, severity, text
 
 
-def stuffed(packet: bytes) -> bytes:
+def stuff_packet(packet: bytes) -> bytes:
     """Escape a packet and enclose it in flags."""
     text = packet.replace(b"\x7d", b"\x7d\x5d").replace(b"\x7e", b"\x7d\x5e")
     return b"\x7e" + text + b"\x7e"
 
 
-def plain(packet: bytes) -> Optional[bytes]:
+def unstuff_packet(packet: bytes) -> Optional[bytes]:
     """Unescape the bytes between two flags. Return None if they end in the middle of an escape."""
     out = bytearray()
     escaped = False
@@ -56,31 +56,31 @@ def plain(packet: bytes) -> Optional[bytes]:
     return None if escaped else bytes(out)
 
 
-def pieces(number: int, datagram: bytes) -> list[bytes]:
+def split_into_packets(number: int, datagram: bytes) -> list[bytes]:
     """Split a datagram into stuffed packets, in order."""
-    chunks = [datagram[at : at + PIECE] for at in range(0, len(datagram), PIECE)] or [b""]
+    chunks = [datagram[at : at + PACKET_PAYLOAD_BYTES] for at in range(0, len(datagram), PACKET_PAYLOAD_BYTES)] or [b""]
     packets = []
     for index, part in enumerate(chunks):
-        text = _HEAD.pack(number & 0xFFFF, index, len(chunks)) + part
-        packets.append(stuffed(text + _CRC.pack(zlib.crc32(text))))
+        text = _HEADER.pack(number & 0xFFFF, index, len(chunks)) + part
+        packets.append(stuff_packet(text + _CRC.pack(zlib.crc32(text))))
     return packets
 
 
 @dataclass
-class Partial:
+class PartialDatagram:
     count: int
     parts: dict[int, bytes] = field(default_factory=dict)
 
 
-class Receiver:
+class SerialReceiver:
     """Reassembles datagrams from the bytes of a serial line. `damaged` counts the dropped packets."""
 
     def __init__(self) -> None:
         self.damaged = 0
         self._rest = bytearray()
-        self._partial: dict[int, Partial] = {}
+        self._partial: dict[int, PartialDatagram] = {}
 
-    def begin(self) -> None:
+    def reset(self) -> None:
         """Discard all partial input, because the line was reopened."""
         self._rest.clear()
         self._partial.clear()
@@ -90,33 +90,33 @@ class Receiver:
         datagrams = []
         self._rest += data
         *packets, self._rest = self._rest.split(b"\x7e")
-        if len(self._rest) > _LONGEST_PACKET:
+        if len(self._rest) > _MAX_PACKET_BYTES:
             self._rest.clear()  # too long for a packet: discard it as noise
             self.damaged += 1
         for packet in packets:
             if packet:
-                datagram = self._packet(bytes(packet))
+                datagram = self._accept_packet(bytes(packet))
                 if datagram is not None:
                     datagrams.append(datagram)
         return datagrams
 
-    def _packet(self, packet: bytes) -> Optional[bytes]:
-        text = plain(packet) if len(packet) <= _LONGEST_PACKET else None
+    def _accept_packet(self, packet: bytes) -> Optional[bytes]:
+        text = unstuff_packet(packet) if len(packet) <= _MAX_PACKET_BYTES else None
         if (
             text is None
-            or len(text) < _HEAD.size + _CRC.size
+            or len(text) < _HEADER.size + _CRC.size
             or _CRC.unpack(text[-_CRC.size :])[0] != zlib.crc32(text[: -_CRC.size])
         ):
             self.damaged += 1
             return None
-        number, index, count = _HEAD.unpack_from(text)
-        part = text[_HEAD.size : -_CRC.size]
+        number, index, count = _HEADER.unpack_from(text)
+        part = text[_HEADER.size : -_CRC.size]
         if count == 1:
             return part
         partial = self._partial.get(number)
         if partial is None or partial.count != count:
-            partial = self._partial[number] = Partial(count)
-            if len(self._partial) > _MOST_PARTIAL:
+            partial = self._partial[number] = PartialDatagram(count)
+            if len(self._partial) > _MAX_PARTIAL:
                 del self._partial[next(iter(self._partial))]
         partial.parts[index] = part
         if len(partial.parts) < count or index >= count:
@@ -125,7 +125,7 @@ class Receiver:
         return b"".join(partial.parts[at] for at in range(count)) if set(partial.parts) == set(range(count)) else None
 
 
-class Outbox:
+class SerialOutbox:
     """The send queue of a line. It keeps the newest message of each kind, and sends short messages first."""
 
     def __init__(self) -> None:
@@ -142,7 +142,12 @@ class Outbox:
     def take(self) -> bytes:
         """Return the next packet to write, or b"" if the queue is empty."""
         kind = next(
-            (waiting_kind for waiting_kind, message in self._waiting.items() if sum(map(len, message)) <= PIECE), None
+            (
+                waiting_kind
+                for waiting_kind, message in self._waiting.items()
+                if sum(map(len, message)) <= PACKET_PAYLOAD_BYTES
+            ),
+            None,
         )
         if kind is None and self._long:
             return self._long.pop(0)
@@ -153,7 +158,7 @@ class Outbox:
         packets = []
         for datagram in self._waiting.pop(kind):
             self._number += 1
-            packets += pieces(self._number, datagram)
+            packets += split_into_packets(self._number, datagram)
         first, *rest = packets
         self._long = rest or self._long
         return first
@@ -178,7 +183,7 @@ class SerialLine:
         speed: int,
         deliver: Callable[[bytes], None],
         opened: Callable[[], None],
-        tell: Tell,
+        tell: LogEvent,
         unsent: "Counter[str]",
     ) -> None:
         self.loop = loop
@@ -186,74 +191,74 @@ class SerialLine:
         self.device = device
         self.speed = speed
         self.deliver = deliver
-        self.opened = opened
-        self.tell = tell
+        self.on_open = opened
+        self.log = tell
         self.unsent = unsent
-        self.receiver = Receiver()
+        self.receiver = SerialReceiver()
         self._port: Optional[int] = None  # a descriptor
-        self._outbox = Outbox()
+        self._outbox = SerialOutbox()
         self._writing = b""
         self._retry: Optional[asyncio.TimerHandle] = None
-        self._trouble = ""
+        self._last_error = ""
 
     def open(self) -> None:
         """Open the device. If it is missing or fails, retry every second."""
         self._retry = None
         try:
-            self._port = port.opened(self.device, self.speed)
+            self._port = port.open_port(self.device, self.speed)
         except (OSError, ValueError, ImportError, NotImplementedError, termios.error) as error:
             # termios.error is not an OSError; its arguments are a number and a text.
-            self._failed(str(error.args[-1] if error.args else error))
+            self._handle_failure(str(error.args[-1] if error.args else error))
             return
-        if self._trouble:
-            self._trouble = ""
-            self.tell("LINK-BOUND", "notice", f"link {self.name}: {self.device} is available now")
-        self.receiver.begin()
-        self.loop.add_reader(self._port, self._readable)
-        self.opened()
+        if self._last_error:
+            self._last_error = ""
+            self.log("LINK-BOUND", "notice", f"link {self.name}: {self.device} is available now")
+        self.receiver.reset()
+        self.loop.add_reader(self._port, self._on_readable)
+        self.on_open()
 
     def close(self) -> None:
         if self._retry is not None:
             self._retry.cancel()
-        self._shut()
+        self._close_port()
 
-    def _shut(self) -> None:
+    def _close_port(self) -> None:
         fd = self._port
         self._port = None
         if fd is None:
             return
         self.loop.remove_reader(fd)
         self.loop.remove_writer(fd)
-        port.closed(fd)
+        port.close_port(fd)
         self._outbox.clear()
         self._writing = b""
 
-    def _failed(self, reason: str) -> None:
-        self._shut()
-        if reason != self._trouble:
-            self._trouble = reason
-            self.tell(
+    def _handle_failure(self, reason: str) -> None:
+        self._close_port()
+        if reason != self._last_error:
+            self._last_error = reason
+            self.log(
                 "LINK-NO-DEVICE",
                 "error",
                 f"link {self.name}: cannot use {self.device}: {reason}; 'ls -lL {self.device}' shows whether it exists "
                 f"and who owns it, 'fuser {self.device}' shows which processes use it",
             )
-        self._retry = self.loop.call_later(_AGAIN_S, self.open)
+        self._retry = self.loop.call_later(_RETRY_OPEN_S, self.open)
 
     def send(self, kind: str, *datagrams: bytes) -> bool:
         """Queue a message in place of an older one of the same kind. Return whether the line can carry it."""
         if self._port is None:
             return False
-        if sum(map(len, datagrams)) > LARGEST:
+        if sum(map(len, datagrams)) > MAX_MESSAGE_BYTES:
             self.unsent[f"{self.name}: too long for a serial line"] += 1
             return False
         if self._outbox.put(kind, *datagrams):
             self.unsent[f"{self.name}: overtaken"] += 1
         if not self._writing:
-            self._writable()
+            self._on_writable()
         return True
 
-    def _writable(self) -> None:
+    def _on_writable(self) -> None:
         fd = self._port
         if fd is None:
             return
@@ -265,23 +270,23 @@ class SerialLine:
             try:
                 self._writing = self._writing[os.write(fd, self._writing) :]
             except BlockingIOError:
-                self.loop.add_writer(fd, self._writable)
+                self.loop.add_writer(fd, self._on_writable)
                 return
             except OSError as error:
-                self._failed(error.strerror or "unknown")
+                self._handle_failure(error.strerror or "unknown")
                 return
 
-    def _readable(self) -> None:
+    def _on_readable(self) -> None:
         assert self._port is not None
         try:
             data = os.read(self._port, 4096)
         except BlockingIOError:
             return
         except OSError as error:
-            self._failed(error.strerror or "unknown")
+            self._handle_failure(error.strerror or "unknown")
             return
         if not data:
-            self._failed("the line was hung up")
+            self._handle_failure("the line was hung up")
             return
         for datagram in self.receiver.feed(data):
             self.deliver(datagram)

@@ -13,17 +13,17 @@ from sundog.errors import SundogError
 from sundog.link import witness_messages
 from sundog.link.codec import FrameError, pack, unpack
 from sundog.link.frame import mac
-from sundog.link.holder import HolderFailed, HolderRefused, Passive
-from sundog.link.key import accepted, witness_key
+from sundog.link.holder import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.link.key import accepted_keys, derive_witness_key
 from sundog.link.tcp import proof
-from sundog.link.tcp.proof import LENGTH, NotProven, Seal
+from sundog.link.tcp.proof import LENGTH, AuthenticationFailed, MessageSigner
 
 _FIRST_PAUSE_S = 0.1
-_LONGEST_PAUSE_S = 2.0
-_MAC = 32
+_MAX_PAUSE_S = 2.0
+_MAC_BYTES = 32
 
 
-class Witness(Passive):
+class WitnessClient(QuorumDeviceClient):
     """The connection to one witness.
 
     `within_s` is the timeout of an exchange, including the connect. `holder` is the witness's name in the
@@ -44,15 +44,15 @@ class Witness(Passive):
         self.key = key
         self.within_s = within_s
         self.holder = holder
-        self._sealing = b""  # signs the blocks; b"" if they are unsigned
+        self._block_key = b""  # signs the blocks; b"" if they are unsigned
         self.where = f"witness {address} port {port}"
         self._sock: Optional[socket.socket] = None
-        self._out: Seal
-        self._in: Seal
-        self._reached = 0  # the highest write number seen for this store ID
+        self._out: MessageSigner
+        self._in: MessageSigner
+        self._highest_number = 0  # the highest write number seen for this store ID
         self._pause_s = 0.0
-        self._again_at = float("-inf")
-        self._trouble: SundogError = HolderFailed(self.where)
+        self._retry_at = float("-inf")
+        self._last_error: SundogError = QuorumDeviceFailed(self.where)
 
     def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
         return self._exchange(block, 0)
@@ -62,10 +62,10 @@ class Witness(Passive):
 
         Raises SundogError.
         """
-        store_id = self.life
+        store_id = self.store_id
         self._exchange(None, witness_messages.CLEAR)
-        if self.life == store_id:
-            raise HolderRefused(
+        if self.store_id == store_id:
+            raise QuorumDeviceRefused(
                 f"{self.where} has kept its old votes: it is in use, or runs an earlier version",
                 f"if no cluster uses it, stop the witness, remove the subdirectory of {self.cluster} from its "
                 "directory, and start it again",
@@ -73,27 +73,27 @@ class Witness(Passive):
 
     def _exchange(self, block: Optional[Block], flag: int) -> tuple[Block, ...]:
         now = time.monotonic()
-        if self._sock is None and now < self._again_at:
-            raise type(self._trouble)(self._trouble.what, self._trouble.remedy)
+        if self._sock is None and now < self._retry_at:
+            raise type(self._last_error)(self._last_error.what, self._last_error.remedy)
         deadline = now + self.within_s
         try:
             if self._sock is None:
                 self._connect(deadline)
-            written = None if block is None else self._sealed(pack(block))
-            request = witness_messages.request(self._reached | flag, written)
-            self._send(proof.framed(self._out.seal(request)), deadline)
+            written = None if block is None else self._sign_block(pack(block))
+            request = witness_messages.encode_request(self._highest_number | flag, written)
+            self._send(proof.prefix_length(self._out.seal(request)), deadline)
             raw = self._receive(deadline)
             if raw[:1] == proof.REFUSAL:
-                raise HolderRefused(f"{self.where} refuses: {proof.printable(raw[1:])}")
-            return self._take(witness_messages.answered(self._in.open(raw)))
+                raise QuorumDeviceRefused(f"{self.where} refuses: {proof.printable(raw[1:])}")
+            return self._accept_reply(witness_messages.decode_reply(self._in.open(raw)))
         except OSError as error:
-            failed = HolderFailed(
+            failed = QuorumDeviceFailed(
                 f"{self.where}: {error.strerror or error}", "check that sundogd --witness is running there"
             )
-            self._give_up(failed)
+            self._back_off(failed)
             raise failed from None
-        except (HolderRefused, NotProven) as error:
-            self._give_up(error)
+        except (QuorumDeviceRefused, AuthenticationFailed) as error:
+            self._back_off(error)
             raise
 
     def close(self) -> None:
@@ -104,24 +104,24 @@ class Witness(Passive):
 
     # ---- the reply
 
-    def _take(self, state: witness_messages.Kept) -> tuple[Block, ...]:
-        if state.life == self.life and state.number < self._reached:
-            raise HolderRefused(
-                f"{self.where} was rolled back: it is at write {state.number}, but had reached {self._reached}",
+    def _accept_reply(self, state: witness_messages.WitnessState) -> tuple[Block, ...]:
+        if state.store_id == self.store_id and state.number < self._highest_number:
+            raise QuorumDeviceRefused(
+                f"{self.where} was rolled back: it is at write {state.number}, but had reached {self._highest_number}",
                 f"an older copy of its files was restored: stop the witness, remove the subdirectory of {self.cluster} "
                 "from its directory, and start it again; it then has a new store ID",
             )
-        self.life = state.life
-        self._reached = state.number
-        return tuple(self._block(name, raw) for name, raw in state.blocks.items())
+        self.store_id = state.store_id
+        self._highest_number = state.number
+        return tuple(self._verify_block(name, raw) for name, raw in state.blocks.items())
 
-    def _sealed(self, text: bytes) -> bytes:
-        return mac(self._sealing, text) + text if self._sealing else text
+    def _sign_block(self, text: bytes) -> bytes:
+        return mac(self._block_key, text) + text if self._block_key else text
 
-    def _block(self, name: str, raw: bytes) -> Block:
-        text = raw[_MAC:] if self._sealing else raw
-        if not hmac.compare_digest(self._sealed(text), raw):
-            raise HolderRefused(
+    def _verify_block(self, name: str, raw: bytes) -> Block:
+        text = raw[_MAC_BYTES:] if self._block_key else raw
+        if not hmac.compare_digest(self._sign_block(text), raw):
+            raise QuorumDeviceRefused(
                 f"{self.where}: the block of {name} was not signed with the cluster key",
                 f"if the witness was given another key, stop it, remove the subdirectory of {self.cluster} from its "
                 "directory, and start it again; it then has a new store ID",
@@ -129,12 +129,12 @@ class Witness(Passive):
         try:
             block: Block = unpack(Block, text)
         except FrameError as error:
-            raise HolderRefused(
+            raise QuorumDeviceRefused(
                 f"{self.where}: the block of {name} was written by another version of Sundog ({error})",
                 "run the same version on every node",
             ) from None
         if block.writer != name:
-            raise HolderRefused(f"{self.where}: the block of {name} names {block.writer} as its writer")
+            raise QuorumDeviceRefused(f"{self.where}: the block of {name} names {block.writer} as its writer")
         return block
 
     # ---- the connection
@@ -144,34 +144,39 @@ class Witness(Passive):
             (self.address, self.port), timeout=max(0.001, deadline - time.monotonic())
         )
         self._sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        hello = proof.hello(self.cluster)
+        hello = proof.build_hello(self.cluster)
         self._send(hello, deadline)
         challenge = self._receive(deadline)
         if challenge[:1] == proof.REFUSAL:
-            raise HolderRefused(f"{self.where} refuses: {proof.printable(challenge[1:])}")
-        key = self._shared(hello, challenge)
+            raise QuorumDeviceRefused(f"{self.where} refuses: {proof.printable(challenge[1:])}")
+        key = self._select_key(hello, challenge)
         try:
-            self._send(proof.framed(proof.answer(key, hello, challenge, self.name)), deadline)
-        except NotProven as error:
-            self._send(proof.refusal(f"node {self.name}: {error}"), deadline)
-            raise HolderRefused(
+            self._send(proof.prefix_length(proof.build_response(key, hello, challenge, self.name)), deadline)
+        except AuthenticationFailed as error:
+            self._send(proof.build_refusal(f"node {self.name}: {error}"), deadline)
+            raise QuorumDeviceRefused(
                 f"{self.where}: {error}",
                 f"put the same key file on every node, and put the file from 'sundog key witness {self.holder} FILE' "
                 f"on the witness, under clusters.{self.cluster}",
             ) from None
-        self._out, self._in = proof.seals(key, hello, challenge, self.name)
+        self._out, self._in = proof.create_signers(key, hello, challenge, self.name)
         self._pause_s = 0.0
 
-    def _shared(self, hello: bytes, challenge: bytes) -> bytes:
+    def _select_key(self, hello: bytes, challenge: bytes) -> bytes:
         """Return the key that the witness has proved to have, or the cluster key if none matches."""
-        for candidate in accepted(self.key):
-            own = witness_key(candidate, self.holder)
-            if proof.proves(own, hello, challenge):
-                self._sealing = hmac.digest(candidate, b"block of a witness", "sha256")
+        for candidate in accepted_keys(self.key):
+            own = derive_witness_key(candidate, self.holder)
+            if proof.is_valid_challenge(own, hello, challenge):
+                self._block_key = hmac.digest(candidate, b"block of a witness", "sha256")
                 return own
-        self._sealing = b""
+        self._block_key = b""
         return next(
-            (candidate for candidate in accepted(self.key) if proof.proves(candidate, hello, challenge)), self.key
+            (
+                candidate
+                for candidate in accepted_keys(self.key)
+                if proof.is_valid_challenge(candidate, hello, challenge)
+            ),
+            self.key,
         )
 
     def _send(self, raw: bytes, deadline: float) -> None:
@@ -180,12 +185,14 @@ class Witness(Passive):
         self._sock.sendall(raw)
 
     def _receive(self, deadline: float) -> bytes:
-        size = LENGTH.unpack(self._exactly(LENGTH.size, deadline))[0]
-        if not 0 < size <= proof.LARGEST:
-            raise NotProven(f"{self.where}: a message of {size} bytes", "check that a witness listens on that port")
-        return self._exactly(size, deadline)
+        size = LENGTH.unpack(self._receive_exactly(LENGTH.size, deadline))[0]
+        if not 0 < size <= proof.MAX_MESSAGE_BYTES:
+            raise AuthenticationFailed(
+                f"{self.where}: a message of {size} bytes", "check that a witness listens on that port"
+            )
+        return self._receive_exactly(size, deadline)
 
-    def _exactly(self, size: int, deadline: float) -> bytes:
+    def _receive_exactly(self, size: int, deadline: float) -> bytes:
         assert self._sock is not None
         raw = bytearray()
         while len(raw) < size:
@@ -196,8 +203,8 @@ class Witness(Passive):
             raw += part
         return bytes(raw)
 
-    def _give_up(self, error: SundogError) -> None:
+    def _back_off(self, error: SundogError) -> None:
         self.close()
-        self._trouble = error
-        self._pause_s = min(max(_FIRST_PAUSE_S, self._pause_s * 2), _LONGEST_PAUSE_S)
-        self._again_at = time.monotonic() + self._pause_s
+        self._last_error = error
+        self._pause_s = min(max(_FIRST_PAUSE_S, self._pause_s * 2), _MAX_PAUSE_S)
+        self._retry_at = time.monotonic() + self._pause_s

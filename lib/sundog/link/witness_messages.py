@@ -9,50 +9,50 @@ import struct
 from dataclasses import dataclass
 from typing import Mapping, Optional
 
-from sundog.link.tcp.proof import NotProven
+from sundog.link.tcp.proof import AuthenticationFailed
 
-LIFE = 16  # characters
+STORE_ID_LENGTH = 16  # characters
 #: A flag in the number of a request without a block: clear the store if it is at exactly that number. A witness of an
 #: earlier version treats such a request as a read.
 CLEAR = 1 << 63
 _REQUEST = struct.Struct(">Q?")
-_ANSWER = struct.Struct(f">{LIFE}sQH")
+_REPLY = struct.Struct(f">{STORE_ID_LENGTH}sQH")
 _BLOCK = struct.Struct(">BI")
 
 
 @dataclass(frozen=True)
-class Kept:
+class WitnessState:
     """The contents of a witness's store. `number` increases with every write by any node."""
 
-    life: str
+    store_id: str
     number: int
     blocks: Mapping[str, bytes]
 
 
-def request(reached: int, block: Optional[bytes]) -> bytes:
+def encode_request(reached: int, block: Optional[bytes]) -> bytes:
     return _REQUEST.pack(reached, block is not None) + (block or b"")
 
 
-def requested(text: bytes) -> tuple[int, Optional[bytes]]:
-    """Return (number, block) of a request. Raises `NotProven`."""
+def decode_request(text: bytes) -> tuple[int, Optional[bytes]]:
+    """Return (number, block) of a request. Raises `AuthenticationFailed`."""
     if len(text) < _REQUEST.size:
-        raise NotProven("the request is too short")
+        raise AuthenticationFailed("the request is too short")
     reached, writes = _REQUEST.unpack_from(text)
     return reached, text[_REQUEST.size :] if writes else None
 
 
-def answer(state: Kept) -> bytes:
-    parts = [_ANSWER.pack(state.life.encode(), state.number, len(state.blocks))]
+def encode_reply(state: WitnessState) -> bytes:
+    parts = [_REPLY.pack(state.store_id.encode(), state.number, len(state.blocks))]
     for name, block in sorted(state.blocks.items()):
         parts += [_BLOCK.pack(len(name), len(block)), name.encode(), block]
     return b"".join(parts)
 
 
-def answered(text: bytes) -> Kept:
-    """Decode a reply. Raises `NotProven` if it is incomplete or malformed."""
+def decode_reply(text: bytes) -> WitnessState:
+    """Decode a reply. Raises `AuthenticationFailed` if it is incomplete or malformed."""
     try:
-        store_id, number, count = _ANSWER.unpack_from(text)
-        at = _ANSWER.size
+        store_id, number, count = _REPLY.unpack_from(text)
+        at = _REPLY.size
         blocks = {}
         for _ in range(count):
             size, length = _BLOCK.unpack_from(text, at)
@@ -61,7 +61,7 @@ def answered(text: bytes) -> Kept:
             at += size + length
         name = store_id.decode("ascii")
     except (struct.error, UnicodeDecodeError):
-        raise NotProven("the reply is malformed") from None
+        raise AuthenticationFailed("the reply is malformed") from None
     if at != len(text):
-        raise NotProven("the reply is malformed")
-    return Kept(name, number, blocks)
+        raise AuthenticationFailed("the reply is malformed")
+    return WitnessState(name, number, blocks)

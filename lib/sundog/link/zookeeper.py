@@ -21,23 +21,23 @@ from sundog.core.ledger.frames import Block
 from sundog.core.vote import paxos
 from sundog.errors import ConfigProblem
 from sundog.link.codec import FrameError, pack, unpack
-from sundog.link.ensemble import Ensemble, login_of, tls_of
-from sundog.link.holder import HolderFailed, HolderRefused, Passive
-from sundog.link.key import accepted
+from sundog.link.ensemble import Ensemble, load_auth_data, load_tls_context
+from sundog.link.holder import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.link.key import accepted_keys
 
-LARGEST = 1000 * 1000  # ZooKeeper's jute.maxbuffer is 1 MiB
+MAX_ZNODE_BYTES = 1000 * 1000  # ZooKeeper's jute.maxbuffer is 1 MiB
 FORMAT = 1
-_MAC = 32
+_MAC_BYTES = 32
 
 
 @dataclass(frozen=True)
-class Slots:
+class ZnodeContents:
     """The blocks stored in the znode."""
 
     blocks: tuple[Block, ...] = ()
 
 
-class PathGone(HolderRefused):
+class PathGone(QuorumDeviceRefused):
     """The ensemble has no ledger at the cluster's path."""
 
 
@@ -55,11 +55,11 @@ def require_kazoo() -> None:
 def require_client(holder: ZooKeeperHolder) -> None:
     """Raise ConfigProblem if kazoo, the password or a certificate is missing."""
     require_kazoo()
-    login_of(holder)
-    tls_of(holder)
+    load_auth_data(holder)
+    load_tls_context(holder)
 
 
-class ZooKeeper(Passive):
+class ZooKeeperClient(QuorumDeviceClient):
     """One node's client for a ZooKeeper ensemble.
 
     `within_s` is the timeout of an exchange. `anew` allows the client to create the path, because no ledger depends on
@@ -77,7 +77,7 @@ class ZooKeeper(Passive):
         self._ensemble = Ensemble(holder, within_s)
         self._blocks_at = holder.path + "/blocks"
         self._client: Any = None  # the kazoo client of the last session
-        self._known = False  # whether this session has verified that the path is the cluster's
+        self._is_path_verified = False  # whether this session has verified that the path is the cluster's
         self._version: Optional[int] = None  # the znode version that `_blocks` reflects
         self._blocks: dict[str, Block] = {}
 
@@ -101,16 +101,16 @@ class ZooKeeper(Passive):
             return tuple(self._blocks.values())
         except NoNodeError:
             self._version = None
-            raise self._gone() from None
+            raise self._path_gone_error() from None
         except (KazooException, KazooTimeoutError) as error:
             self._version = None
             if self._ensemble.session is not None and not isinstance(error, NoAuthError):
                 # The server is silent or down, or has refused the login. Another server may answer.
-                self._ensemble.pass_on()
-            raise self._failed(error) from None
+                self._ensemble.switch_server()
+            raise self._exchange_error(error) from None
 
     def clear(self) -> None:
-        """Delete the blocks, unless they were written since the last exchange. Raises `HolderFailed`.
+        """Delete the blocks, unless they were written since the last exchange. Raises `QuorumDeviceFailed`.
 
         The nodes of a new cluster create the znode again, which gives it a new store ID.
         """
@@ -121,9 +121,9 @@ class ZooKeeper(Passive):
         deadline = time.monotonic() + self.within_s
         try:
             self._connect(deadline)
-            self._ask(self._client.delete_async(self._blocks_at, self._version), deadline)
+            self._wait_for(self._client.delete_async(self._blocks_at, self._version), deadline)
         except (KazooException, KazooTimeoutError) as error:
-            raise self._failed(error) from None
+            raise self._exchange_error(error) from None
 
     def close(self) -> None:
         self._ensemble.close()
@@ -134,39 +134,39 @@ class ZooKeeper(Passive):
         client = self._ensemble.client(deadline)
         if client is not self._client:
             self._client = client
-            self._known = False
-        if not self._known:
-            self._must_be_ours(deadline)
-            self._known = True
+            self._is_path_verified = False
+        if not self._is_path_verified:
+            self._claim_path(deadline)
+            self._is_path_verified = True
 
-    def _must_be_ours(self, deadline: float) -> None:
-        """Verify that the path belongs to this cluster, creating it if allowed. Raises `HolderRefused`."""
+    def _claim_path(self, deadline: float) -> None:
+        """Verify that the path belongs to this cluster, creating it if allowed. Raises `QuorumDeviceRefused`."""
         from kazoo.exceptions import NodeExistsError, NoNodeError
 
         mark = json.dumps({"cluster": self.cluster, "format": FORMAT}).encode()
         acl = self._acl()
         try:
-            marker, _ = self._ask(self._client.get_async(self.holder.path), deadline)
+            marker, _ = self._wait_for(self._client.get_async(self.holder.path), deadline)
         except NoNodeError:
             if not self.anew:
-                raise self._gone() from None
+                raise self._path_gone_error() from None
             parent = self.holder.path.rpartition("/")[0]
             if parent:
-                self._ask(self._client.ensure_path_async(parent), deadline)
+                self._wait_for(self._client.ensure_path_async(parent), deadline)
             try:
-                self._ask(self._client.create_async(self.holder.path, mark, acl), deadline)
+                self._wait_for(self._client.create_async(self.holder.path, mark, acl), deadline)
                 marker = mark
             except NodeExistsError:
-                marker, _ = self._ask(self._client.get_async(self.holder.path), deadline)
-        self._judge(marker)
+                marker, _ = self._wait_for(self._client.get_async(self.holder.path), deadline)
+        self._check_path_marker(marker)
         if self.anew:
             try:
-                self._ask(self._client.create_async(self._blocks_at, self._sealed({}), acl), deadline)
+                self._wait_for(self._client.create_async(self._blocks_at, self._encode_blocks({}), acl), deadline)
             except NodeExistsError:
                 pass
             self.anew = False
 
-    def _gone(self) -> HolderRefused:
+    def _path_gone_error(self) -> QuorumDeviceRefused:
         return PathGone(
             f"{self.where}: {self.holder.path} is gone, and the cluster's ledger with it",
             "restore it, or continue from the nodes' copy of the ledger: sundog quorum force",
@@ -177,69 +177,71 @@ class ZooKeeper(Passive):
 
         return CREATOR_ALL_ACL if self.holder.user else OPEN_ACL_UNSAFE
 
-    def _judge(self, marker: bytes) -> None:
+    def _check_path_marker(self, marker: bytes) -> None:
         path = self.holder.path
         try:
             plain = json.loads(marker)
             cluster = str(plain["cluster"])
             form = int(plain["format"])
         except (ValueError, KeyError, TypeError):
-            raise HolderRefused(
+            raise QuorumDeviceRefused(
                 f"{self.where}: {path} holds data that is not Sundog's", "set another path under zookeeper"
             ) from None
         if cluster != self.cluster:
-            raise HolderRefused(
+            raise QuorumDeviceRefused(
                 f"{self.where}: {path} belongs to the Sundog cluster {cluster}",
                 "give every cluster a path of its own under zookeeper",
             )
         if form != FORMAT:
-            raise HolderRefused(
+            raise QuorumDeviceRefused(
                 f"{self.where}: {path} was written by another version of Sundog", "run the same version on every node"
             )
 
     # ---- the znode
 
     def _read(self, deadline: float) -> None:
-        raw, stat = self._ask(self._client.get_async(self._blocks_at), deadline)
+        raw, stat = self._wait_for(self._client.get_async(self._blocks_at), deadline)
         store_id = f"{stat.czxid:016x}"
-        if (stat.version, store_id) != (self._version, self.life):
-            self._blocks = {block.writer: block for block in self._opened(raw).blocks}
+        if (stat.version, store_id) != (self._version, self.store_id):
+            self._blocks = {block.writer: block for block in self._decode_blocks(raw).blocks}
             self._version = stat.version
-            self.life = store_id
+            self.store_id = store_id
 
     def _write(self, block: Block, deadline: float) -> None:
-        blocks = trimmed({**self._blocks, block.writer: block})
-        stat = self._ask(self._client.set_async(self._blocks_at, self._sealed(blocks), self._version), deadline)
-        if f"{stat.czxid:016x}" != self.life:
+        blocks = drop_old_ledgers({**self._blocks, block.writer: block})
+        stat = self._wait_for(
+            self._client.set_async(self._blocks_at, self._encode_blocks(blocks), self._version), deadline
+        )
+        if f"{stat.czxid:016x}" != self.store_id:
             self._version = None
-            raise HolderRefused(
+            raise QuorumDeviceRefused(
                 f"{self.where}: {self._blocks_at} was deleted and created again",
                 "it now has a new store ID; see 'sundog log'",
             )
         self._blocks = blocks
         self._version = stat.version
 
-    def _sealed(self, blocks: dict[str, Block]) -> bytes:
-        text = pack(Slots(tuple(blocks.values())))
-        if len(text) + _MAC > LARGEST:
-            raise HolderFailed(
+    def _encode_blocks(self, blocks: dict[str, Block]) -> bytes:
+        text = pack(ZnodeContents(tuple(blocks.values())))
+        if len(text) + _MAC_BYTES > MAX_ZNODE_BYTES:
+            raise QuorumDeviceFailed(
                 f"{self.where}: {len(text)} bytes exceed the size limit of a znode",
                 "reduce the number of groups in the cluster",
             )
         return self._mac(text, self.key) + text
 
-    def _opened(self, raw: bytes) -> Slots:
-        mac = raw[:_MAC]
-        text = raw[_MAC:]
-        if not any(hmac.compare_digest(self._mac(text, candidate), mac) for candidate in accepted(self.key)):
-            raise HolderRefused(
+    def _decode_blocks(self, raw: bytes) -> ZnodeContents:
+        mac = raw[:_MAC_BYTES]
+        text = raw[_MAC_BYTES:]
+        if not any(hmac.compare_digest(self._mac(text, candidate), mac) for candidate in accepted_keys(self.key)):
+            raise QuorumDeviceRefused(
                 f"{self.where}: {self._blocks_at} was written with another key",
                 "put the same key file on every node; check who else may write to that path",
             )
         try:
-            slots: Slots = unpack(Slots, text)
+            slots: ZnodeContents = unpack(ZnodeContents, text)
         except FrameError as error:
-            raise HolderRefused(
+            raise QuorumDeviceRefused(
                 f"{self.where}: {self._blocks_at} was written by another version of Sundog ({error})",
                 "run the same version on every node",
             ) from None
@@ -248,20 +250,20 @@ class ZooKeeper(Passive):
     def _mac(self, text: bytes, key: bytes) -> bytes:
         return hmac.digest(key, b"znode " + self.cluster.encode() + b"\0" + text, "sha256")
 
-    def _ask(self, result: Any, deadline: float) -> Any:
+    def _wait_for(self, result: Any, deadline: float) -> Any:
         return result.get(timeout=max(0.001, deadline - time.monotonic()))
 
-    def _failed(self, error: BaseException) -> HolderFailed:
+    def _exchange_error(self, error: BaseException) -> QuorumDeviceFailed:
         reason = str(error) or type(error).__name__
         remedy = (
             "check that user and password_file match the path's ACL"
             if type(error).__name__ in ("NoAuthError", "AuthFailedError")
             else "check that a majority of its servers are running: echo srvr | nc SERVER 2181"
         )
-        return HolderFailed(f"{self.where}: {reason}", remedy)
+        return QuorumDeviceFailed(f"{self.where}: {reason}", remedy)
 
 
-def trimmed(blocks: dict[str, Block]) -> dict[str, Block]:
+def drop_old_ledgers(blocks: dict[str, Block]) -> dict[str, Block]:
     """Remove the ledger from every block except the one that the next ballot carries forward (core/vote/paxos.py).
 
     Every candidate would choose that same block.

@@ -26,7 +26,7 @@ from typing import Any, Optional
 from sundog.config.model import Monitor
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition, State
-from sundog.link.key import password_of
+from sundog.link.key import read_password
 from sundog.monitor.parts.reserve import Reserve
 from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold, Stalled, Untrusted
@@ -91,7 +91,7 @@ def lacks(monitor: Monitor) -> list[str]:
     for value in monitor.params:
         if isinstance(value, Secret):
             try:
-                password_of(value)
+                read_password(value)
             except ConfigProblem as error:
                 missing.append(f"monitor {monitor.name}: {error}")
     return missing

@@ -3,7 +3,7 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.link.key import password_of
+from sundog.link.key import read_password
 from sundog.monitor.parts.lines import Speech, asked, bye, greeted, login, of_codes
 from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.verdicts import Missing, NotTold, shown
@@ -44,7 +44,7 @@ def ask(p: Params, call: Call) -> str:
         if p.user is None:
             asked(conn, FTP, "NOOP", b"2", b"5")  # some servers require a login before any command
         elif login(conn, FTP, f"USER {p.user}", b"331", b"230").startswith(b"331"):
-            login(conn, FTP, f"PASS {password_of(p.password_file) if p.password_file else ''}", b"2")
+            login(conn, FTP, f"PASS {read_password(p.password_file) if p.password_file else ''}", b"2")
         entered = b"2" if p.directory is None else asked(conn, FTP, f"CWD {p.directory}", b"2", b"5")
         bye(conn, FTP)
     if entered.startswith(b"5"):

@@ -3,7 +3,7 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.link.key import password_of
+from sundog.link.key import read_password
 from sundog.monitor.parts.lines import Speech, asked, bye, greeted, login
 from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.words import Certificate, Host, Port, Secret, Tls
@@ -46,7 +46,7 @@ def ask(p: Params, call: Call) -> str:
         if p.user is None:
             asked(conn, IMAP, "a NOOP", b"a OK")
         else:
-            password = password_of(p.password_file) if p.password_file else ""
+            password = read_password(p.password_file) if p.password_file else ""
             login(conn, IMAP, f"a LOGIN {quoted(p.user)} {quoted(password)}", b"a OK")
         bye(conn, IMAP)
     return f"login as {p.user} succeeded" if p.user else "the server responds"

@@ -3,7 +3,7 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.link.key import password_of
+from sundog.link.key import read_password
 from sundog.monitor.parts import ber
 from sundog.monitor.parts.talk import Call, Talk
 from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold, foreign, shown
@@ -59,7 +59,7 @@ def ask(p: Params, call: Call) -> str:
             request_tls(conn)
         if p.tls:
             conn.encrypt(p.certificate)
-        password = password_of(p.password_file).encode() if p.password_file else b""
+        password = read_password(p.password_file).encode() if p.password_file else b""
         told(
             conn,
             1,

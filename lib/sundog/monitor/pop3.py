@@ -6,7 +6,7 @@ A login locks the mailbox, so the monitor needs a mailbox of its own.
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.link.key import password_of
+from sundog.link.key import read_password
 from sundog.monitor.parts.lines import Speech, bye, greeted, login
 from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.words import Certificate, Host, Port, Secret, Tls
@@ -39,6 +39,6 @@ def ask(p: Params, call: Call) -> str:
     with greeted(call, POP3, p) as conn:
         if p.user is not None:
             login(conn, POP3, f"USER {p.user}", b"+OK")
-            login(conn, POP3, f"PASS {password_of(p.password_file) if p.password_file else ''}", b"+OK")
+            login(conn, POP3, f"PASS {read_password(p.password_file) if p.password_file else ''}", b"+OK")
         bye(conn, POP3)
     return f"login as {p.user} succeeded" if p.user else "the server sent its greeting"

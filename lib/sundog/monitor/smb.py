@@ -4,7 +4,7 @@ import os
 from typing import Annotated, Any, NamedTuple, Optional, Sequence
 
 from sundog.config.fields import Field
-from sundog.link.key import password_of
+from sundog.link.key import read_password
 from sundog.monitor.parts.smb_status import HungUpOnLogin, LibraryError
 from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign, shown
@@ -120,7 +120,7 @@ def allows_pysmb(params: Params, call: Call) -> bool:
 
 
 def use_session(params: Params, call: Call, user: str, session_class: Any) -> str:
-    password = password_of(params.password_file) if params.password_file else ""
+    password = read_password(params.password_file) if params.password_file else ""
     with call.to(params.host, int(params.port)) as conn:
         session = session_class(conn, user, password)
         session.login()

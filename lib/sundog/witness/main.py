@@ -16,8 +16,8 @@ from typing import Optional
 from sundog.config.problems import ERROR, ConfigError, Problem
 from sundog.config.witness import WitnessConfig, load
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.key import load_key, must_be_ours
-from sundog.link.tcp.connections import raise_limit
+from sundog.link.key import load_key, require_trusted_owner
+from sundog.link.tcp.connections import raise_descriptor_limit
 from sundog.solaris.log import log
 from sundog.solaris.output import printing
 from sundog.witness.server import WitnessServer
@@ -124,7 +124,7 @@ def problems(path: str) -> list[Problem]:
     for cluster, key_file in settings.key_files.items():
         try:
             load_key(key_file)
-            must_be_ours(key_file)
+            require_trusted_owner(key_file)
         except ConfigProblem as error:
             result.append(Problem(ERROR, path, settings.places[cluster], error.what, error.remedy))
     return result
@@ -134,7 +134,7 @@ def main(arguments: list[str]) -> int:
     options = parser().parse_args(arguments)
     if options.check:
         return printing("sundogd", lambda: check(options.config, options.json))
-    raise_limit()
+    raise_descriptor_limit()
     try:
         return asyncio.run(serve(load(options.config), options.config))
     except ConfigProblem as error:

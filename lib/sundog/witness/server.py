@@ -17,8 +17,8 @@ from sundog.link import witness_messages
 from sundog.link.frame import cluster_id
 from sundog.link.key import load_key
 from sundog.link.tcp import proof
-from sundog.link.tcp.connections import Door, caller
-from sundog.link.tcp.proof import LENGTH, NotProven, Seal
+from sundog.link.tcp.connections import HandshakeLimiter, peer_address
+from sundog.link.tcp.proof import LENGTH, AuthenticationFailed, MessageSigner
 from sundog.solaris.lock import OnlyOne
 from sundog.witness.store import MOST_WRITERS, StoreFailed, WitnessStore
 
@@ -50,7 +50,7 @@ class WitnessServer:
     def __init__(self, settings: WitnessConfig, say: Say) -> None:
         self.settings = settings
         self.say = say
-        self.door = Door()
+        self.door = HandshakeLimiter()
         self.pool = ThreadPoolExecutor(4, thread_name_prefix="store")
         self.clusters: dict[bytes, Served] = {}
         self.unusable: set[bytes] = set()  # clusters whose files are unusable; the others are still served
@@ -156,14 +156,14 @@ class WitnessServer:
         self._lock.close()
 
     async def _client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        if self.door.full(caller(writer)):
+        if self.door.is_full(peer_address(writer)):
             writer.transport.abort()
             return
         connection = Connection(self, reader, writer)
         self._open.add(connection)
         try:
             await connection.serve()
-        except (NotProven, SundogError) as error:
+        except (AuthenticationFailed, SundogError) as error:
             self.refused(connection.peer, str(error))
         except (OSError, asyncio.IncompleteReadError, asyncio.TimeoutError):
             # The client disconnected or sent nothing. It may reconnect.
@@ -190,17 +190,17 @@ class Connection:
         self.server = server
         self.reader = reader
         self.writer = writer
-        self.peer = caller(writer)
+        self.peer = peer_address(writer)
         self.served: Optional[Served] = None
         self.name = ""
-        self._in: Seal
-        self._out: Seal
+        self._in: MessageSigner
+        self._out: MessageSigner
 
     async def serve(self) -> None:
         sock = self.writer.get_extra_info("socket")
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        served = await self.server.door.proven(self.peer, self._prove())
+        served = await self.server.door.authenticate(self.peer, self._prove())
         older = served.connections.get(self.name)
         if older is not None:
             older.end()
@@ -216,7 +216,7 @@ class Connection:
 
     async def _prove(self) -> Served:
         hello = await self.reader.readexactly(proof.HELLO.size)
-        version, cluster = proof.heard(hello)
+        version, cluster = proof.parse_hello(hello)
         served = self.server.clusters.get(cluster)
         if version != proof.VERSION:
             await self._refuse(
@@ -231,42 +231,42 @@ class Connection:
                 "correct the quorum device's address"
             )
         assert served is not None
-        challenge = proof.challenge(served.key, hello)
-        self.writer.write(proof.framed(challenge))
-        response = await self._message(proof.LARGEST_UNPROVEN)
+        challenge = proof.build_challenge(served.key, hello)
+        self.writer.write(proof.prefix_length(challenge))
+        response = await self._message(proof.MAX_UNAUTHENTICATED_BYTES)
         if response[:1] == proof.REFUSAL:
-            raise NotProven(f"cluster {served.name}: the node reports: {proof.printable(response[1:])}")
+            raise AuthenticationFailed(f"cluster {served.name}: the node reports: {proof.printable(response[1:])}")
         try:
-            self.name = proof.prover(served.key, hello, challenge, response)
-        except NotProven as error:
+            self.name = proof.verify_response(served.key, hello, challenge, response)
+        except AuthenticationFailed as error:
             await self._refuse(f"cluster {served.name}: {error}; put the same key file on every node and here")
         if self.name not in served.connections and len(served.connections) >= MOST_WRITERS:
             await self._refuse(f"cluster {served.name} has {MOST_WRITERS} connections here already")
-        self._in, self._out = proof.seals(served.key, hello, challenge, self.name)
+        self._in, self._out = proof.create_signers(served.key, hello, challenge, self.name)
         return served
 
     async def _refuse(self, reason: str) -> None:
-        self.writer.write(proof.refusal(reason))
+        self.writer.write(proof.build_refusal(reason))
         await self.writer.drain()
         # Read what the peer still sends. Unread data would cause a TCP reset, and the peer would lose the refusal.
         self.writer.write_eof()
-        await self.reader.read(proof.LARGEST_UNPROVEN)
-        raise NotProven(reason)
+        await self.reader.read(proof.MAX_UNAUTHENTICATED_BYTES)
+        raise AuthenticationFailed(reason)
 
     async def _message(self, max_bytes: int) -> bytes:
         size = LENGTH.unpack(await self.reader.readexactly(LENGTH.size))[0]
         if not 0 < size <= max_bytes:
-            raise NotProven(f"a message of {size} bytes")
+            raise AuthenticationFailed(f"a message of {size} bytes")
         return await self.reader.readexactly(size)
 
     async def _request(self, served: Served) -> None:
         message = await asyncio.wait_for(self._message(_MOST_REQUEST), _SILENT_FOR_S)
         if message[:1] == proof.REFUSAL:
-            raise NotProven(f"node {self.name} reports: {proof.printable(message[1:])}")
-        seen_number, block = witness_messages.requested(self._in.open(message))
+            raise AuthenticationFailed(f"node {self.name} reports: {proof.printable(message[1:])}")
+        seen_number, block = witness_messages.decode_request(self._in.open(message))
         async with served.lock:
             if served.connections.get(self.name) is not self:
-                raise NotProven(f"node {self.name} has a newer connection")
+                raise AuthenticationFailed(f"node {self.name} has a newer connection")
             if block is not None:
                 await asyncio.get_running_loop().run_in_executor(self.server.pool, self._write, served, block)
             elif seen_number == witness_messages.CLEAR | served.store.kept().number:
@@ -282,7 +282,7 @@ class Connection:
                 f"cluster {served.name}: node {self.name} has seen write {seen_number}, but the witness's files end at "
                 f"write {contents.number}: they were lost or restored from a backup",
             )
-        self.writer.write(proof.framed(self._out.seal(witness_messages.answer(contents))))
+        self.writer.write(proof.prefix_length(self._out.seal(witness_messages.encode_reply(contents))))
         await self.writer.drain()
 
     def _clear(self, served: Served) -> None:

@@ -16,7 +16,7 @@ from typing import Optional
 from sundog.config.install import sync_directory, write_atomically, write_failure_hint
 from sundog.errors import ConfigProblem, SundogError
 from sundog.folders import make_directory
-from sundog.link.witness_messages import LIFE, Kept
+from sundog.link.witness_messages import STORE_ID_LENGTH, WitnessState
 
 PLACE = 64 * 1024
 MOST_WRITERS = 256
@@ -69,10 +69,10 @@ class WitnessStore:
         if not os.path.exists(path):
             if not all(_ABANDONED.fullmatch(entry) for entry in os.listdir(self.folder)):
                 raise self._damaged("there are blocks, but no store ID (file 'life')")
-            write_atomically(path, os.urandom(LIFE // 2).hex().encode(), 0o600)
+            write_atomically(path, os.urandom(STORE_ID_LENGTH // 2).hex().encode(), 0o600)
         with open(path, encoding="ascii", errors="replace") as file:
-            store_id = file.read(LIFE + 1)
-        if not re.fullmatch(f"[0-9a-f]{{{LIFE}}}", store_id):
+            store_id = file.read(STORE_ID_LENGTH + 1)
+        if not re.fullmatch(f"[0-9a-f]{{{STORE_ID_LENGTH}}}", store_id):
             raise self._damaged("its store ID (file 'life') is not readable")
         return store_id
 
@@ -150,8 +150,8 @@ class WitnessStore:
             ) from None
         return WitnessStore(self.folder)
 
-    def kept(self) -> Kept:
-        return Kept(self.life, self._number, dict(self._blocks))
+    def kept(self) -> WitnessState:
+        return WitnessState(self.life, self._number, dict(self._blocks))
 
     def close(self) -> None:
         files = self._files

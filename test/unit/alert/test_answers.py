@@ -13,7 +13,7 @@ import pytest
 from sundog import alert
 from sundog.alert import Refused, RetryLater
 from sundog.errors import SundogError
-from sundog.link.tcp.certificate import certificate
+from sundog.link.tcp.certificate import create_certificate
 from unit.alert.test_types import DOWN, Hook, secret, tell
 from unit.talkers import page, says, server
 
@@ -204,7 +204,7 @@ def test_an_answer_that_comes_a_byte_at_a_time_is_cut_off(monkeypatch, receiver,
     ],
 )
 def test_an_endless_answer_is_cut_off(receiver, start, piece, said):
-    context = certificate().context if receiver == "https" else None
+    context = create_certificate().context if receiver == "https" else None
     with server(endless(start, piece * 1000), context) as port:
         type_name, params = receivers(port)[receiver]
         error = str(failure(type_name, **params))

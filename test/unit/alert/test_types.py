@@ -14,7 +14,7 @@ from sundog.alert import Message, Partly, Refused, send
 from sundog.alertd.testing import build_test_message
 from sundog.errors import SundogError
 from sundog.kinds import ALERTS
-from sundog.link.tcp.certificate import certificate
+from sundog.link.tcp.certificate import create_certificate
 from sundog.words import build_params
 from unit.alert.mailserver import MailServer
 from unit.ports import free_port
@@ -57,7 +57,7 @@ def test_a_mail_has_the_answer_in_its_subject_and_its_followers_are_in_its_threa
 
 
 def test_a_mail_server_that_wants_a_login_gets_it_by_tls_only(tmp_path: Path) -> None:
-    own = certificate()
+    own = create_certificate()
     for how in ("starttls", "direct"):
         mails = MailServer("sundog:s3cret", own.context)
         with server(mails, own.context if how == "direct" else None) as port:
@@ -175,7 +175,7 @@ def test_a_webhook_gets_the_incident_as_json_and_no_redirect_is_followed(tmp_pat
         hook.status = "302 Found"
         with pytest.raises(SundogError, match="127.0.0.1 answers status 302 .Found.; it says: thank you"):
             tell("webhook", url=f"http://127.0.0.1:{port}/")
-    own = certificate()
+    own = create_certificate()
     with server(hook, own.context) as port:
         with pytest.raises(SundogError, match="cannot send to 127.0.0.1: .*certificate") as no:
             tell("webhook", url=f"https://127.0.0.1:{port}/hooks/s3cret")
@@ -267,7 +267,7 @@ def test_a_relay_with_broken_tls_gets_the_mail_unless_tls_was_asked_for() -> Non
 def test_mail_to_port_465_begins_with_tls(monkeypatch: pytest.MonkeyPatch) -> None:
     mails = MailServer()
     connect = socket.create_connection
-    with server(mails, certificate().context) as port:
+    with server(mails, create_certificate().context) as port:
         monkeypatch.setattr(socket, "create_connection", lambda _, *more: connect(("127.0.0.1", port), *more))
         tell("mail", to="a@example.com", server="127.0.0.1", port="465", certificate="any")
     assert mails.to == [["a@example.com"]]

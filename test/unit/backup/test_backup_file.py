@@ -15,7 +15,7 @@ from sundog.backup.contents import HostFile, UserRights
 from sundog.backup.envelope import BadBackup, WrongPassphrase
 from sundog.config.load import parse
 from sundog.errors import SundogError
-from sundog.link.key import written
+from sundog.link.key import format_key_file
 from sundog.resource import parameters
 
 KEY = bytes(range(32))
@@ -47,7 +47,7 @@ def few_rounds(monkeypatch):
 @pytest.fixture
 def gathered(tmp_path, monkeypatch):
     for name, data in {
-        "key": written(KEY),
+        "key": format_key_file(KEY),
         "bmc": b"hunter2\n",
         "start": b"true\n",
         "stop": b"#!/bin/sh\n",
@@ -163,9 +163,9 @@ def test_other_strange_contents_are_refused(gathered, tmp_path, change):
 
 def test_a_backup_of_another_cluster_is_refused(gathered, tmp_path, monkeypatch):
     backup = reopen(tmp_path, sealed(gathered))
-    assert verify.require_same_cluster(backup, b"cluster: 'shop'\n", written(KEY)) is True
+    assert verify.require_same_cluster(backup, b"cluster: 'shop'\n", format_key_file(KEY)) is True
     assert verify.require_same_cluster(backup, b"\xff", b"damaged") is False
-    for configuration, key in ((b"cluster: office\n", None), (b"cluster: shop\n", written(bytes(32)))):
+    for configuration, key in ((b"cluster: office\n", None), (b"cluster: shop\n", format_key_file(bytes(32)))):
         with pytest.raises(verify.OtherCluster):
             verify.require_same_cluster(backup, configuration, key)
     for host in ("n9", "n1.example.com"):

@@ -9,8 +9,8 @@ from sundog.config.model import Cluster, DiskHolder, WitnessHolder
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import SundogError
-from sundog.link.holder import HolderRefused
-from sundog.link.partition.disk import DiskUnusable, SlotDisk
+from sundog.link.holder import QuorumDeviceRefused
+from sundog.link.partition.disk import DiskUnusable, QuorumDiskClient
 from unit.witness.witness_site import KEY, Site
 
 NODES = ("n1", "n2")
@@ -35,7 +35,7 @@ def survey(cleanup, holder, force=()):
 
 def disk(cleanup, tmp_path, cluster="shop", key=KEY):
     (tmp_path / "disk").write_bytes(bytes(4 << 20))
-    node = SlotDisk(str(tmp_path / "disk"), cluster, NODES, "n1", key)
+    node = QuorumDiskClient(str(tmp_path / "disk"), cluster, NODES, "n1", key)
     cleanup.callback(node.close)
     return DiskHolder("disk1", node.device), node
 
@@ -70,7 +70,7 @@ def test_a_witness_keeps_votes_that_were_written_after_the_last_look(cleanup, tm
     node.exchange(block(1))
     (stale,) = survey(cleanup, holder).stale
     node.exchange(block(2))
-    with pytest.raises(HolderRefused):
+    with pytest.raises(QuorumDeviceRefused):
         stale.clear()
     assert node.exchange(None) == (block(2),)
 

@@ -13,7 +13,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.place import forecast
 from sundog.link import parts
 from sundog.link.codec import BodyPacker, pack_body, unpack_body
-from sundog.link.partition.disk import SLOT, SlotDisk
+from sundog.link.partition.disk import SLOT_BYTES, QuorumDiskClient
 from unit.core import large
 
 
@@ -68,14 +68,14 @@ def test_it_fits_after_every_group_has_failed_once_and_15_hosts_are_lost(after_l
     assert {one.resource for one in failures} == {"data"}
     assert sum(one.finding.detail != "…" for one in failures) > 100
     block = Block("n1", (9, "n1"), (9, "n1"), ledger, 9, 1)
-    (tmp_path / "disk").write_bytes(bytes(80 * SLOT))
-    disk = SlotDisk(str(tmp_path / "disk"), "large", large.HOSTS, "n1", bytes(32))
+    (tmp_path / "disk").write_bytes(bytes(80 * SLOT_BYTES))
+    disk = QuorumDiskClient(str(tmp_path / "disk"), "large", large.HOSTS, "n1", bytes(32))
     try:
         assert disk.exchange(block) == (block,)
     finally:
         disk.close()
-    received = parts.Parts()
-    whole = [received.join(seq, part) for seq, part in enumerate(parts.cut(pack_body(Write(1, block))))][-1]
+    received = parts.Reassembler()
+    whole = [received.join(seq, part) for seq, part in enumerate(parts.split_body(pack_body(Write(1, block))))][-1]
     assert unpack_body(whole).block == block
 
 

@@ -10,11 +10,16 @@ from typing import Any
 
 import pytest
 
-from sundog.link.tcp.connections import MOST_OF_ONE, MOST_UNPROVEN, Door, could_not_accept
+from sundog.link.tcp.connections import (
+    MAX_UNAUTHENTICATED,
+    MAX_UNAUTHENTICATED_PER_ADDRESS,
+    HandshakeLimiter,
+    is_accept_failure,
+)
 
 RAISED = """
 import resource, sys
-from sundog.link.tcp.connections import raise_limit
+from sundog.link.tcp.connections import raise_descriptor_limit as raise_limit
 resource.setrlimit(resource.RLIMIT_NOFILE, (64, int(sys.argv[1])))
 raise_limit()
 raise_limit()
@@ -32,34 +37,37 @@ def test_a_process_may_open_what_its_hard_limit_allows(hard: int) -> None:
 
 def test_a_door_is_full_of_those_who_have_proven_nothing() -> None:
     async def scene() -> None:
-        door = Door()
+        door = HandshakeLimiter()
         proof = asyncio.get_running_loop().create_future()
         waiting = [
-            asyncio.ensure_future(door.proven(f"10.0.0.{one % 8}", asyncio.shield(proof)))
-            for one in range(MOST_UNPROVEN)
+            asyncio.ensure_future(door.authenticate(f"10.0.0.{one % 8}", asyncio.shield(proof)))
+            for one in range(MAX_UNAUTHENTICATED)
         ]
         await asyncio.sleep(0)
-        assert door.full("10.0.0.9")
+        assert door.is_full("10.0.0.9")
         waiting[0].cancel()
         await asyncio.wait(waiting[:1])
-        assert not door.full("10.0.0.9")
+        assert not door.is_full("10.0.0.9")
         proof.set_result(7)
-        assert await asyncio.gather(*waiting[1:]) == [7] * (MOST_UNPROVEN - 1)
-        assert not door.full("10.0.0.9")
+        assert await asyncio.gather(*waiting[1:]) == [7] * (MAX_UNAUTHENTICATED - 1)
+        assert not door.is_full("10.0.0.9")
 
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
 def test_one_address_cannot_keep_all_others_out() -> None:
     async def scene() -> None:
-        door = Door()
+        door = HandshakeLimiter()
         proof = asyncio.get_running_loop().create_future()
-        waiting = [asyncio.ensure_future(door.proven("10.0.0.1", asyncio.shield(proof))) for _ in range(MOST_OF_ONE)]
+        waiting = [
+            asyncio.ensure_future(door.authenticate("10.0.0.1", asyncio.shield(proof)))
+            for _ in range(MAX_UNAUTHENTICATED_PER_ADDRESS)
+        ]
         await asyncio.sleep(0)
-        assert door.full("10.0.0.1") and not door.full("10.0.0.2")
+        assert door.is_full("10.0.0.1") and not door.is_full("10.0.0.2")
         proof.set_result(7)
         await asyncio.wait(waiting)
-        assert not door.full("10.0.0.1")
+        assert not door.is_full("10.0.0.1")
 
     asyncio.run(asyncio.wait_for(scene(), 20))
 
@@ -92,7 +100,7 @@ def test_what_the_event_loop_tells_of_an_accept_without_descriptors_is_known_by_
         server.close()
 
     asyncio.run(asyncio.wait_for(scene(), 20))
-    assert [one for one in contexts if not could_not_accept(one)] == []
+    assert [one for one in contexts if not is_accept_failure(one)] == []
 
 
 @pytest.mark.parametrize(
@@ -105,4 +113,4 @@ def test_what_the_event_loop_tells_of_an_accept_without_descriptors_is_known_by_
     ],
 )
 def test_everything_else_is_a_defect(context: dict[str, Any]) -> None:
-    assert not could_not_accept(context)
+    assert not is_accept_failure(context)

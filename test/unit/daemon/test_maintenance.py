@@ -9,7 +9,7 @@ import pytest
 
 from sundog.core.ledger.frames import LedgerIs
 from sundog.daemon.leaving import handover
-from sundog.link.lan import Lan
+from sundog.link.lan import HeartbeatLinks
 from unit.daemon.test_leave import settled
 from unit.daemon.test_three import Three, play
 
@@ -73,14 +73,14 @@ def test_a_coordinator_that_has_not_yet_heard_of_a_suspension_does_not_stop_the_
                 and cluster.entry(owner.name).state == "online"
             )
         )
-        send = Lan.send
+        send = HeartbeatLinks.send
 
-        def lose_ledgers(lan: Lan, to: str, body: Any) -> None:
+        def lose_ledgers(lan: HeartbeatLinks, to: str, body: Any) -> None:
             if to != owner.name or not isinstance(body, LedgerIs) or delivers.is_set():
                 send(lan, to, body)
 
         delivers = asyncio.Event()
-        monkeypatch.setattr(Lan, "send", lose_ledgers)
+        monkeypatch.setattr(HeartbeatLinks, "send", lose_ledgers)
         # as if the wait for the owner had timed out
         monkeypatch.setattr("sundog.daemon.operations.suspending._MAX_HEARTBEATS", 0)
         assert (await leader.ask(op="maintain", request="suspend", for_s=300, **WHY))["ok"]

@@ -20,7 +20,7 @@ from sundog.daemon.settings.bundle import BundleStore
 from sundog.daemon.store import VoteStore
 from sundog.journal.writer import JournalWriter
 from sundog.link.key import load_key
-from sundog.link.partition.disk import SlotDisk
+from sundog.link.partition.disk import QuorumDiskClient
 from sundog.resource import parameters
 
 KEPT = Path(__file__).parents[2] / "data/released/686187b.tar.gz"
@@ -59,9 +59,9 @@ def test_the_configuration_that_was_in_force_is_found_and_read(host: Path) -> No
 
 def test_the_vote_disk_keeps_its_life_and_all_votes(host: Path) -> None:
     stored = VoteStore(str(host / "var/sundog/ledger")).load()
-    disk = SlotDisk(str(host / "disk"), "site", ("n1", "n2"), "n1", load_key(str(host / "etc/sundog/key")))
+    disk = QuorumDiskClient(str(host / "disk"), "site", ("n1", "n2"), "n1", load_key(str(host / "etc/sundog/key")))
     blocks = {block.writer: block for block in disk.exchange(None)}
-    assert disk.life == stored.ledger.voters["disk1"] and set(blocks) == {"n1", "n2"}
+    assert disk.store_id == stored.ledger.voters["disk1"] and set(blocks) == {"n1", "n2"}
     newest = max(blocks.values(), key=lambda block: (block.bal, block.version))
     assert newest.ledger is not None and newest.ledger.version >= stored.ledger.version
     disk.exchange(blocks["n1"])

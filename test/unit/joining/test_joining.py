@@ -21,7 +21,7 @@ from sundog.joining.knock import JoinHandshakeFailed, connect_to_inviter
 from sundog.joining.line import JoinConnectionLost
 from sundog.joining.places import NodePaths
 from sundog.joining.reception import Inviter
-from sundog.link.tcp.certificate import Certificate, certificate
+from sundog.link.tcp.certificate import TemporaryCertificate, create_certificate
 from sundog.resource import parameters
 from unit.coordinator import Coordinator, status
 from unit.scripted import host
@@ -42,8 +42,8 @@ N2 = JoiningHost("n2", ("10.0.0.2", "192.168.7.2", "172.16.0.2"), "00000002", 0.
 
 
 @pytest.fixture(scope="module")
-def paper() -> Certificate:
-    return certificate()
+def paper() -> TemporaryCertificate:
+    return create_certificate()
 
 
 class Site(NamedTuple):
@@ -73,7 +73,7 @@ class Site(NamedTuple):
 
 
 @pytest.fixture
-def site(tmp_path: Path, paper: Certificate, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
+def site(tmp_path: Path, paper: TemporaryCertificate, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
     monkeypatch.setattr(proof, "ROUNDS", 1000)
     monkeypatch.setattr(door, "_FAILURE_DELAY_S", 0.0)
     monkeypatch.setattr(home, "local_node_name", lambda: "n1")

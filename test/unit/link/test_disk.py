@@ -18,13 +18,13 @@ from sundog.core.group import placement, recovery
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.link.frame import cluster_id
-from sundog.link.holder import HolderRefused
-from sundog.link.partition.disk import _SLOT_HEAD, SLOT, UNIT, DiskFailed, DiskUnusable, SlotDisk
+from sundog.link.holder import QuorumDeviceRefused
+from sundog.link.partition.disk import _SLOT_HEAD, IO_UNIT_BYTES, SLOT_BYTES, DiskFailed, DiskUnusable, QuorumDiskClient
 
 KEY = bytes(range(32))
 OTHER_KEY = bytes(32)
 NODES = ("n1", "n2", "n3")
-SIZE = UNIT + 8 * SLOT
+SIZE = IO_UNIT_BYTES + 8 * SLOT_BYTES
 
 
 @pytest.fixture
@@ -34,8 +34,8 @@ def partition(tmp_path):
     return path
 
 
-def disk(path, name="n1", nodes=NODES, cluster="shop", key=KEY) -> SlotDisk:
-    return SlotDisk(str(path), cluster, nodes, name, key)
+def disk(path, name="n1", nodes=NODES, cluster="shop", key=KEY) -> QuorumDiskClient:
+    return QuorumDiskClient(str(path), cluster, nodes, name, key)
 
 
 def block(writer: str, counter: int, version: int = 0) -> Block:
@@ -58,7 +58,7 @@ def test_a_torn_slot_leaves_the_older_one(partition):
     for counter in (1, 2, 3):
         one.exchange(block("n1", counter))
     raw = bytearray(partition.read_bytes())
-    newest = UNIT + (1 - 3 % 2) * SLOT
+    newest = IO_UNIT_BYTES + (1 - 3 % 2) * SLOT_BYTES
     raw[newest + 40 : newest + 60] = bytes(20)
     partition.write_bytes(bytes(raw))
     assert two.exchange(block("n2", 1))[0] == block("n1", 2)
@@ -71,20 +71,20 @@ def test_what_was_acknowledged_is_seen_though_two_writes_pass_during_the_read(pa
     for version in range(1, 5):
         leader.exchange(block("n2", version, version))
     candidate.exchange(None)
-    pread = SlotDisk._pread
-    pwrite = SlotDisk._pwrite
+    pread = QuorumDiskClient._pread
+    pwrite = QuorumDiskClient._pwrite
 
-    def slowly(self: SlotDisk, size: int, at: int) -> bytes:
-        if self is not candidate or (size, at) != (2 * SLOT, self._at("n2", 0)):
+    def slowly(self: QuorumDiskClient, size: int, at: int) -> bytes:
+        if self is not candidate or (size, at) != (2 * SLOT_BYTES, self._slot_offset("n2", 0)):
             return pread(self, size, at)
-        monkeypatch.setattr(SlotDisk, "_pread", pread)
-        first = pread(self, SLOT, at)
+        monkeypatch.setattr(QuorumDiskClient, "_pread", pread)
+        first = pread(self, SLOT_BYTES, at)
         leader.exchange(block("n2", 5, 5))
-        monkeypatch.setattr(SlotDisk, "_pwrite", lambda self, raw, at: pwrite(self, raw[:100], at))
+        monkeypatch.setattr(QuorumDiskClient, "_pwrite", lambda self, raw, at: pwrite(self, raw[:100], at))
         leader._write(block("n2", 6, 6))
-        return first + pread(self, SLOT, at + SLOT)
+        return first + pread(self, SLOT_BYTES, at + SLOT_BYTES)
 
-    monkeypatch.setattr(SlotDisk, "_pread", slowly)
+    monkeypatch.setattr(QuorumDiskClient, "_pread", slowly)
     assert candidate.exchange(None)[-1].version == 5
 
 
@@ -93,16 +93,16 @@ def test_after_a_torn_write_the_next_run_writes_over_the_torn_slot(partition):
     first = disk(partition)
     first.exchange(block("n1", 2))
     raw = bytearray(partition.read_bytes())
-    raw[UNIT + SLOT + 30] ^= 0xFF
+    raw[IO_UNIT_BYTES + SLOT_BYTES + 30] ^= 0xFF
     partition.write_bytes(bytes(raw))
     assert disk(partition).exchange(block("n1", 3)) == (block("n1", 3),)
     raw = bytearray(partition.read_bytes())
-    raw[UNIT + SLOT + 30] ^= 0xFF
+    raw[IO_UNIT_BYTES + SLOT_BYTES + 30] ^= 0xFF
     partition.write_bytes(bytes(raw))
     assert disk(partition, "n2").exchange(block("n2", 1))[0] == block("n1", 1)
 
 
-@given(st.binary(min_size=1, max_size=200), st.integers(0, 2 * SLOT - 200))
+@given(st.binary(min_size=1, max_size=200), st.integers(0, 2 * SLOT_BYTES - 200))
 @settings(max_examples=40, suppress_health_check=[HealthCheck.function_scoped_fixture])
 def test_garbage_in_a_slot_never_shows_as_a_block(partition, noise, at):
     partition.write_bytes(bytes(SIZE))
@@ -110,7 +110,7 @@ def test_garbage_in_a_slot_never_shows_as_a_block(partition, noise, at):
     one.exchange(block("n1", 1))
     one.exchange(block("n1", 2))
     raw = bytearray(partition.read_bytes())
-    raw[UNIT + at : UNIT + at + len(noise)] = noise
+    raw[IO_UNIT_BYTES + at : IO_UNIT_BYTES + at + len(noise)] = noise
     partition.write_bytes(bytes(raw))
     seen = disk(partition, "n2").exchange(block("n2", 1))
     assert all(found in (block("n1", 1), block("n1", 2), block("n2", 1)) for found in seen)
@@ -120,7 +120,9 @@ def test_a_label_of_another_key_is_refused_with_what_to_do_and_nothing_is_writte
     """With two keys, neither side would see the other's blocks, and the disk would give its vote to both."""
     disk(partition).exchange(block("n1", 1))
     raw = partition.read_bytes()
-    with pytest.raises(HolderRefused, match="labelled with another key.*same key_file.*init-disk .* --force sundog$"):
+    with pytest.raises(
+        QuorumDeviceRefused, match="labelled with another key.*same key_file.*init-disk .* --force sundog$"
+    ):
         disk(partition, "n2", key=OTHER_KEY).exchange(block("n2", 1))
     assert partition.read_bytes() == raw
 
@@ -128,7 +130,7 @@ def test_a_label_of_another_key_is_refused_with_what_to_do_and_nothing_is_writte
 def test_a_node_whose_key_is_another_adds_no_slots_of_its_own(partition):
     disk(partition).exchange(block("n1", 1))
     raw = partition.read_bytes()
-    with pytest.raises(HolderRefused, match="another key"):
+    with pytest.raises(QuorumDeviceRefused, match="another key"):
         disk(partition, "n4", nodes=("n4", *NODES), key=OTHER_KEY).exchange(None)
     assert partition.read_bytes() == raw
 
@@ -139,9 +141,9 @@ def test_a_slot_of_another_key_under_our_label_is_not_believed(partition):
     forged = partition.with_name("forged")
     forged.write_bytes(bytes(SIZE))
     disk(forged, "n2", key=OTHER_KEY).exchange(block("n2", 9))
-    at = UNIT + NODES.index("n2") * 2 * SLOT
+    at = IO_UNIT_BYTES + NODES.index("n2") * 2 * SLOT_BYTES
     raw = bytearray(partition.read_bytes())
-    raw[at : at + 2 * SLOT] = forged.read_bytes()[at : at + 2 * SLOT]
+    raw[at : at + 2 * SLOT_BYTES] = forged.read_bytes()[at : at + 2 * SLOT_BYTES]
     partition.write_bytes(bytes(raw))
     assert one.exchange(block("n1", 2)) == (block("n1", 2),)
 
@@ -151,20 +153,20 @@ def test_a_disk_labelled_anew_with_another_key_is_refused_to_who_used_it(partiti
     one.exchange(block("n1", 1))
     partition.write_bytes(bytes(SIZE))
     disk(partition, "n2", key=OTHER_KEY).exchange(block("n2", 1))
-    with pytest.raises(HolderRefused, match="another key"):
+    with pytest.raises(QuorumDeviceRefused, match="another key"):
         one.exchange(block("n1", 2))
 
 
 def meanwhile(monkeypatch, method, callback):
     """Run a callback once, before the next call of the named method on any disk client."""
-    original = getattr(SlotDisk, method)
+    original = getattr(QuorumDiskClient, method)
 
     def other(self, *args):
-        monkeypatch.setattr(SlotDisk, method, original)
+        monkeypatch.setattr(QuorumDiskClient, method, original)
         callback()
         return original(self, *args)
 
-    monkeypatch.setattr(SlotDisk, method, other)
+    monkeypatch.setattr(QuorumDiskClient, method, other)
 
 
 def test_a_label_that_is_replaced_during_an_exchange_makes_it_fail(partition, monkeypatch):
@@ -172,7 +174,7 @@ def test_a_label_that_is_replaced_during_an_exchange_makes_it_fail(partition, mo
     one = disk(partition)
     two = disk(partition, "n2")
     one.exchange(block("n1", 1))
-    life = one.life
+    life = one.store_id
 
     def anew():
         partition.write_bytes(bytes(SIZE))
@@ -182,7 +184,7 @@ def test_a_label_that_is_replaced_during_an_exchange_makes_it_fail(partition, mo
     with pytest.raises(DiskFailed, match="relabelled during the exchange"):
         one.exchange(block("n1", 2))
     one.exchange(block("n1", 3))
-    assert one.life == two.life != life
+    assert one.store_id == two.store_id != life
 
 
 @pytest.mark.parametrize("key", [KEY, OTHER_KEY])
@@ -194,9 +196,9 @@ def test_of_two_nodes_that_label_a_blank_disk_at_once_both_go_by_what_stands_the
     two.exchange(block("n2", 1))
     if key == KEY:
         assert one.exchange(block("n1", 2)) == two.exchange(None) == (block("n1", 2), block("n2", 1))
-        assert one.life == two.life
+        assert one.store_id == two.store_id
     else:
-        with pytest.raises(HolderRefused, match="another key"):
+        with pytest.raises(QuorumDeviceRefused, match="another key"):
             one.exchange(block("n1", 2))
 
 
@@ -212,21 +214,21 @@ def test_a_label_that_is_replaced_before_it_is_read_back_is_not_taken_for_ones_o
     meanwhile(monkeypatch, "_read_back", anew)
     if key == KEY:
         assert one.exchange(block("n1", 1)) == (block("n1", 1), block("n2", 1))
-        assert one.life == two.life
+        assert one.store_id == two.store_id
     else:
-        with pytest.raises(HolderRefused, match="another key"):
+        with pytest.raises(QuorumDeviceRefused, match="another key"):
             one.exchange(block("n1", 1))
 
 
 def test_a_label_torn_in_writing_is_written_again_with_another_life(partition):
     one = disk(partition)
     one.exchange(block("n1", 1))
-    life = one.life
+    life = one.store_id
     raw = bytearray(partition.read_bytes())
     raw[70:90] = bytes(20)
     partition.write_bytes(bytes(raw))
     assert one.exchange(block("n1", 2)) == (block("n1", 2),)
-    assert one.life != life
+    assert one.store_id != life
 
 
 def test_a_label_of_the_format_before_is_refused_with_what_to_do(partition):
@@ -244,12 +246,14 @@ def test_a_label_of_the_format_before_is_refused_with_what_to_do(partition):
 def test_a_slot_copied_over_anothers_does_not_count(partition):
     disk(partition).exchange(block("n1", 1))
     raw = bytearray(partition.read_bytes())
-    raw[UNIT + 2 * SLOT : UNIT + 4 * SLOT] = raw[UNIT : UNIT + 2 * SLOT]
+    raw[IO_UNIT_BYTES + 2 * SLOT_BYTES : IO_UNIT_BYTES + 4 * SLOT_BYTES] = raw[
+        IO_UNIT_BYTES : IO_UNIT_BYTES + 2 * SLOT_BYTES
+    ]
     partition.write_bytes(bytes(raw))
     assert disk(partition, "n3").exchange(block("n3", 1)) == (block("n1", 1), block("n3", 1))
 
 
-@pytest.mark.parametrize("at", [0, 300, UNIT + 5, 20 * UNIT])
+@pytest.mark.parametrize("at", [0, 300, IO_UNIT_BYTES + 5, 20 * IO_UNIT_BYTES])
 def test_a_partition_that_holds_something_else_is_refused_and_left_alone(partition, at):
     raw = bytearray(SIZE)
     raw[at : at + 4] = b"UFS!"
@@ -281,15 +285,17 @@ def test_a_slot_of_a_newer_format_is_refused_and_never_overwritten(partition):
     """This holds for the node's own slot and for another's: an unreadable slot may hold the chosen ledger."""
     disk(partition).exchange(block("n1", 1))
     raw = bytearray(partition.read_bytes())
-    end = UNIT + _SLOT_HEAD.size + _SLOT_HEAD.unpack_from(raw, UNIT)[3]
-    raw[UNIT + 7] = ord("2")
-    raw[end : end + 32] = hmac.digest(KEY, b"slot n1\0" + raw[UNIT:end], "sha256")
+    end = IO_UNIT_BYTES + _SLOT_HEAD.size + _SLOT_HEAD.unpack_from(raw, IO_UNIT_BYTES)[3]
+    raw[IO_UNIT_BYTES + 7] = ord("2")
+    raw[end : end + 32] = hmac.digest(KEY, b"slot n1\0" + raw[IO_UNIT_BYTES:end], "sha256")
     partition.write_bytes(bytes(raw))
     with pytest.raises(DiskUnusable, match="slot of n1 was written by another version"):
         disk(partition).exchange(block("n1", 2))
     with pytest.raises(DiskUnusable, match="slot of n1 was written by another version"):
         disk(partition, "n2").exchange(block("n2", 1))
-    assert partition.read_bytes()[UNIT : UNIT + 2 * SLOT] == bytes(raw[UNIT : UNIT + 2 * SLOT])
+    assert partition.read_bytes()[IO_UNIT_BYTES : IO_UNIT_BYTES + 2 * SLOT_BYTES] == bytes(
+        raw[IO_UNIT_BYTES : IO_UNIT_BYTES + 2 * SLOT_BYTES]
+    )
 
 
 def test_every_exchange_tells_the_life_of_the_label_and_all_nodes_the_same(partition):
@@ -298,7 +304,7 @@ def test_every_exchange_tells_the_life_of_the_label_and_all_nodes_the_same(parti
     one.exchange(block("n1", 1))
     two.exchange(block("n2", 1))
     one.exchange(block("n1", 2))
-    assert one.life == two.life != ""
+    assert one.store_id == two.store_id != ""
 
 
 def test_a_writer_that_has_forgotten_does_not_make_the_disk_forget(partition):
@@ -311,14 +317,14 @@ def test_an_older_copy_put_back_under_a_running_node_gets_another_life(partition
     one = disk(partition)
     one.exchange(block("n1", 1))
     copy = partition.read_bytes()
-    life = one.life
+    life = one.store_id
     for counter in range(2, 5):
         one.exchange(block("n1", counter, version=counter))
     partition.write_bytes(copy)
     with pytest.raises(DiskFailed, match="older copy"):
         one.exchange(block("n1", 5))
     one.exchange(block("n1", 6))
-    assert one.life != life
+    assert one.store_id != life
 
 
 @pytest.fixture
@@ -350,12 +356,12 @@ def test_a_disk_that_has_lost_its_power_forgets_pulses_and_keeps_its_life(partit
     for counter in range(1, 4):
         one.exchange(replace(block("n1", counter), leads=True))
     copy = partition.read_bytes()
-    life = one.life
+    life = one.store_id
     for counter in range(4, 10):
         one.exchange(block("n1", counter))
         pulses = partition.read_bytes()
         partition.write_bytes(copy)
-        assert one.exchange(None) is not None and one.life == life
+        assert one.exchange(None) is not None and one.store_id == life
         partition.write_bytes(pulses)
 
 
@@ -371,8 +377,8 @@ def test_a_node_that_is_new_gets_slots_behind_the_others(partition):
 
 
 def test_a_partition_that_is_too_small_says_how_large_it_must_be(partition):
-    partition.write_bytes(bytes(3 * SLOT))
-    with pytest.raises(DiskUnusable, match=str(UNIT + 6 * SLOT)):
+    partition.write_bytes(bytes(3 * SLOT_BYTES))
+    with pytest.raises(DiskUnusable, match=str(IO_UNIT_BYTES + 6 * SLOT_BYTES)):
         disk(partition).exchange(block("n1", 1))
 
 

@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 
 from sundog.core.ledger import frames
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger, Member
-from sundog.link.codec import LARGEST, FrameError, pack, pack_body, unpack, unpack_body
-from sundog.link.frame import NO_SESSION, Frame, cluster_id, seal, unseal
+from sundog.link.codec import MAX_DECOMPRESSED_BYTES, FrameError, pack, pack_body, unpack, unpack_body
+from sundog.link.frame import NO_SESSION, Frame, cluster_id, decode_frame, encode_frame
 
 KEY = bytes(range(32))
 SHOP = cluster_id("shop")
@@ -91,13 +91,13 @@ def frame(body: Any = None) -> Frame:
 
 def reason(datagram: bytes, key: bytes = KEY, cluster: bytes = SHOP) -> str:
     with pytest.raises(FrameError) as caught:
-        unseal(datagram, cluster, key)
+        decode_frame(datagram, cluster, key)
     return caught.value.reason
 
 
 @given(sealed)
 def test_a_frame_comes_out_as_it_went_in(sent):
-    assert unseal(seal(sent, SHOP, KEY), SHOP, KEY) == sent
+    assert decode_frame(encode_frame(sent, SHOP, KEY), SHOP, KEY) == sent
 
 
 @given(bodies)
@@ -114,7 +114,7 @@ def test_any_bytes_are_a_frame_error_and_nothing_else(datagram):
 
 @given(sealed, st.data())
 def test_a_flipped_bit_anywhere_is_dropped(sent, data):
-    datagram = bytearray(seal(sent, SHOP, KEY))
+    datagram = bytearray(encode_frame(sent, SHOP, KEY))
     bit = data.draw(st.integers(0, len(datagram) * 8 - 1))
     datagram[bit // 8] ^= 1 << bit % 8
     assert reason(bytes(datagram)) in ("garbage", "unknown", "key")
@@ -122,13 +122,13 @@ def test_a_flipped_bit_anywhere_is_dropped(sent, data):
 
 @given(sealed, st.data())
 def test_a_frame_cut_short_is_dropped(sent, data):
-    datagram = seal(sent, SHOP, KEY)
+    datagram = encode_frame(sent, SHOP, KEY)
     assert reason(datagram[: data.draw(st.integers(0, len(datagram) - 1))]) in ("garbage", "key")
 
 
 def test_another_key_is_told_from_another_cluster():
-    assert reason(seal(frame(), SHOP, bytes(32))) == "key"
-    assert reason(seal(frame(), cluster_id("bank"), KEY)) == "unknown"
+    assert reason(encode_frame(frame(), SHOP, bytes(32))) == "key"
+    assert reason(encode_frame(frame(), cluster_id("bank"), KEY)) == "unknown"
 
 
 json_values = st.recursive(
@@ -198,7 +198,7 @@ def test_what_does_not_fit_its_class_exactly_is_refused(text):
 
 def test_a_text_that_unpacks_to_more_than_bearable_is_refused():
     with pytest.raises(FrameError):
-        unpack_body(b"z" + zlib.compress(b" " * (LARGEST + 1)))
+        unpack_body(b"z" + zlib.compress(b" " * (MAX_DECOMPRESSED_BYTES + 1)))
 
 
 @given(blocks)

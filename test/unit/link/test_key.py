@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from sundog.errors import ConfigProblem
-from sundog.link.key import load_key, must_be_ours, password_of
+from sundog.link.key import load_key, read_password, require_trusted_owner
 
 
 def kept(folder: Path, text: bytes, mode: int = 0o600) -> str:
@@ -20,7 +20,7 @@ def kept(folder: Path, text: bytes, mode: int = 0o600) -> str:
 @pytest.mark.parametrize("text", [b" pass word ", b" pass word \n", b" pass word \r\nmore\n"])
 def test_a_password_is_the_first_line_with_its_blanks(tmp_path: Path, text: bytes) -> None:
     """ipmitool reads the same file in the same way."""
-    assert password_of(kept(tmp_path, text)) == " pass word "
+    assert read_password(kept(tmp_path, text)) == " pass word "
 
 
 @pytest.mark.parametrize(
@@ -34,7 +34,7 @@ def test_a_password_is_the_first_line_with_its_blanks(tmp_path: Path, text: byte
 )
 def test_a_password_file_that_is_of_no_use_is_refused(tmp_path: Path, text: bytes, mode: int, said: str) -> None:
     with pytest.raises(ConfigProblem, match=f"password file {tmp_path}/secret: {said}"):
-        password_of(kept(tmp_path, text, mode))
+        read_password(kept(tmp_path, text, mode))
 
 
 @pytest.mark.parametrize(
@@ -55,14 +55,14 @@ def test_a_secret_that_is_not_there_is_said_with_how_to_make_it(tmp_path: Path) 
     with pytest.raises(ConfigProblem, match="No such file or directory; create one with: .*openssl rand"):
         load_key(str(tmp_path / "key"))
     with pytest.raises(ConfigProblem, match="No such file or directory; write the password into it"):
-        password_of(str(tmp_path / "password"))
+        read_password(str(tmp_path / "password"))
 
 
 def test_a_key_file_of_another_user_is_told_from_our_own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = kept(tmp_path, base64.b64encode(bytes(32)))
     os.chown(path, 4711, -1) if os.geteuid() == 0 else monkeypatch.setattr(os, "geteuid", lambda: 4711)
     with pytest.raises(ConfigProblem, match=f"key file {path} belongs to user .*, who can read it; chown root {path}"):
-        must_be_ours(path)
+        require_trusted_owner(path)
     monkeypatch.setattr(os, "geteuid", lambda: os.stat(path).st_uid)
-    must_be_ours(path)
-    must_be_ours(str(tmp_path / "none"))
+    require_trusted_owner(path)
+    require_trusted_owner(str(tmp_path / "none"))

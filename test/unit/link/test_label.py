@@ -6,9 +6,9 @@ import struct
 import pytest
 
 from sundog.core.ledger.frames import Block
-from sundog.link.partition.disk import SLOT, UNIT, DiskUnusable, SlotDisk
-from sundog.link.partition.initdisk import held, initialise, must_be_usable
-from sundog.link.partition.label import found, pool_of_disk
+from sundog.link.partition.disk import IO_UNIT_BYTES, SLOT_BYTES, DiskUnusable, QuorumDiskClient
+from sundog.link.partition.initdisk import identify_contents, initialise, require_usable
+from sundog.link.partition.label import detect_contents, find_whole_disk_pool
 
 SIZE = 1 << 20
 KEY = bytes(32)
@@ -77,20 +77,20 @@ def test_what_is_there_is_told_and_given_up_only_by_its_name(device, make, kind)
     raw = bytearray(SIZE)
     make(raw)
     device.write_bytes(bytes(raw))
-    what = held(str(device), "shop", KEY)
+    what = identify_contents(str(device), "shop", KEY)
     assert what is not None and what.kind == kind
     for force in ("", "swap"):
         with pytest.raises(DiskUnusable, match="holds"):
             initialise(str(device), "shop", NODES, KEY, force)
     assert device.read_bytes() == bytes(raw)
     assert initialise(str(device), "shop", NODES, KEY, kind)
-    assert held(str(device), "shop", KEY).kind == "sundog"
+    assert identify_contents(str(device), "shop", KEY).kind == "sundog"
 
 
 @pytest.mark.parametrize("force", ["", "unknown"])
 def test_a_partition_that_is_too_small_keeps_what_it_holds(device, force):
     device.write_bytes(b"x" * (64 << 10))
-    with pytest.raises(DiskUnusable, match=f"too small for 2 nodes, which need {UNIT + 4 * SLOT} bytes"):
+    with pytest.raises(DiskUnusable, match=f"too small for 2 nodes, which need {IO_UNIT_BYTES + 4 * SLOT_BYTES} bytes"):
         initialise(str(device), "shop", NODES, KEY, force)
     assert device.read_bytes() == b"x" * (64 << 10)
 
@@ -99,33 +99,33 @@ def test_a_pools_name_is_read_from_its_label(device):
     raw = bytearray(SIZE)
     zfs(raw)
     device.write_bytes(bytes(raw))
-    assert "tank" in found(str(device)).text
+    assert "tank" in detect_contents(str(device)).text
 
 
 def test_a_blank_partition_is_labelled_and_each_label_has_its_own_life(device):
     device.write_bytes(bytes(SIZE))
-    assert held(str(device), "shop", KEY) is None
+    assert identify_contents(str(device), "shop", KEY) is None
     first = initialise(str(device), "shop", NODES, KEY, "")
     assert initialise(str(device), "shop", NODES, KEY, "sundog") != first
 
 
-def labelled(device, cluster: str = "shop", key: bytes = KEY) -> SlotDisk:
+def labelled(device, cluster: str = "shop", key: bytes = KEY) -> QuorumDiskClient:
     """Initialise the partition as a cluster's quorum disk, and return n1's client for it."""
     device.write_bytes(bytes(SIZE))
     initialise(str(device), cluster, NODES, key, "")
-    disk = SlotDisk(str(device), cluster, NODES, "n1", key)
+    disk = QuorumDiskClient(str(device), cluster, NODES, "n1", key)
     disk.exchange(Block("n1", (5, "n1")))
     return disk
 
 
 def test_the_votes_of_our_cluster_are_given_up_only_by_name_and_then_they_are_gone(device):
     disk = labelled(device)
-    life = disk.life
+    life = disk.store_id
     with pytest.raises(DiskUnusable, match="the votes of the Sundog cluster shop"):
         initialise(str(device), "shop", NODES, KEY, "")
     initialise(str(device), "shop", NODES, KEY, "sundog")
     assert disk.exchange(Block("n1", (1, "n1"))) == (Block("n1", (1, "n1")),)
-    assert disk.life != life
+    assert disk.store_id != life
 
 
 def test_the_votes_of_another_cluster_are_given_up_only_by_that_clusters_name(device):
@@ -145,11 +145,11 @@ def test_a_damaged_label_of_another_cluster_is_not_given_up_as_ours(device):
     raw = bytearray(device.read_bytes())
     raw[60] ^= 1
     device.write_bytes(bytes(raw))
-    assert held(str(device), "shop", KEY).kind == "sundog"
+    assert identify_contents(str(device), "shop", KEY).kind == "sundog"
     with pytest.raises(DiskUnusable, match="the damaged label of a Sundog cluster.* --force sundog:unknown$"):
         initialise(str(device), "other", NODES, KEY, "sundog")
     with pytest.raises(DiskUnusable, match="another Sundog cluster.* --force sundog:unknown$"):
-        SlotDisk(str(device), "other", NODES, "n1", KEY).exchange(None)
+        QuorumDiskClient(str(device), "other", NODES, "n1", KEY).exchange(None)
 
 
 @pytest.mark.parametrize(
@@ -159,10 +159,10 @@ def test_votes_that_another_cluster_or_key_writes_now_are_not_given_up(device, m
     """A host with the wrong key must not take the disk from nodes that have the right key and rely on its vote."""
     disk = labelled(device)
     monkeypatch.setattr("time.sleep", lambda for_s: disk.exchange(Block("n1", (7, "n1"))))
-    raw = device.read_bytes()[:UNIT]
+    raw = device.read_bytes()[:IO_UNIT_BYTES]
     with pytest.raises(DiskUnusable, match="is in use by a cluster"):
         initialise(str(device), cluster, NODES, key, force)
-    assert device.read_bytes()[:UNIT] == raw
+    assert device.read_bytes()[:IO_UNIT_BYTES] == raw
     monkeypatch.setattr("time.sleep", lambda for_s: None)
     assert initialise(str(device), cluster, NODES, key, force)
 
@@ -179,22 +179,22 @@ def test_a_coordinator_that_labels_it_while_it_is_cleared_does_not_keep_that_lif
 
     monkeypatch.setattr("os.fsync", cleared)
     life = initialise(str(device), "shop", NODES, KEY, "sundog")
-    assert life != disk.life
+    assert life != disk.store_id
     disk.exchange(None)
-    assert disk.life == life
+    assert disk.store_id == life
 
 
 def test_a_label_of_another_key_is_told_as_such(device):
     labelled(device)
-    assert "another key" in held(str(device), "shop", bytes([1] * 32)).text
-    assert "another key" not in held(str(device), "shop", KEY).text
+    assert "another key" in identify_contents(str(device), "shop", bytes([1] * 32)).text
+    assert "another key" not in identify_contents(str(device), "shop", KEY).text
 
 
 def test_a_name_of_what_is_not_there_is_refused(device):
     device.write_bytes(bytes(SIZE))
     with pytest.raises(DiskUnusable, match="is blank"):
         initialise(str(device), "shop", NODES, KEY, "zfs")
-    assert device.read_bytes()[:UNIT] == bytes(UNIT)
+    assert device.read_bytes()[:IO_UNIT_BYTES] == bytes(IO_UNIT_BYTES)
 
 
 def pool(path, whole: bool, state: int = 0) -> None:
@@ -224,11 +224,11 @@ def test_no_votes_go_beside_a_pool_that_has_the_whole_disk(tmp_path, slice_, who
     pool(tmp_path / f"c0t5000C5000A1Bd0s{slice_}", whole, state)
     votes_at = tmp_path / "c0t5000C5000A1Bd0s6"
     votes_at.write_bytes(bytes(votes))
-    assert pool_of_disk(str(votes_at)) == ("tank" if refused else "")
+    assert find_whole_disk_pool(str(votes_at)) == ("tank" if refused else "")
     calls = [
-        lambda: must_be_usable(str(votes_at), "shop", NODES, KEY),
+        lambda: require_usable(str(votes_at), "shop", NODES, KEY),
         lambda: initialise(str(votes_at), "shop", NODES, KEY, ""),
-        lambda: SlotDisk(str(votes_at), "shop", NODES, "n1", KEY).exchange(Block("n1")),
+        lambda: QuorumDiskClient(str(votes_at), "shop", NODES, "n1", KEY).exchange(Block("n1")),
     ]
     if not refused:
         calls[0]()
@@ -243,6 +243,6 @@ def test_votes_that_are_there_stay_though_an_old_label_says_that_a_pool_has_the_
     votes_at.write_bytes(bytes(SIZE))
     initialise(str(votes_at), "shop", NODES, KEY, "")
     pool(tmp_path / "c0t5d0s0", True)
-    must_be_usable(str(votes_at), "shop", NODES, KEY)
-    assert SlotDisk(str(votes_at), "shop", NODES, "n1", KEY).exchange(Block("n1"))
+    require_usable(str(votes_at), "shop", NODES, KEY)
+    assert QuorumDiskClient(str(votes_at), "shop", NODES, "n1", KEY).exchange(Block("n1"))
     assert initialise(str(votes_at), "shop", NODES, KEY, "sundog")

@@ -18,8 +18,8 @@ from sundog.config.model import Cluster, LanLink, NodeSpec, Timing
 from sundog.core.ledger.events import FrameReceived
 from sundog.core.ledger.frames import Ask, Elected, Refused, Told
 from sundog.link.codec import pack_body
-from sundog.link.frame import NO_SESSION, Frame, cluster_id, seal, unseal
-from sundog.link.lan import Lan
+from sundog.link.frame import NO_SESSION, Frame, cluster_id, decode_frame, encode_frame
+from sundog.link.lan import HeartbeatLinks
 from unit.ports import free_port
 
 KEY = bytes(range(32))
@@ -58,7 +58,7 @@ class Ear:
         self.heard: "asyncio.Queue[FrameReceived]" = asyncio.Queue()
         self.told: list[str] = []
         self.texts: list[str] = []
-        self.lan = Lan(asyncio.get_running_loop(), cluster, name, boot, key, self.hears, self.tells)
+        self.lan = HeartbeatLinks(asyncio.get_running_loop(), cluster, name, boot, key, self.hears, self.tells)
 
     def tells(self, code: str, severity: str, text: str) -> None:
         self.told.append(code)
@@ -94,7 +94,9 @@ def opened(*ears: Ear) -> Iterator[None]:
 
 async def acquainted(*ears: Ear) -> None:
     """Wait until every node knows the session of every other."""
-    while not all(one.lan.gate.known(other.lan.name) for one in ears for other in ears if one is not other):
+    while not all(
+        one.lan.replay_filter.live_runs(other.lan.name) for one in ears for other in ears if one is not other
+    ):
         await asyncio.wait_for(asyncio.gather(*(ear.heard.get() for ear in ears)), 5)
 
 
@@ -212,8 +214,12 @@ def test_garbage_and_frames_of_another_cluster_are_counted_and_dropped(cluster):
             stranger = Ear(cluster, "n2")
             stranger.lan.name = "n1"
             noise.sendto(b"hello", ("127.0.1.1", port))
-            noise.sendto(seal(stranger.lan._frame(bytes(8), b""), one.lan.ids.own, KEY), ("127.0.1.1", port))
-            noise.sendto(seal(stranger.lan._frame(bytes(8), b""), cluster_id("bank"), KEY), ("127.0.1.1", port))
+            noise.sendto(
+                encode_frame(stranger.lan._next_frame(bytes(8), b""), one.lan.ids.own, KEY), ("127.0.1.1", port)
+            )
+            noise.sendto(
+                encode_frame(stranger.lan._next_frame(bytes(8), b""), cluster_id("bank"), KEY), ("127.0.1.1", port)
+            )
             while one.lan.received < 3:
                 await asyncio.sleep(0)
             assert one.lan.dropped == {"garbage": 1, "unknown": 2}
@@ -237,9 +243,9 @@ def test_a_node_that_only_one_side_has_is_heard_and_answered_and_greeted_once_bo
             one.lan.send("n2", Elected((1, "n1"), 8))
             while (await two.heard.get()).body != Elected((1, "n1"), 8):
                 pass
-            one.lan.follow(cluster)
+            one.lan.reconfigure(cluster)
             assert "n2" in one.lan._peers
-            one.lan.follow(alone)
+            one.lan.reconfigure(alone)
             assert not one.lan._peers
 
     asyncio.run(asyncio.wait_for(scene(), 5))
@@ -252,8 +258,8 @@ def test_what_was_recorded_before_a_restart_is_not_let_in_after_it(cluster):
         two = Ear(cluster, "n2")
         with opened(one, two):
             await acquainted(one, two)
-            frame = one.lan._frame(two.lan.gate.session, pack_body(Ask("n1:1", "offline", "web")))
-            recorded = seal(frame, one.lan.ids.own, KEY)
+            frame = one.lan._next_frame(two.lan.replay_filter.session, pack_body(Ask("n1:1", "offline", "web")))
+            recorded = encode_frame(frame, one.lan.ids.own, KEY)
             one.lan.send("n2", Ask("n1:2", "online", "web"))
             assert (await two.body()).body.ask == "n1:2"
         again = Ear(cluster, "n2", boot=("boot", 2))
@@ -294,7 +300,7 @@ def test_a_refusal_reaches_the_boot_that_is_meant_and_not_the_rightful_bearer_of
         impostor = Ear(moved, "n2", boot=("other", 1))
         with opened(leader, rightful, impostor):
             await acquainted(leader, rightful)
-            while len(leader.lan.gate.known("n2")) < 2:
+            while len(leader.lan.replay_filter.live_runs("n2")) < 2:
                 await leader.heard.get()
             leader.lan.send("n2", Refused("two hosts are called n2", "rename one", True, "other"))
             assert (await impostor.body()).body.reason == "two hosts are called n2"
@@ -338,8 +344,8 @@ def test_the_same_datagram_counts_once_for_each_link_however_often_it_comes(clus
     async def scene() -> None:
         ear = Ear(cluster, "n1")
         packed = pack_body(Ask("n2:1", "online", "web"))
-        frame = Frame("n2", "boot", 1, bytes(range(8)), ear.lan.gate.session, 7, packed)
-        datagram = seal(frame, ear.lan.ids.own, KEY)
+        frame = Frame("n2", "boot", 1, bytes(range(8)), ear.lan.replay_filter.session, 7, packed)
+        datagram = encode_frame(frame, ear.lan.ids.own, KEY)
         heard = [
             ear.lan._receive(link, ("127.0.1.2", 1), datagram)
             for link in ("private", "public", "private", "private", "public")
@@ -361,12 +367,12 @@ def test_a_frame_over_ipv6_is_taken_and_answered_where_it_came_from():
             one = Ear(cluster, "n1")
             two = Ear(cluster, "n2")
             with opened(one):
-                hello = seal(two.lan._frame(NO_SESSION, b""), one.lan.ids.own, KEY)
+                hello = encode_frame(two.lan._next_frame(NO_SESSION, b""), one.lan.ids.own, KEY)
                 far.sendto(hello, ("::1", cluster.links["six"].port))
                 answer = await asyncio.get_running_loop().run_in_executor(None, far.recv, 65536)
-                session = unseal(answer, one.lan.ids.own, KEY).session
-                frame = two.lan._frame(session, pack_body(Ask("n2:1", "online", "web")))
-                far.sendto(seal(frame, one.lan.ids.own, KEY), ("::1", cluster.links["six"].port))
+                session = decode_frame(answer, one.lan.ids.own, KEY).session
+                frame = two.lan._next_frame(session, pack_body(Ask("n2:1", "online", "web")))
+                far.sendto(encode_frame(frame, one.lan.ids.own, KEY), ("::1", cluster.links["six"].port))
                 heard = await one.body()
                 assert (heard.link, heard.sender, heard.body) == ("six", "n2", Ask("n2:1", "online", "web"))
                 assert one.told == []

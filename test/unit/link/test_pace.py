@@ -1,42 +1,42 @@
 """When a node wakes for every datagram, and when it polls for batches."""
 
-from sundog.link.pace import Pace
+from sundog.link.pace import ReceivePacer
 
 BEAT_S = 0.2
 
 
-def wake(pace: Pace, rate: float, seconds: float, begin: float = 0.0) -> bool:
-    woken = [pace.woken(begin + number / rate) for number in range(int(rate * seconds))]
+def wake(pace: ReceivePacer, rate: float, seconds: float, begin: float = 0.0) -> bool:
+    woken = [pace.record_wakeup(begin + number / rate) for number in range(int(rate * seconds))]
     return any(woken)
 
 
-def leader() -> Pace:
+def leader() -> ReceivePacer:
     """Return a pacer that has switched to polling, at time 0.2 s."""
-    pace = Pace(BEAT_S)
-    assert wake(pace, rate=370, seconds=BEAT_S) and pace.polls
+    pace = ReceivePacer(BEAT_S)
+    assert wake(pace, rate=370, seconds=BEAT_S) and pace.is_polling
     return pace
 
 
-def looks(pace: Pace, begin: float, beats: int) -> list[float]:
+def looks(pace: ReceivePacer, begin: float, beats: int) -> list[float]:
     """Return the poll times of a leader that writes to the voters in every heartbeat interval."""
     found = []
     for beat in range(beats):
         now = begin + beat * BEAT_S
-        pace.wrote(now)
-        pace.beats_at(now + BEAT_S)
-        while pace.look_at(now) < begin + (beat + 1) * BEAT_S:
-            now = pace.look_at(now)
+        pace.record_write(now)
+        pace.set_next_tick(now + BEAT_S)
+        while pace.next_poll_at(now) < begin + (beat + 1) * BEAT_S:
+            now = pace.next_poll_at(now)
             found.append(now)
     return found
 
 
 def test_a_follower_is_woken_for_every_datagram() -> None:
-    assert not wake(Pace(BEAT_S), rate=60, seconds=10)
+    assert not wake(ReceivePacer(BEAT_S), rate=60, seconds=10)
 
 
 def test_the_leader_of_many_looks_instead_and_goes_on_while_it_finds_some() -> None:
     pace = leader()
-    assert all(pace.looked(0.2 + look / 15, 370 // 15) for look in range(1000))
+    assert all(pace.record_poll(0.2 + look / 15, 370 // 15) for look in range(1000))
 
 
 def test_it_looks_soon_after_a_write_and_just_before_the_next() -> None:
@@ -48,18 +48,18 @@ def test_it_looks_soon_after_a_write_and_just_before_the_next() -> None:
 
 
 def test_a_long_timeout_does_not_make_a_change_of_the_ledger_wait_long() -> None:
-    pace = Pace(2.0)
+    pace = ReceivePacer(2.0)
     assert not wake(pace, rate=20, seconds=10)
-    assert wake(pace, rate=370, seconds=1, begin=10.0) and pace.look_at(11.0) <= 11.2
+    assert wake(pace, rate=370, seconds=1, begin=10.0) and pace.next_poll_at(11.0) <= 11.2
 
 
 def test_it_is_woken_again_once_it_finds_little_for_a_while_but_not_for_one_empty_look() -> None:
     pace = leader()
-    assert pace.looked(0.27, 0) and pace.looked(0.34, 5)
-    assert not all(pace.looked(0.4 + look / 15, 0) for look in range(20)) and not pace.polls
+    assert pace.record_poll(0.27, 0) and pace.record_poll(0.34, 5)
+    assert not all(pace.record_poll(0.4 + look / 15, 0) for look in range(20)) and not pace.is_polling
     assert not wake(pace, rate=20, seconds=1, begin=10.0)
 
 
 def test_a_follower_that_was_flooded_once_is_woken_again_though_its_few_datagrams_come_in_pairs() -> None:
     pace = leader()
-    assert not all(pace.looked(0.2 + look / 15, 0 if look % 3 else 2) for look in range(30))
+    assert not all(pace.record_poll(0.2 + look / 15, 0 if look % 3 else 2) for look in range(30))

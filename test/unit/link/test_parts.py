@@ -8,23 +8,23 @@ from hypothesis import strategies as st
 
 from sundog.core.ledger import frames
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger, Member
-from sundog.link.codec import ROOM, FrameError, pack_body
-from sundog.link.frame import NO_SESSION, Frame, seal
-from sundog.link.parts import LARGEST, MARK, MOST, FrameTooLarge, Parts, cut
+from sundog.link.codec import MAX_PAYLOAD_BYTES, FrameError, pack_body
+from sundog.link.frame import NO_SESSION, Frame, encode_frame
+from sundog.link.parts import FRAGMENT_MARK, MAX_BODY_BYTES, MAX_PENDING, FrameTooLarge, Reassembler, split_body
 
 larges = st.builds(
-    lambda seed, size: random.Random(seed).randbytes(size), st.integers(0, 99), st.integers(ROOM + 1, 9000)
+    lambda seed, size: random.Random(seed).randbytes(size), st.integers(0, 99), st.integers(MAX_PAYLOAD_BYTES + 1, 9000)
 )
 
 
 def numbered(*bodies: bytes) -> list[tuple[int, bytes]]:
     """Return the fragments of all bodies, with the sequence numbers of their frames."""
-    return list(enumerate((part for body in bodies for part in cut(body)), 7))
+    return list(enumerate((part for body in bodies for part in split_body(body)), 7))
 
 
 @given(st.lists(larges, min_size=1, max_size=3, unique=True), st.randoms(use_true_random=False))
 def test_parts_make_each_body_whole_once_in_whatever_order_they_come(bodies, chance):
-    parts = Parts()
+    parts = Reassembler()
     sent = numbered(*bodies)
     chance.shuffle(sent)
     whole = [parts.join(seq, part) for seq, part in sent]
@@ -33,32 +33,34 @@ def test_parts_make_each_body_whole_once_in_whatever_order_they_come(bodies, cha
 
 
 def test_a_body_that_has_room_in_a_datagram_is_not_cut():
-    assert list(cut(bytes(ROOM))) == [bytes(ROOM)]
-    assert list(cut(b"")) == [b""], "a hello"
+    assert list(split_body(bytes(MAX_PAYLOAD_BYTES))) == [bytes(MAX_PAYLOAD_BYTES)]
+    assert list(split_body(b"")) == [b""], "a hello"
 
 
 def test_no_part_makes_a_datagram_that_a_path_may_lose_for_its_size():
     """The limit is 1200 bytes, even with the longest node name and boot ID."""
     sizes = [
-        len(seal(Frame("n" * 32, "b" * 32, 1, NO_SESSION, NO_SESSION, 1, part), bytes(8), bytes(32)))
-        for part in (*cut(bytes(LARGEST)), *cut(bytes(ROOM)))
+        len(encode_frame(Frame("n" * 32, "b" * 32, 1, NO_SESSION, NO_SESSION, 1, part), bytes(8), bytes(32)))
+        for part in (*split_body(bytes(MAX_BODY_BYTES)), *split_body(bytes(MAX_PAYLOAD_BYTES)))
     ]
     assert 1100 < max(sizes) <= 1200
 
 
 def test_parts_that_never_become_whole_are_bounded_and_do_not_keep_later_ones_out():
-    parts = Parts()
-    sent = numbered(*[bytes(LARGEST)] * 10)
-    missing = len(cut(bytes(LARGEST)))
+    parts = Reassembler()
+    sent = numbered(*[bytes(MAX_BODY_BYTES)] * 10)
+    missing = len(split_body(bytes(MAX_BODY_BYTES)))
     assert not any(parts.join(seq, part) for seq, part in sent if seq % missing)
-    assert len(parts.waiting) == MOST
-    assert [parts.join(seq + 10_000, part) for seq, part in numbered(bytes(LARGEST))][-1] == bytes(LARGEST)
+    assert len(parts.waiting) == MAX_PENDING
+    assert [parts.join(seq + 10_000, part) for seq, part in numbered(bytes(MAX_BODY_BYTES))][-1] == bytes(
+        MAX_BODY_BYTES
+    )
 
 
-@given(st.binary(max_size=8) | st.just(bytes(ROOM)), st.integers(0, 3))
+@given(st.binary(max_size=8) | st.just(bytes(MAX_PAYLOAD_BYTES)), st.integers(0, 3))
 def test_any_authentic_bytes_for_a_part_are_a_frame_error_or_wait(noise, seq):
     try:
-        assert Parts().join(seq, MARK + noise) in (b"", noise[2:])
+        assert Reassembler().join(seq, FRAGMENT_MARK + noise) in (b"", noise[2:])
     except FrameError as error:
         assert error.reason == "garbage"
 
@@ -69,9 +71,9 @@ def test_a_ledger_of_a_hundred_groups_is_sent_in_a_few_parts():
     )
     members = {f"n{n}": Member(f"{random.Random(n).getrandbits(128):032x}", 1, "00bab10c") for n in range(32)}
     ledger = Ledger(9, 1, "d" * 64, members, {f"group{n}": entry for n in range(100)})
-    assert 1 < len(cut(pack_body(frames.LedgerIs(ledger, (4, "n1"))))) < 5
+    assert 1 < len(split_body(pack_body(frames.LedgerIs(ledger, (4, "n1"))))) < 5
 
 
 def test_a_body_too_large_to_be_sent_is_refused_loudly():
     with pytest.raises(FrameTooLarge, match="larger than 60000 bytes"):
-        cut(bytes(LARGEST + 1))
+        split_body(bytes(MAX_BODY_BYTES + 1))

@@ -6,7 +6,7 @@ import os
 import pytest
 
 from sundog.link.partition.disk import DiskFailed, DiskUnusable
-from sundog.link.partition.initdisk import held, initialise
+from sundog.link.partition.initdisk import identify_contents, initialise
 from unit.link.test_disk import KEY, NODES, block, disk, partition
 
 __all__ = ["partition"]  # fixtures
@@ -56,7 +56,7 @@ def test_an_older_copy_put_back_on_a_raw_device_is_noticed(raw_partition):
 
 
 def test_a_raw_device_is_looked_at_and_labelled_in_whole_sectors_only(raw_partition):
-    assert held(str(raw_partition), "shop", KEY) is None
+    assert identify_contents(str(raw_partition), "shop", KEY) is None
     initialise(str(raw_partition), "shop", NODES, KEY, "")
     one = disk(raw_partition)
     one.exchange(block("n1", 1))

@@ -15,49 +15,62 @@ from hypothesis import strategies as st
 
 from sundog.config.model import Cluster, LanLink, NodeSpec, SerialLink, Timing
 from sundog.core.ledger.frames import Ask, Body, Told
-from sundog.link.lan import Lan
-from sundog.link.serial import LARGEST, PIECE, Outbox, Receiver, SerialLine, pieces
+from sundog.link.lan import HeartbeatLinks
+from sundog.link.serial import (
+    MAX_MESSAGE_BYTES,
+    PACKET_PAYLOAD_BYTES,
+    SerialLine,
+    SerialOutbox,
+    SerialReceiver,
+    split_into_packets,
+)
 
 
-@given(st.lists(st.binary(max_size=3 * PIECE), max_size=5), st.integers(1, 97))
+@given(st.lists(st.binary(max_size=3 * PACKET_PAYLOAD_BYTES), max_size=5), st.integers(1, 97))
 def test_datagrams_come_out_as_they_went_in_however_the_bytes_are_cut(datagrams: list[bytes], step: int) -> None:
-    line = b"".join(packet for number, one in enumerate(datagrams) for packet in pieces(number, one))
-    receiver = Receiver()
+    line = b"".join(packet for number, one in enumerate(datagrams) for packet in split_into_packets(number, one))
+    receiver = SerialReceiver()
     came = [one for at in range(0, len(line), step) for one in receiver.feed(line[at : at + step])]
     assert came == datagrams
     assert receiver.damaged == 0
 
 
 @settings(deadline=None)
-@given(st.binary(max_size=1500), st.binary(min_size=1, max_size=900), st.binary(min_size=1, max_size=2 * PIECE))
+@given(
+    st.binary(max_size=1500),
+    st.binary(min_size=1, max_size=900),
+    st.binary(min_size=1, max_size=2 * PACKET_PAYLOAD_BYTES),
+)
 def test_noise_before_a_datagram_costs_at_most_that_noise(noise: bytes, more: bytes, datagram: bytes) -> None:
-    receiver = Receiver()
-    came = receiver.feed(noise + b"".join(pieces(1, datagram)) + more + b"".join(pieces(2, b"after")))
+    receiver = SerialReceiver()
+    came = receiver.feed(
+        noise + b"".join(split_into_packets(1, datagram)) + more + b"".join(split_into_packets(2, b"after"))
+    )
     assert came[-1] == b"after"
     assert datagram in came
 
 
-@given(st.binary(min_size=1, max_size=PIECE), st.data())
+@given(st.binary(min_size=1, max_size=PACKET_PAYLOAD_BYTES), st.data())
 def test_a_byte_that_was_changed_on_the_way_is_noticed(datagram: bytes, data: st.DataObject) -> None:
-    line = bytearray(pieces(1, datagram)[0])
+    line = bytearray(split_into_packets(1, datagram)[0])
     at = data.draw(st.integers(1, len(line) - 2))
     line[at] ^= data.draw(st.integers(1, 255))
-    came = Receiver().feed(bytes(line) + b"\x7e")
+    came = SerialReceiver().feed(bytes(line) + b"\x7e")
     assert datagram not in came and len(came) == 0
 
 
 def test_a_long_datagram_with_a_lost_piece_never_comes_out() -> None:
-    packets = pieces(1, os.urandom(5 * PIECE))
-    receiver = Receiver()
+    packets = split_into_packets(1, os.urandom(5 * PACKET_PAYLOAD_BYTES))
+    receiver = SerialReceiver()
     assert receiver.feed(b"".join(packets[:2] + packets[3:])) == []
-    assert receiver.feed(b"".join(pieces(2, b"next"))) == [b"next"]
+    assert receiver.feed(b"".join(split_into_packets(2, b"next"))) == [b"next"]
 
 
 def test_the_newest_of_a_kind_goes_and_short_ones_overtake_a_long_one() -> None:
-    outbox = Outbox()
-    receiver = Receiver()
+    outbox = SerialOutbox()
+    receiver = SerialReceiver()
     came = []
-    assert not outbox.put("LedgerIs", bytes(3 * PIECE))
+    assert not outbox.put("LedgerIs", bytes(3 * PACKET_PAYLOAD_BYTES))
     first = outbox.take()
     assert not outbox.put("Heartbeat", b"old")
     assert outbox.put("Heartbeat", b"new")
@@ -68,15 +81,15 @@ def test_the_newest_of_a_kind_goes_and_short_ones_overtake_a_long_one() -> None:
             break
         line += packet
     came = receiver.feed(line)
-    assert came == [b"new", bytes(3 * PIECE)]
+    assert came == [b"new", bytes(3 * PACKET_PAYLOAD_BYTES)]
 
 
 def test_a_message_of_several_datagrams_goes_whole_though_newer_ones_come_meanwhile() -> None:
-    outbox = Outbox()
-    receiver = Receiver()
+    outbox = SerialOutbox()
+    receiver = SerialReceiver()
     came = []
     for number in range(1, 30):
-        outbox.put("Write", *[bytes([number, part]) * PIECE for part in range(3)])
+        outbox.put("Write", *[bytes([number, part]) * PACKET_PAYLOAD_BYTES for part in range(3)])
         came += receiver.feed(outbox.take())
     assert [datagram[:2] for datagram in came[:6]] == [b"\1\0", b"\1\1", b"\1\2", b"\7\0", b"\7\1", b"\7\2"]
 
@@ -121,15 +134,15 @@ def test_a_line_carries_datagrams_over_a_terminal_and_says_once_when_it_is_not_t
             assert not end.line.send("Ask", b"x")
             place.symlink_to(name)
             assert await asyncio.wait_for(end.told.get(), 5) == "LINK-BOUND"
-            os.write(outer, b"noise" + b"".join(pieces(7, b"hello")))
+            os.write(outer, b"noise" + b"".join(split_into_packets(7, b"hello")))
             assert await asyncio.wait_for(end.came.get(), 5) == b"hello"
             assert end.line.send("Ask", b"answer")
-            assert not end.line.send("Ask", bytes(LARGEST + 1))
+            assert not end.line.send("Ask", bytes(MAX_MESSAGE_BYTES + 1))
             readable = asyncio.Event()
             asyncio.get_running_loop().add_reader(outer, readable.set)
             await asyncio.wait_for(readable.wait(), 5)
             asyncio.get_running_loop().remove_reader(outer)
-            assert Receiver().feed(os.read(outer, 4096)) == [b"answer"]
+            assert SerialReceiver().feed(os.read(outer, 4096)) == [b"answer"]
             assert end.told.empty()
         finally:
             end.line.close()
@@ -162,7 +175,7 @@ def test_a_line_is_raw_and_its_owners_alone() -> None:
             iflag, oflag, cflag, lflag, ispeed, ospeed, special = termios.tcgetattr(inner)
             assert (iflag, oflag, lflag, ospeed) == (0, 0, 0, termios.B115200)
             assert cflag & termios.CSIZE == termios.CS8 and not cflag & termios.CRTSCTS
-            os.write(outer, b"\x03\x11\r\n" + b"".join(pieces(7, b"\x03\x04\x13\r\n")))
+            os.write(outer, b"\x03\x11\r\n" + b"".join(split_into_packets(7, b"\x03\x04\x13\r\n")))
             assert await asyncio.wait_for(end.came.get(), 5) == b"\x03\x04\x13\r\n"
             assert other.texts[0].startswith(f"link com1: cannot use {os.ttyname(inner)}: Device or resource busy; ")
         finally:
@@ -227,7 +240,7 @@ def test_a_line_that_nobody_reads_stalls_nothing_and_keeps_the_newest() -> None:
             for number in range(500):
                 end.line.send("Heartbeat", number.to_bytes(2, "big") + bytes(300))
             assert end.unsent["com1: overtaken"] > 400
-            receiver = Receiver()
+            receiver = SerialReceiver()
             last = b""
             readable = asyncio.Event()
             asyncio.get_running_loop().add_reader(outer, readable.set)
@@ -272,11 +285,16 @@ def test_two_nodes_hear_each_other_over_a_serial_line_alone(body: Body) -> None:
             Timing(1.0),
         )
         heard: "asyncio.Queue[object]" = asyncio.Queue()
-        lans = [Lan(loop, cluster, node, ("boot", 1), b"k" * 32, heard.put_nowait, lambda *_: None) for node in ends]
+        lans = [
+            HeartbeatLinks(loop, cluster, node, ("boot", 1), b"k" * 32, heard.put_nowait, lambda *_: None)
+            for node in ends
+        ]
         try:
             for lan in lans:
                 lan.open()
-            while not all(lan.gate.known(other.name) for lan in lans for other in lans if lan is not other):
+            while not all(
+                lan.replay_filter.live_runs(other.name) for lan in lans for other in lans if lan is not other
+            ):
                 await asyncio.wait_for(heard.get(), 5)
             lans[0].send("n2", body)
             while True:

@@ -14,8 +14,8 @@ from sundog.backup import votes
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.link.holder import HolderFailed, HolderRefused
-from sundog.link.zookeeper import ZooKeeper, trimmed
+from sundog.link.holder import QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.link.zookeeper import ZooKeeperClient, drop_old_ledgers
 from unit.link.zookeeper_servers import Relay, Servers, installed
 
 pytestmark = [
@@ -49,10 +49,10 @@ def nodes(ensemble: Servers, request: pytest.FixtureRequest) -> Iterator["Nodes"
 class Nodes:
     def __init__(self, ensemble: Servers, path: str) -> None:
         self.holder = ZooKeeperHolder("zookeeper", ensemble.names, path)
-        self.made: list[ZooKeeper] = []
+        self.made: list[ZooKeeperClient] = []
 
-    def node(self, cluster: str = "shop", key: bytes = KEY, **other: object) -> ZooKeeper:
-        self.made.append(ZooKeeper(replace(self.holder, **other), cluster, key, 10.0))  # type: ignore[arg-type]
+    def node(self, cluster: str = "shop", key: bytes = KEY, **other: object) -> ZooKeeperClient:
+        self.made.append(ZooKeeperClient(replace(self.holder, **other), cluster, key, 10.0))  # type: ignore[arg-type]
         return self.made[-1]
 
 
@@ -60,12 +60,12 @@ def block(writer: str, counter: int) -> Block:
     return Block(writer, (counter, writer), (counter, writer), Ledger(version=counter), counter, counter)
 
 
-def persistent(node: ZooKeeper, one: Block) -> tuple[Block, ...]:
+def persistent(node: ZooKeeperClient, one: Block) -> tuple[Block, ...]:
     end = time.monotonic() + 60
     while True:
         try:
             return node.exchange(one)
-        except HolderFailed as error:
+        except QuorumDeviceFailed as error:
             assert time.monotonic() < end, error
 
 
@@ -82,7 +82,7 @@ def test_each_node_reads_what_every_node_wrote_last(nodes: Nodes) -> None:
         if read[0].counter == 3:
             break
     assert read == one.exchange(None)
-    assert one.life == two.life != ""
+    assert one.store_id == two.store_id != ""
 
 
 def test_two_writers_at_once_lose_nothing(nodes: Nodes) -> None:
@@ -135,22 +135,22 @@ def test_a_silent_server_is_left_for_another_before_a_lease_ends(nodes: Nodes, e
     silent = Relay(ensemble.names[0])
     try:
         holder = replace(nodes.holder, servers=(silent.name, *ensemble.names[1:]))
-        one = ZooKeeper(holder, "shop", KEY, 10.0)
+        one = ZooKeeperClient(holder, "shop", KEY, 10.0)
         nodes.made.append(one)
-        one._ensemble._turn = 0
+        one._ensemble._server_index = 0
         one.exchange(block("n1", 1))
         silent.open.clear()
         # Only the exchange that must fail gets a short timeout.
         began = time.monotonic()
         one.within_s = 0.2
-        with pytest.raises(HolderFailed):
+        with pytest.raises(QuorumDeviceFailed):
             one.exchange(block("n1", 2))
         assert time.monotonic() - began < 4.0 and one._ensemble.session is None
         one.within_s = 10.0
         assert one.exchange(block("n1", 3)) == (block("n1", 3),)
-        late = ZooKeeper(holder, "shop", KEY, 8.0)
+        late = ZooKeeperClient(holder, "shop", KEY, 8.0)
         nodes.made.append(late)
-        late._ensemble._turn = 0
+        late._ensemble._server_index = 0
         assert late.exchange(None) == (block("n1", 3),), "half an exchange is enough to leave it"
     finally:
         silent.close()
@@ -163,7 +163,7 @@ def test_a_login_that_was_refused_is_tried_again(nodes: Nodes, tmp_path: Path, m
     one = nodes.node(user="sundog", password_file=str(tmp_path / "password"))
     with monkeypatch.context() as patch:
         patch.setattr("sundog.link.ensemble.SCHEME", "unheard-of")
-        with pytest.raises(HolderFailed, match="user and password_file"):
+        with pytest.raises(QuorumDeviceFailed, match="user and password_file"):
             one.exchange(block("n1", 1))
     assert persistent(one, block("n1", 2)) == (block("n1", 2),)
 
@@ -209,9 +209,9 @@ def test_a_server_is_reached_by_tls_and_known_by_its_certificate(
         }
         assert nodes.node(**known).exchange(block("n1", 1)) == (block("n1", 1),)
         known["certificate"] = str(tmp_path / "client.pem.crt")
-        stranger = ZooKeeper(replace(nodes.holder, **known), "shop", KEY, 1.0)
+        stranger = ZooKeeperClient(replace(nodes.holder, **known), "shop", KEY, 1.0)
         nodes.made.append(stranger)
-        with pytest.raises(HolderFailed, match="CERTIFICATE_VERIFY_FAILED"):
+        with pytest.raises(QuorumDeviceFailed, match="CERTIFICATE_VERIFY_FAILED"):
             stranger.exchange(None)
     finally:
         secure.close()
@@ -234,14 +234,14 @@ def test_an_expired_session_is_a_failed_exchange_or_a_new_session(nodes: Nodes) 
 
 def test_another_clusters_path_is_refused_by_name(nodes: Nodes) -> None:
     nodes.node().exchange(block("n1", 1))
-    with pytest.raises(HolderRefused, match="belongs to the Sundog cluster shop; give every cluster a path"):
+    with pytest.raises(QuorumDeviceRefused, match="belongs to the Sundog cluster shop; give every cluster a path"):
         nodes.node("bank").exchange(block("n1", 1))
 
 
 def test_another_key_is_refused_and_overwrites_nothing(nodes: Nodes) -> None:
     one = nodes.node()
     one.exchange(block("n1", 1))
-    with pytest.raises(HolderRefused, match="another key"):
+    with pytest.raises(QuorumDeviceRefused, match="another key"):
         nodes.node(key=bytes(32)).exchange(block("n2", 5))
     assert one.exchange(None) == (block("n1", 1),)
 
@@ -253,7 +253,7 @@ def test_a_path_of_somebody_else_is_refused_and_left_alone(nodes: Nodes) -> None
     client.start(30)
     try:
         client.create(nodes.holder.path, b"not yours")
-        with pytest.raises(HolderRefused, match="not Sundog's; set another path"):
+        with pytest.raises(QuorumDeviceRefused, match="not Sundog's; set another path"):
             nodes.node().exchange(block("n1", 1))
         assert client.get_children(nodes.holder.path) == []
     finally:
@@ -267,7 +267,7 @@ def test_with_a_password_nobody_else_reads_or_writes(nodes: Nodes, tmp_path: Pat
     secret.write_text("sesame\n")
     known = {"user": "sundog", "password_file": str(secret)}
     nodes.node(**known).exchange(block("n1", 1))
-    with pytest.raises(HolderFailed, match="user and password_file"):
+    with pytest.raises(QuorumDeviceFailed, match="user and password_file"):
         nodes.node().exchange(block("n2", 2))
     assert nodes.node(**known).exchange(None) == (block("n1", 1),)
 
@@ -277,28 +277,28 @@ def test_a_path_that_is_gone_is_made_again_by_nobody_who_knew_it(nodes: Nodes) -
 
     one = nodes.node()
     one.exchange(block("n1", 1))
-    life = one.life
+    life = one.store_id
     client = KazooClient(",".join(nodes.holder.servers))
     client.start(30)
     client.delete(nodes.holder.path, recursive=True)
     for _ in range(2):
-        with pytest.raises(HolderRefused, match="is gone, .*sundog quorum force"):
+        with pytest.raises(QuorumDeviceRefused, match="is gone, .*sundog quorum force"):
             one.exchange(block("n1", 2))
-    restarted = ZooKeeper(nodes.holder, "shop", KEY, 10.0, anew=False)
+    restarted = ZooKeeperClient(nodes.holder, "shop", KEY, 10.0, anew=False)
     nodes.made.append(restarted)
-    with pytest.raises(HolderRefused, match="is gone"):
+    with pytest.raises(QuorumDeviceRefused, match="is gone"):
         restarted.exchange(block("n1", 2))
     assert client.exists(nodes.holder.path) is None
     client.stop()
     client.close()
     two = nodes.node()
     two.exchange(block("n2", 1))
-    assert two.life not in ("", life)
+    assert two.store_id not in ("", life)
 
 
 def test_no_server_is_a_failure_that_says_what_to_look_at() -> None:
-    node = ZooKeeper(ZooKeeperHolder("zookeeper", ("127.0.0.1:1",)), "shop", KEY, 0.5)
-    with pytest.raises(HolderFailed, match="no connection to any server; .*srvr"):
+    node = ZooKeeperClient(ZooKeeperHolder("zookeeper", ("127.0.0.1:1",)), "shop", KEY, 0.5)
+    with pytest.raises(QuorumDeviceFailed, match="no connection to any server; .*srvr"):
         node.exchange(block("n1", 1))
     node.close()
 
@@ -306,7 +306,7 @@ def test_no_server_is_a_failure_that_says_what_to_look_at() -> None:
 def test_only_the_ledger_that_the_next_ballot_carries_on_is_kept() -> None:
     ledger = Ledger(version=2, groups={"web": GroupEntry()})
     blocks = {"n1": block("n1", 1), "n2": replace(block("n2", 2), ledger=ledger), "n3": Block("n3", (9, "n3"))}
-    kept = trimmed(blocks)
+    kept = drop_old_ledgers(blocks)
     assert [one.ledger for one in kept.values()] == [None, ledger, None]
     assert kept["n1"].bal == (1, "n1")
 
@@ -326,9 +326,9 @@ def test_a_restore_deletes_the_old_ledger_unless_it_is_written_to(nodes: Nodes) 
         persistent(old, block("n1", 1))
         (found,) = stale(cleanup)
         persistent(old, block("n1", 2))
-        with pytest.raises(HolderFailed):
+        with pytest.raises(QuorumDeviceFailed):
             found.clear()
         stale(cleanup)[0].clear()
         assert stale(cleanup) == []
     new = nodes.node()
-    assert [one.writer for one in persistent(new, block("n2", 1))] == ["n2"] and new.life != old.life
+    assert [one.writer for one in persistent(new, block("n2", 1))] == ["n2"] and new.store_id != old.store_id

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from sundog.kinds import MONITORS, Condition, State
-from sundog.link.tcp.certificate import certificate
+from sundog.link.tcp.certificate import create_certificate
 from sundog.monitor import ask
 from sundog.monitor.parts.certificate import end_of
 from sundog.words import build_params
@@ -147,7 +147,7 @@ def test_a_login_that_is_refused_makes_nothing_ill_and_is_told(
 def test_a_conversation_goes_on_by_tls(
     type_name: str, greeting: bytes, asks: bytes, goes_on: bytes, rest: list[bytes]
 ) -> None:
-    context = certificate().context
+    context = create_certificate().context
 
     def act(line: socket.socket) -> None:
         line.sendall(greeting)
@@ -167,7 +167,7 @@ def test_a_conversation_goes_on_by_tls(
 
 
 def test_a_server_that_wants_a_client_certificate_has_not_failed() -> None:
-    context = certificate().context
+    context = create_certificate().context
     context.verify_mode = ssl.CERT_REQUIRED
 
     def act(line: socket.socket) -> None:

@@ -13,7 +13,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.settings.resource_keys import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition
-from sundog.link.tcp.certificate import certificate
+from sundog.link.tcp.certificate import create_certificate
 from sundog.monitor import ask
 from sundog.monitor.odbc import Driver, Source
 from sundog.monitor.parts.rpc import packed
@@ -139,7 +139,7 @@ def mysql_8(line: socket.socket, tls_works: bool = True) -> None:
     if len(login) == 32:  # the request for TLS
         if not tls_works:
             return
-        line = certificate().context.wrap_socket(line, server_side=True)
+        line = create_certificate().context.wrap_socket(line, server_side=True)
         heard()
     with line:
         if reply(b"\1\4") != b"secret\0":

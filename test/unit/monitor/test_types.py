@@ -10,7 +10,7 @@ from unittest.mock import Mock
 import pytest
 
 from sundog.kinds import MONITORS, Condition, State
-from sundog.link.tcp.certificate import certificate
+from sundog.link.tcp.certificate import create_certificate
 from sundog.monitor import ask
 from sundog.words import build_params
 from unit.ports import free_port
@@ -108,7 +108,7 @@ def test_who_has_begun_to_answer_is_slow_and_not_ill(timed_from_first_answer: No
 
 
 def test_a_certificate_that_ends_soon_or_is_not_trusted_is_a_warning() -> None:
-    with server(answers(page(b"")), certificate().context) as port:
+    with server(answers(page(b"")), create_certificate().context) as port:
         url = {"url": f"https://127.0.0.1:{port}/"}
         found = look("http", port, **url)
         assert found.condition is GOOD and "expires on 20" in found.warning and "trusted" not in found.warning

@@ -4,7 +4,7 @@ import socket
 
 import pytest
 
-from sundog.link.tcp.certificate import certificate
+from sundog.link.tcp.certificate import create_certificate
 from sundog.monitor import postgresql
 from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.verdicts import Stalled
@@ -66,7 +66,7 @@ def test_a_hang_behind_tls_or_in_a_command_is_bad_when_overdue(
     is_overdue: bool, answer: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(Call, "left_s", lambda _call, _where, heard: 0.02 if heard else 60.0)
-    with server(keeps_silent, certificate().context) as port:
+    with server(keeps_silent, create_certificate().context) as port:
         for kind, params in ("http", {"url": f"https://127.0.0.1:{port}/"}), ("command", {"run": "/bin/sleep 60"}):
             spec = Spec(kind, params, 10.0, 60.0, (), start_wait_s=0.0)
             found = look(Answers(), Order("web", "page", spec, SECOND, 0.0, 0.0, False, overdue=is_overdue)).look

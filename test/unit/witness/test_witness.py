@@ -21,9 +21,9 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link import witness_messages
 from sundog.link.codec import pack
-from sundog.link.holder import HolderFailed, HolderRefused
+from sundog.link.holder import QuorumDeviceFailed, QuorumDeviceRefused
 from sundog.link.tcp import proof
-from sundog.link.witness import Witness
+from sundog.link.witness import WitnessClient
 from sundog.witness.main import parser
 from sundog.witness.server import WitnessServer
 from unit.ports import free_port
@@ -42,13 +42,13 @@ def block(writer: str, counter: int) -> Block:
     return Block(writer, (counter, writer), (counter, writer), Ledger(), 1, counter)
 
 
-def persistent(node: Witness, one: Block) -> tuple[Block, ...]:
+def persistent(node: WitnessClient, one: Block) -> tuple[Block, ...]:
     """Retry as the daemon does, until the delay after a failure has passed."""
     end = time.monotonic() + 20
     while True:
         try:
             return node.exchange(one)
-        except HolderFailed:
+        except QuorumDeviceFailed:
             assert time.monotonic() < end
 
 
@@ -107,25 +107,25 @@ def test_two_clusters_of_one_witness_do_not_see_each_other(site: Site) -> None:
 def test_a_witness_that_restarts_keeps_its_blocks_and_its_life(site: Site) -> None:
     one = site.node("n1")
     one.exchange(block("n1", 1))
-    life = one.life
+    life = one.store_id
     site.stop()
-    with pytest.raises(HolderFailed, match="sundogd --witness"):
+    with pytest.raises(QuorumDeviceFailed, match="sundogd --witness"):
         one.exchange(block("n1", 2))
     site.start()
     assert persistent(one, block("n1", 3)) == (block("n1", 3),)
     assert site.node("n2").exchange(None) == (block("n1", 3),)
-    assert one.life == life
+    assert one.store_id == life
 
 
 def test_a_witness_with_an_emptied_folder_has_another_life(site: Site) -> None:
     one = site.node("n1")
     one.exchange(block("n1", 1))
-    life = one.life
+    life = one.store_id
     site.stop()
     shutil.rmtree(site.store / "shop")
     site.start()
     assert persistent(one, block("n1", 2)) == (block("n1", 2),)
-    assert one.life not in ("", life)
+    assert one.store_id not in ("", life)
 
 
 def test_older_files_put_back_are_noticed_by_who_has_seen_later_ones(site: Site, tmp_path: Path) -> None:
@@ -140,13 +140,13 @@ def test_older_files_put_back_are_noticed_by_who_has_seen_later_ones(site: Site,
     shutil.rmtree(site.store)
     shutil.copytree(tmp_path / "backup", site.store)
     site.start()
-    with pytest.raises(HolderRefused, match="rolled back.*remove the subdirectory of shop"):
+    with pytest.raises(QuorumDeviceRefused, match="rolled back.*remove the subdirectory of shop"):
         persistent(one, block("n1", 5))
     assert any("lost or restored from a backup" in line for line in site.said)
 
 
 def test_another_key_is_refused_on_both_sides(site: Site) -> None:
-    with pytest.raises(HolderRefused, match="another key.*same key file.*clusters.shop"):
+    with pytest.raises(QuorumDeviceRefused, match="another key.*same key file.*clusters.shop"):
         site.node("n1", key=bytes(32)).exchange(block("n1", 1))
     said = until_said(site, "another key")
     assert "cluster shop" in said and "n1" in said
@@ -161,11 +161,11 @@ def until_said(site: Site, what: str) -> str:
 
 
 def test_a_node_without_the_key_is_not_let_in_even_if_it_says_nothing_of_the_witness(site: Site) -> None:
-    said = proof.hello("shop")
+    said = proof.build_hello("shop")
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(said)
         assert receive(sock)[:1] == proof.PROOF
-        sock.sendall(proof.framed(proof.PROOF + bytes(32) + b"n1"))
+        sock.sendall(proof.prefix_length(proof.PROOF + bytes(32) + b"n1"))
         refused = receive(sock)
     assert refused[:1] == proof.REFUSAL and b"same key file" in refused
 
@@ -176,14 +176,14 @@ def receive(sock: socket.socket) -> bytes:
 
 
 def test_a_cluster_that_it_does_not_serve_is_refused_with_what_to_do(site: Site) -> None:
-    with pytest.raises(HolderRefused, match="does not serve that cluster; add it to clusters"):
+    with pytest.raises(QuorumDeviceRefused, match="does not serve that cluster; add it to clusters"):
         site.node("n1", "bank").exchange(block("n1", 1))
     assert "does not serve" in until_said(site, "does not serve")
 
 
 def test_who_asks_all_the_time_while_it_is_refused_is_served_when_the_mistake_is_mended(site: Site) -> None:
     node = site.node("n1", "bank", bytes(32))
-    with pytest.raises(HolderRefused):
+    with pytest.raises(QuorumDeviceRefused):
         node.exchange(block("n1", 1))
     site.stop()
     site.serve("bank", bytes(32))
@@ -193,12 +193,12 @@ def test_who_asks_all_the_time_while_it_is_refused_is_served_when_the_mistake_is
         try:
             assert node.exchange(block("n1", 1)) == (block("n1", 1),)
             return
-        except (HolderRefused, HolderFailed) as error:
+        except (QuorumDeviceRefused, QuorumDeviceFailed) as error:
             assert time.monotonic() < end, error
 
 
 def test_a_newer_protocol_is_refused_with_what_to_do(site: Site) -> None:
-    newer = bytearray(proof.hello("shop"))
+    newer = bytearray(proof.build_hello("shop"))
     newer[7] = 2
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(newer)
@@ -206,21 +206,21 @@ def test_a_newer_protocol_is_refused_with_what_to_do(site: Site) -> None:
 
 
 def test_what_was_recorded_of_one_connection_is_of_no_use_on_another(site: Site) -> None:
-    said = proof.hello("shop")
+    said = proof.build_hello("shop")
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(said)
         challenged = receive(sock)
-        answered = proof.answer(KEY, said, challenged, "n1")
-        to_witness, to_node = proof.seals(KEY, said, challenged, "n1")
-        request = to_witness.seal(witness_messages.request(0, pack(block("n1", 9))))
-        sock.sendall(proof.framed(answered) + proof.framed(request))
+        answered = proof.build_response(KEY, said, challenged, "n1")
+        to_witness, to_node = proof.create_signers(KEY, said, challenged, "n1")
+        request = to_witness.seal(witness_messages.encode_request(0, pack(block("n1", 9))))
+        sock.sendall(proof.prefix_length(answered) + proof.prefix_length(request))
         assert b"n1" in to_node.open(receive(sock))
-        sock.sendall(proof.framed(request))  # replay the request
+        sock.sendall(proof.prefix_length(request))  # replay the request
         assert sock.recv(1) == b""
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(said)
         assert receive(sock) != challenged
-        sock.sendall(proof.framed(answered) + proof.framed(request))
+        sock.sendall(proof.prefix_length(answered) + proof.prefix_length(request))
         assert receive(sock)[:1] == proof.REFUSAL
 
 
@@ -240,11 +240,11 @@ def test_a_newer_connection_of_a_node_ends_the_older(site: Site) -> None:
 def test_garbage_on_the_port_does_no_harm(site: Site, noise: bytes, head: bytes) -> None:
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         if head:
-            said = proof.hello("shop")
+            said = proof.build_hello("shop")
             sock.sendall(said)
             challenged = receive(sock)
             if head == b"proven":
-                sock.sendall(proof.framed(proof.answer(KEY, said, challenged, "n9")))
+                sock.sendall(proof.prefix_length(proof.build_response(KEY, said, challenged, "n9")))
         sock.sendall(noise)
     assert block("n1", 1) in site.node("n1").exchange(block("n1", 1))
     assert not any("Traceback" in line for line in site.said)
@@ -252,7 +252,7 @@ def test_garbage_on_the_port_does_no_harm(site: Site, noise: bytes, head: bytes)
 
 def test_a_message_that_claims_to_be_huge_is_not_waited_for(site: Site) -> None:
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
-        sock.sendall(proof.hello("shop"))
+        sock.sendall(proof.build_hello("shop"))
         receive(sock)
         sock.sendall(struct.pack(">I", 0x7FFFFFFF))
         assert sock.recv(1) == b""
@@ -261,15 +261,15 @@ def test_a_message_that_claims_to_be_huge_is_not_waited_for(site: Site) -> None:
 @given(st.binary(max_size=200))
 def test_an_answer_is_whole_or_refused(noise: bytes) -> None:
     try:
-        witness_messages.answered(noise)
-    except proof.NotProven:
+        witness_messages.decode_reply(noise)
+    except proof.AuthenticationFailed:
         pass
 
 
 @given(st.dictionaries(st.from_regex(r"[a-z][a-z0-9]{0,8}", fullmatch=True), st.binary(max_size=40), max_size=5))
 def test_an_answer_comes_back_as_it_was(blocks) -> None:
-    kept = witness_messages.Kept("0123456789abcdef", 7, blocks)
-    assert witness_messages.answered(witness_messages.answer(kept)) == kept
+    kept = witness_messages.WitnessState("0123456789abcdef", 7, blocks)
+    assert witness_messages.decode_reply(witness_messages.encode_reply(kept)) == kept
 
 
 def test_damaged_files_of_one_cluster_leave_the_others_served(site: Site) -> None:
@@ -279,7 +279,7 @@ def test_damaged_files_of_one_cluster_leave_the_others_served(site: Site) -> Non
     site.serve("bank", bytes(32))
     site.start()
     assert site.node("n1", "bank", bytes(32)).exchange(block("n1", 7)) == (block("n1", 7),)
-    with pytest.raises(HolderRefused, match="cannot use its files for that cluster"):
+    with pytest.raises(QuorumDeviceRefused, match="cannot use its files for that cluster"):
         site.node("n1").exchange(block("n1", 2))
     assert any("cluster shop is not served: " in line and "remove" in line for line in site.said)
 
@@ -293,7 +293,7 @@ def test_a_folder_that_cannot_be_opened_leaves_the_others_served_and_is_tried_ag
     (site.store / "bank").write_text("in the way")
     site.start()
     assert site.node("n1").exchange(block("n1", 1)) == (block("n1", 1),)
-    with pytest.raises(HolderRefused, match="cannot use its files for that cluster"):
+    with pytest.raises(QuorumDeviceRefused, match="cannot use its files for that cluster"):
         site.node("n1", "bank", bytes(32)).exchange(block("n1", 7))
     assert f"{site.store}/bank: " in until_said(site, "cluster bank is not served: ")
     (site.store / "bank").unlink()
@@ -307,7 +307,7 @@ def test_a_key_that_cannot_be_used_leaves_the_other_clusters_served(site: Site) 
     (site.folder / "shop.key").chmod(0o644)
     site.start()
     assert site.node("n1", "bank", bytes(32)).exchange(block("n1", 7)) == (block("n1", 7),)
-    with pytest.raises(HolderRefused, match="cannot use its files for that cluster"):
+    with pytest.raises(QuorumDeviceRefused, match="cannot use its files for that cluster"):
         site.node("n1").exchange(block("n1", 2))
     said = until_said(site, "cluster shop is not served: ")
     assert f"chmod 600 {site.folder}/shop.key" in said and said.endswith("then start the witness again")

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.witness_messages import LIFE
+from sundog.link.witness_messages import STORE_ID_LENGTH
 from sundog.witness.store import PLACE, StoreFailed, WitnessStore
 
 
@@ -56,7 +56,7 @@ def test_a_life_that_was_never_finished_is_no_damage(tmp_path: Path, left: str) 
     folder.mkdir()
     (folder / left).write_text("0123")
     life = WitnessStore(str(folder)).life
-    assert len(life) == LIFE and WitnessStore(str(folder)).life == life
+    assert len(life) == STORE_ID_LENGTH and WitnessStore(str(folder)).life == life
     (folder / "life").unlink()
     (folder / "n1.block").touch()
     with pytest.raises(ConfigProblem, match="blocks, but no store ID"):

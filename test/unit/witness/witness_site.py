@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Optional
 
 from sundog.config.witness import WitnessConfig
-from sundog.link.witness import Witness
+from sundog.link.witness import WitnessClient
 from sundog.witness.server import WitnessServer
 from unit.ports import free_port
 
@@ -24,7 +24,7 @@ class Site:
         self.key_files: dict[str, str] = {}
         self.serve("shop")
         self._thread: Optional[threading.Thread] = None
-        self._nodes: list[Witness] = []
+        self._nodes: list[WitnessClient] = []
 
     def serve(self, cluster: str, key: bytes = KEY) -> None:
         path = self.folder / f"{cluster}.key"
@@ -32,8 +32,8 @@ class Site:
         path.write_bytes(base64.b64encode(key))
         self.key_files[cluster] = str(path)
 
-    def node(self, name: str, cluster: str = "shop", key: bytes = KEY) -> Witness:
-        self._nodes.append(Witness("127.0.0.1", self.port, cluster, name, key, 10.0))
+    def node(self, name: str, cluster: str = "shop", key: bytes = KEY) -> WitnessClient:
+        self._nodes.append(WitnessClient("127.0.0.1", self.port, cluster, name, key, 10.0))
         return self._nodes[-1]
 
     @property

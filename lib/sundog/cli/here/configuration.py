@@ -66,14 +66,14 @@ def require_usable_disk(cluster: Cluster, holder: PassiveHolder) -> None:
     from sundog.link.partition import initdisk
 
     key = load_key(cluster.key_file)
-    initdisk.must_be_usable(device, cluster.name, tuple(cluster.nodes), key)
-    store_id = initdisk.life(device, cluster.name, key)
+    initdisk.require_usable(device, cluster.name, tuple(cluster.nodes), key)
+    store_id = initdisk.read_store_id(device, cluster.name, key)
     for other in cluster.holders.values():
         if (
             store_id
             and other != holder
             and isinstance(other, DiskHolder)
-            and initdisk.life(other.on(here), cluster.name, key) == store_id
+            and initdisk.read_store_id(other.on(here), cluster.name, key) == store_id
         ):
             raise CannotEdit(
                 f"{device} is the same partition as {other.on(here)}, which votes as {other.name}",

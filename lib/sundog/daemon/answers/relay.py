@@ -8,7 +8,7 @@ from sundog import peers
 from sundog.control.operations import METHOD, MONITOR, OPERATIONS
 from sundog.errors import SundogError
 from sundog.json_types import Answer
-from sundog.link.tcp.sealed import Ciphered
+from sundog.link.tcp.sealed import TlsStream
 
 MAX_CONCURRENT = 32
 _TRANSFER_TIMEOUT_S = 30.0
@@ -21,7 +21,7 @@ class PeerRelay:
         self._path = path
         self._active_requests = 0
 
-    async def serve(self, connection: Ciphered) -> None:
+    async def serve(self, connection: TlsStream) -> None:
         """Serve one request of a node that has proved that it has the cluster key."""
         self._active_requests += 1
         try:

@@ -13,8 +13,8 @@ from typing import Any, Callable, Optional
 from sundog.incident.entries import LAST_WORDS, LONGEST_LAST_WORDS
 from sundog.journal.audited import AuditedJournal
 from sundog.journal.writer import Entry, JournalWriter, make_entry
-from sundog.link.codec import ROOM
-from sundog.link.lan import Lan
+from sundog.link.codec import MAX_PAYLOAD_BYTES
+from sundog.link.lan import HeartbeatLinks
 from sundog.text import shorten_message
 
 LINES = 12
@@ -33,7 +33,7 @@ class FinalLog:
     `understood` returns whether all nodes run a version that knows these datagrams.
     """
 
-    def __init__(self, lan: Lan, journal: AuditedJournal, understood: Callable[[], bool]) -> None:
+    def __init__(self, lan: HeartbeatLinks, journal: AuditedJournal, understood: Callable[[], bool]) -> None:
         self._lan = lan
         self._journal = journal
         self._understood = understood
@@ -41,7 +41,7 @@ class FinalLog:
             os.path.join(os.path.dirname(journal.path), LAST_WORDS), journal.log_line, _KEPT_BYTES, _KEPT_LINES
         )
         self._final = False
-        lan.last_words = self._receive
+        lan.on_final_log = self._receive
         journal.follow(self._follow)
 
     def stored_entries(self) -> list[Entry]:
@@ -88,8 +88,8 @@ class FinalLog:
         self._final = final
         own = [entry for entry in self._journal.last(LINES) if "host" not in entry and _is_complete(entry)]
         announcement = make_entry("LAST-WORDS", "error", why, "", self._lan.name)
-        self._lan.send_last_words("reason", _pack_lines([announcement]))
-        self._lan.send_last_words("lines", _pack_lines(own))
+        self._lan.send_final_log("reason", _pack_lines([announcement]))
+        self._lan.send_final_log("lines", _pack_lines(own))
 
     def _receive(self, node: str, packed: bytes) -> None:
         try:
@@ -109,7 +109,7 @@ def _pack_lines(lines: list[Entry]) -> bytes:
         {**{key: shorten_message(one[key], LONGEST_TEXT) for key in _FIELDS}, "at": one.get("at")} for one in lines
     ]
     packed = zlib.compress(json.dumps(short).encode())
-    return packed if len(packed) < ROOM else _pack_lines(lines[1:])
+    return packed if len(packed) < MAX_PAYLOAD_BYTES else _pack_lines(lines[1:])
 
 
 def _is_complete(entry: Any) -> bool:

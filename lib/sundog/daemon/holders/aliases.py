@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from typing import Iterator
 
 from sundog.daemon.holders.known import QuorumDeviceRegistry
-from sundog.link.holder import HolderFailed, HolderRefused
+from sundog.link.holder import QuorumDeviceFailed, QuorumDeviceRefused
 
 
 class DuplicateDeviceGuard:
@@ -24,17 +24,19 @@ class DuplicateDeviceGuard:
 
     @contextmanager
     def using(self, device: str, store_id: str) -> Iterator[None]:
-        """Reserve the store with this ID while a device's worker writes to it. Raises HolderRefused, HolderFailed."""
+        """Reserve the store with this ID while a device's worker writes to it. Raises QuorumDeviceRefused,
+        QuorumDeviceFailed.
+        """
         with self._lock:
             self._store_ids[device] = store_id
             first = next((name for name in self._registry.devices if self._store_ids.get(name) == store_id), device)
             if first != device:
-                raise HolderRefused(
+                raise QuorumDeviceRefused(
                     f"it is the same store as quorum device {first}, and has only one vote",
                     f"run 'sundog quorum remove {device}'; another vote needs another disk or host",
                 )
             if store_id in self._writing.values():
-                raise HolderFailed("a write under its other name has not finished", "it is retried automatically")
+                raise QuorumDeviceFailed("a write under its other name has not finished", "it is retried automatically")
             self._writing[device] = store_id
         try:
             yield

@@ -20,7 +20,7 @@ from sundog.core.ledger.frames import Block
 from sundog.core.vote import paxos
 from sundog.daemon.holders.aliases import DuplicateDeviceGuard
 from sundog.errors import SundogError
-from sundog.link.holder import HolderRefused, Passive
+from sundog.link.holder import QuorumDeviceClient, QuorumDeviceRefused
 
 ResultCallback = Callable[[DiskReplied], None]
 LogFunction = Callable[[str, str, str], None]  # code, severity, text
@@ -41,7 +41,7 @@ class QuorumDeviceWorker:
         me: str,
         holder: str,
         kind: str,
-        passive: Passive,
+        passive: QuorumDeviceClient,
         within_s: float,
         aliases: DuplicateDeviceGuard,
         answer: ResultCallback,
@@ -107,7 +107,7 @@ class QuorumDeviceWorker:
             except Exception as defect:  # noqa: BLE001 (handed to the loop, where it ends the daemon)
                 self._call_in_loop(self._raise_in_loop, defect)
                 return
-            if not self._call_in_loop(self._on_finished, order, outcome, self.client.life):
+            if not self._call_in_loop(self._on_finished, order, outcome, self.client.store_id):
                 break
             order = self._orders.get()
         self.client.close()
@@ -118,7 +118,7 @@ class QuorumDeviceWorker:
         if block is None or not self._has_read:
             blocks = self._remember_own_block(self.client.exchange(None))
         self._has_read = False  # a worker that is refused now must read again before it writes
-        with self.duplicates.using(self.device, self.client.life):
+        with self.duplicates.using(self.device, self.client.store_id):
             self._has_read = True
             return (
                 blocks
@@ -179,7 +179,7 @@ class QuorumDeviceWorker:
         message = str(error or "")
         code = "DISK" if self.kind == "disk" else "HOLDER"
         if message and message != self._last_error:
-            refused = isinstance(error, HolderRefused)
+            refused = isinstance(error, QuorumDeviceRefused)
             self.log(
                 "HOLDER-REFUSED" if refused else f"{code}-FAILED",
                 "error",

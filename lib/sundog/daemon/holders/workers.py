@@ -10,9 +10,9 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.holders.aliases import DuplicateDeviceGuard
 from sundog.daemon.holders.known import QuorumDeviceRegistry
 from sundog.daemon.holders.worker import LogFunction, QuorumDeviceWorker, ResultCallback
-from sundog.link.holder import Passive
-from sundog.link.partition.disk import SlotDisk
-from sundog.link.witness import Witness
+from sundog.link.holder import QuorumDeviceClient
+from sundog.link.partition.disk import QuorumDiskClient
+from sundog.link.witness import WitnessClient
 
 WorkerFactory = Callable[[PassiveHolder], QuorumDeviceWorker]
 
@@ -22,18 +22,20 @@ def network_timeout_s(cluster: Cluster) -> float:
     return cluster.timing.timeout_s / 2
 
 
-def create_client(holder: PassiveHolder, cluster: Cluster, name: str, key: bytes, anew: bool) -> Passive:
+def create_client(holder: PassiveHolder, cluster: Cluster, name: str, key: bytes, anew: bool) -> QuorumDeviceClient:
     """Create this node's client for a quorum device. `anew` allows it to initialise an empty store.
 
     Raises ConfigProblem if software that the device needs is not installed.
     """
     if isinstance(holder, WitnessHolder):
-        return Witness(holder.address, holder.port, cluster.name, name, key, network_timeout_s(cluster), holder.name)
+        return WitnessClient(
+            holder.address, holder.port, cluster.name, name, key, network_timeout_s(cluster), holder.name
+        )
     if isinstance(holder, ZooKeeperHolder):
-        from sundog.link.zookeeper import ZooKeeper
+        from sundog.link.zookeeper import ZooKeeperClient
 
-        return ZooKeeper(holder, cluster.name, key, network_timeout_s(cluster), anew)
-    return SlotDisk(holder.on(name), cluster.name, tuple(sorted(cluster.nodes)), name, key)
+        return ZooKeeperClient(holder, cluster.name, key, network_timeout_s(cluster), anew)
+    return QuorumDiskClient(holder.on(name), cluster.name, tuple(sorted(cluster.nodes)), name, key)
 
 
 def _may_start_empty(holder: str, ledger: Ledger) -> bool:

@@ -8,7 +8,7 @@ from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.linked import wire
 from sundog.errors import SundogError
 from sundog.link.key import load_key
-from sundog.link.tcp.connections import Door, caller
+from sundog.link.tcp.connections import HandshakeLimiter, peer_address
 
 BIND_RETRY_S = 2.0
 MAX_CONNECTIONS = 64
@@ -22,7 +22,7 @@ class EventListener:
     def __init__(self, daemon: Coordinator, take: Callable[[wire.RemoteEvent], Awaitable[wire.EventResult]]) -> None:
         self._daemon = daemon
         self._on_event = take
-        self._limiter = Door()
+        self._limiter = HandshakeLimiter()
         self._servers: dict[ListenAddress, asyncio.AbstractServer] = {}
         self._logged: set[str] = set()
         self._connections = 0
@@ -68,14 +68,14 @@ class EventListener:
                 self._warn_once(f"cannot listen for events on port {endpoint[1]}: {error.strerror}")
 
     async def _serve_client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        address = caller(writer)
+        address = peer_address(writer)
         greeting = wire.make_greeting()
         self._connections += 1
         try:
-            if self._connections > MAX_CONNECTIONS or self._limiter.full(address):
+            if self._connections > MAX_CONNECTIONS or self._limiter.is_full(address):
                 return
             writer.write(greeting)
-            line = await self._limiter.proven(address, reader.readline())
+            line = await self._limiter.authenticate(address, reader.readline())
             event = wire.parse_event(line)
             key = self._verify_signature(event, greeting, line)
             writer.write(wire.sign_message(key, line, (await self._on_event(event))._asdict()))

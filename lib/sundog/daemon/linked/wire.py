@@ -13,7 +13,7 @@ import re
 from typing import Any, Mapping, NamedTuple
 
 from sundog.errors import SundogError
-from sundog.link.key import accepted
+from sundog.link.key import accepted_keys
 from sundog.text import clean
 
 #: The results of an event. After WAITING it is sent again.
@@ -52,7 +52,7 @@ def sign_message(key: bytes, before: bytes, body: Mapping[str, Any]) -> bytes:
 
 def is_signed(key: bytes, before: bytes, line: bytes) -> bool:
     signature, _, text = line.partition(b" ")
-    return any(hmac.compare_digest(_signature(candidate, before, text), signature) for candidate in accepted(key))
+    return any(hmac.compare_digest(_signature(candidate, before, text), signature) for candidate in accepted_keys(key))
 
 
 def _signature(key: bytes, before: bytes, text: bytes) -> bytes:

@@ -22,8 +22,8 @@ from sundog.config.model import Cluster
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.link.tcp import sealed
-from sundog.link.tcp.certificate import Certificate, certificate
-from sundog.link.tcp.connections import Door, caller
+from sundog.link.tcp.certificate import TemporaryCertificate, create_certificate
+from sundog.link.tcp.connections import HandshakeLimiter, peer_address
 from sundog.peers import REQUEST
 
 _MAX_BUNDLE_BYTES = MAX_MESSAGE_BYTES
@@ -148,12 +148,14 @@ class BundleServer:
         self.key = key
         self.current = current
         self.log = tell
-        self._certificate: "Optional[asyncio.Future[Optional[Certificate]]]" = None  # created for the first client
+        self._certificate: "Optional[asyncio.Future[Optional[TemporaryCertificate]]]" = (
+            None  # created for the first client
+        )
         self._servers: dict[tuple[str, int], asyncio.AbstractServer] = {}
         self._addresses: list[tuple[str, int]] = []
         self._bind_retries = TaskSet(loop, "listening for configuration requests")
-        self._limiter = Door()
-        self.requests: Optional[Callable[[sealed.Ciphered], Awaitable[None]]] = None  # serves sundog/peers.py
+        self._limiter = HandshakeLimiter()
+        self.requests: Optional[Callable[[sealed.TlsStream], Awaitable[None]]] = None  # serves sundog/peers.py
 
     async def open(self, addresses: list[tuple[str, int]]) -> None:
         """Listen on exactly these addresses. An address that is not configured yet is retried every second."""
@@ -185,11 +187,11 @@ class BundleServer:
             server.close()
 
     async def _serve_client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        if self._limiter.full(caller(writer)):
+        if self._limiter.is_full(peer_address(writer)):
             writer.transport.abort()
             return
         try:
-            digest, stream = await self._limiter.proven(caller(writer), self._read_request(reader, writer))
+            digest, stream = await self._limiter.authenticate(peer_address(writer), self._read_request(reader, writer))
             if digest == REQUEST and stream is not None and self.requests is not None:
                 await self.requests(stream)
             else:
@@ -204,35 +206,37 @@ class BundleServer:
 
     async def _read_request(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
-    ) -> tuple[bytes, Optional[sealed.Ciphered]]:
+    ) -> tuple[bytes, Optional[sealed.TlsStream]]:
         """Authenticate a client. Return the requested digest and the TLS stream, which is None without TLS.
 
         Raises FetchFailed.
         """
         certificate = await asyncio.shield(self._certificate_future())
-        challenge = os.urandom(sealed.SIZE) if certificate is None else sealed.challenge(self.key)
+        challenge = os.urandom(sealed.SIZE) if certificate is None else sealed.build_challenge(self.key)
         writer.write(challenge)
         digest = await self._read_signed_digest(reader, challenge)
-        if certificate is None or digest != sealed.WISH:
+        if certificate is None or digest != sealed.TLS_REQUEST:
             return digest, None  # a node of an earlier version
-        stream = await sealed.served(reader, writer, certificate, self.key, challenge)
+        stream = await sealed.accept_tls(reader, writer, certificate, self.key, challenge)
         return await self._read_signed_digest(stream, b"client", challenge, certificate.der), stream
 
-    async def _read_signed_digest(self, reader: Union[asyncio.StreamReader, sealed.Ciphered], *context: bytes) -> bytes:
+    async def _read_signed_digest(
+        self, reader: Union[asyncio.StreamReader, sealed.TlsStream], *context: bytes
+    ) -> bytes:
         digest = await reader.readexactly(sealed.SIZE)
         proof = await reader.readexactly(sealed.SIZE)
-        if not sealed.holds(proof, self.key, *context, digest):
+        if not sealed.is_valid_proof(proof, self.key, *context, digest):
             raise FetchFailed("the client has a different cluster key")
         return digest
 
-    def _certificate_future(self) -> "asyncio.Future[Optional[Certificate]]":
+    def _certificate_future(self) -> "asyncio.Future[Optional[TemporaryCertificate]]":
         if self._certificate is None:
             self._certificate = asyncio.ensure_future(self._create_certificate())
         return self._certificate
 
-    async def _create_certificate(self) -> Optional[Certificate]:
+    async def _create_certificate(self) -> Optional[TemporaryCertificate]:
         try:
-            created: Certificate = await in_thread(self.loop, certificate)
+            created: TemporaryCertificate = await in_thread(self.loop, create_certificate)
             return created
         except (SundogError, OSError) as error:
             self.log(
@@ -290,14 +294,14 @@ async def _fetch_from(address: str, port: int, key: bytes, digest: bytes) -> byt
 
 async def _request_bundle(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, digest: bytes
-) -> tuple[Union[asyncio.StreamReader, sealed.Ciphered], int]:
+) -> tuple[Union[asyncio.StreamReader, sealed.TlsStream], int]:
     """Request a bundle. Return the stream to read it from, and its size in bytes."""
-    stream: Union[asyncio.StreamReader, sealed.Ciphered, None] = reader
+    stream: Union[asyncio.StreamReader, sealed.TlsStream, None] = reader
     challenge = await reader.readexactly(sealed.SIZE)
-    if sealed.offered(key, challenge):
-        stream = await sealed.asked(reader, writer, key, challenge, digest)
+    if sealed.is_tls_offered(key, challenge):
+        stream = await sealed.request_tls(reader, writer, key, challenge, digest)
     else:  # a node of an earlier version
-        writer.write(digest + sealed.proof(key, challenge, digest))
+        writer.write(digest + sealed.build_proof(key, challenge, digest))
     if stream is None:
         raise FetchFailed("the server has a different cluster key")
     size = int.from_bytes(await stream.readexactly(4), "big")

@@ -12,7 +12,7 @@ from typing import Callable, Optional, TypeVar
 from sundog.config.install import write_atomically
 from sundog.config.model import Cluster
 from sundog.errors import ConfigProblem
-from sundog.link.key import Key, accepted, load_key, must_be_ours, written
+from sundog.link.key import ClusterKey, accepted_keys, format_key_file, load_key, require_trusted_owner
 
 Value = TypeVar("Value")
 
@@ -47,16 +47,16 @@ class NodeIdentity:
         key_path = os.path.join(folder, "key")
         self.name = _choose_value(lambda: self._current_name(cluster), _read_saved_name(name_path, cluster), runs)
         if cluster.single and not os.path.lexists(cluster.key_file):
-            write_atomically(cluster.key_file, written(os.urandom(32)), 0o600)  # no other host has to share it
+            write_atomically(cluster.key_file, format_key_file(os.urandom(32)), 0o600)  # no other host has to share it
         # A new key that also accepts the saved one is the next step of a cluster-wide key change.
         self.key = _choose_value(
             lambda: load_key(cluster.key_file),
             _read_saved_key(key_path),
             runs,
-            lambda kept, found: kept in accepted(found),
+            lambda kept, found: kept in accepted_keys(found),
         )
         write_atomically(name_path, self.name.encode(), 0o600)
-        write_atomically(key_path, written(self.key), 0o600)
+        write_atomically(key_path, format_key_file(self.key), 0o600)
 
     def _current_name(self, cluster: Cluster) -> str:
         return self._name_override or local_node_name(cluster)
@@ -82,7 +82,7 @@ class NodeIdentity:
         consequence = "the current key stays in use, but the coordinator will not start after the next boot"
         try:
             key = load_key(path)
-            if accepted(key) != accepted(self.key) and (self.key in accepted(key)):
+            if accepted_keys(key) != accepted_keys(self.key) and (self.key in accepted_keys(key)):
                 return f"key file {path} has changed, and takes effect when the coordinator restarts: {RESTART_COMMAND}"
             if key != self.key:
                 return (
@@ -92,7 +92,7 @@ class NodeIdentity:
         except ConfigProblem as error:
             return f"{error.what}; {consequence}: {error.remedy}"
         try:
-            must_be_ours(path)
+            require_trusted_owner(path)
         except ConfigProblem as error:
             return f"{error.what}: {error.remedy}"
         return ""
@@ -124,7 +124,7 @@ def _read_saved_name(path: str, cluster: Cluster) -> Optional[str]:
     return None
 
 
-def _read_saved_key(path: str) -> Optional[Key]:
+def _read_saved_key(path: str) -> Optional[ClusterKey]:
     with contextlib.suppress(ConfigProblem):
         return load_key(path)
     return None

@@ -26,32 +26,32 @@ from sundog.core.vote.paxos import merge_blocks
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.codec import FrameError, pack, unpack
 from sundog.link.frame import cluster_id, mac
-from sundog.link.holder import HolderFailed, HolderRefused, Passive
-from sundog.link.key import accepted
+from sundog.link.holder import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.link.key import accepted_keys
 from sundog.link.partition import disklabel
-from sundog.link.partition.disklabel import Label
-from sundog.link.partition.label import found, pool_of_disk
+from sundog.link.partition.disklabel import QuorumDiskLabel
+from sundog.link.partition.label import detect_contents, find_whole_disk_pool
 
-UNIT = disklabel.SIZE
-SLOT = 32 * 1024
+IO_UNIT_BYTES = disklabel.SIZE
+SLOT_BYTES = 32 * 1024
 _SLOT_MAGIC = b"SUNDOGS1"
-_FAMILY = 7  # the part of the magic that all versions share
+_MAGIC_PREFIX_BYTES = 7  # the part of the magic that all versions share
 _SLOT_HEAD = struct.Struct(">8s8sQI")  # magic, cluster, sequence, length
-_MAC = 32
-_FLUSHED_EACH = 10  # disk heartbeats between flushes, so that a restored copy is recognised as older
-_BY_ITSELF = "Sundog retries automatically"
+_MAC_BYTES = 32
+_FLUSH_EVERY = 10  # disk heartbeats between flushes, so that a restored copy is recognised as older
+_RETRY_REMEDY = "Sundog retries automatically"
 UNNAMED = "unknown"  # replaces the cluster name if the label is damaged
 
 
-class DiskUnusable(ConfigProblem, HolderRefused):
+class DiskUnusable(ConfigProblem, QuorumDeviceRefused):
     """The partition must not be written: it holds other data, belongs to another cluster or key, or is too small."""
 
 
-class DiskFailed(HolderFailed):
+class DiskFailed(QuorumDeviceFailed):
     """Reading or writing the partition failed."""
 
 
-class SlotDisk(Passive):
+class QuorumDiskClient(QuorumDeviceClient):
     """One node's client for a quorum disk. The store ID is read from the label during an exchange.
 
     Methods raise `DiskUnusable` or `DiskFailed`.
@@ -61,19 +61,19 @@ class SlotDisk(Passive):
         self.device = device
         self.name = name
         self.key = key
-        self._sealing = accepted(key)[0]  # the key that signed the label; every user of the disk has it
+        self._label_key = accepted_keys(key)[0]  # the key that signed the label; every user of the disk has it
         self.cluster_name = cluster
         self.cluster = cluster_id(cluster)
         self.nodes = nodes
-        self.life = ""
+        self.store_id = ""
         self._fd: Optional[int] = None
         self._label_raw = b""
         self._slots: tuple[str, ...] = ()
         self._sequence = 0
         self._first_sequence = 0  # the first one written since the device was opened
-        self._kept: Optional[Block] = None  # the newest block in this node's slots
+        self._own_block: Optional[Block] = None  # the newest block in this node's slots
         self._flushed = 0  # the newest sequence that survives a power failure of the disk
-        self._whole: dict[tuple[str, int], tuple[bytes, int, Block]] = {}
+        self._slot_cache: dict[tuple[str, int], tuple[bytes, int, Block]] = {}
 
     def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
         """Write `block` durably to this node's older slot, then return every node's newest intact block.
@@ -81,18 +81,18 @@ class SlotDisk(Passive):
         With None, only read.
         """
         try:
-            if self._fd is not None and self._pread(UNIT, 0) != self._label_raw:
+            if self._fd is not None and self._pread(IO_UNIT_BYTES, 0) != self._label_raw:
                 self.close()  # the label was rewritten: start again from the disk's contents
             if self._fd is None:
                 self.open()
             if block is not None:
-                self._write(merge_blocks(self._kept, block))
-            blocks = tuple(newest[1] for newest in map(self._newest, self._slots) if newest)
-            self._must_be_the_same()
+                self._write(merge_blocks(self._own_block, block))
+            blocks = tuple(newest[1] for newest in map(self._read_newest, self._slots) if newest)
+            self._require_same_store()
             return blocks
         except OSError as error:
             self.close()
-            refuse_pools_disk(self.device)
+            reject_pool_disk(self.device)
             raise DiskFailed(f"{self.device}: {error.strerror}", "check the disk and its paths: iostat -En") from None
 
     def close(self) -> None:
@@ -110,81 +110,81 @@ class SlotDisk(Passive):
         """
         self._fd = os.open(self.device, os.O_RDWR | getattr(os, "O_DSYNC", os.O_SYNC) | os.O_CLOEXEC)
         try:
-            self._sealing = accepted(self.key)[0]
-            self._whole.clear()
-            label = (None if anew else self._label()) or Label(self.cluster_name, _new_life(), ())
+            self._label_key = accepted_keys(self.key)[0]
+            self._slot_cache.clear()
+            label = (None if anew else self._read_label()) or QuorumDiskLabel(self.cluster_name, _new_store_id(), ())
             absent = tuple(sorted(set(self.nodes) - set(label.slots)))
             if absent:
                 self._write_label(label._replace(slots=label.slots + absent))
                 label = self._read_back()
             self._slots = label.slots
-            self.life = label.life
+            self.store_id = label.life
             self._check_size()
             self._resume()
         except (OSError, SundogError):
             self.close()
             raise
 
-    def _label(self) -> Optional[Label]:
+    def _read_label(self) -> Optional[QuorumDiskLabel]:
         """Read the label. Return None if the partition is blank or the label is torn. Raises `DiskUnusable`."""
-        self._label_raw = self._pread(UNIT, 0)
-        seen = disklabel.seen(self._label_raw)
+        self._label_raw = self._pread(IO_UNIT_BYTES, 0)
+        seen = disklabel.parse_label(self._label_raw)
         if seen is None:
-            self._must_be_blank()
+            self._require_blank()
             return None
         if seen.cluster != self.cluster:
             whose = f"the Sundog cluster {seen.name}" if seen.name else "another Sundog cluster, whose label is damaged"
             raise DiskUnusable(
                 f"{self.device}: belongs to {whose}",
                 "give every cluster its own partition; if that cluster no longer exists: "
-                f"{self._give_up(f'sundog:{seen.name or UNNAMED}')}",
+                f"{self._init_command(f'sundog:{seen.name or UNNAMED}')}",
             )
-        if not seen.current:
-            raise self._of_another_version("its label")
-        if not seen.whole:
+        if not seen.is_current_version:
+            raise self._version_error("its label")
+        if not seen.is_intact:
             # Two nodes tore the label by writing it at the same time. The last writer determines the store ID.
             return None
-        self._sealing = seen.made_with(self.key)
-        if not self._sealing:
+        self._label_key = seen.signing_key(self.key)
+        if not self._label_key:
             raise DiskUnusable(
                 f"{self.device}: labelled with another key for a cluster of the same name",
                 "put the same key_file on every node; if the partition is left over from an earlier key "
-                f"or cluster: {self._give_up('sundog')}",
+                f"or cluster: {self._init_command('sundog')}",
             )
         return seen.label()
 
-    def _read_back(self) -> Label:
+    def _read_back(self) -> QuorumDiskLabel:
         # Another node may have written its label at the same moment. The label that remains on disk is valid for all.
-        label = self._label()
+        label = self._read_label()
         if label is None or set(self.nodes) - set(label.slots):
-            raise DiskFailed(f"{self.device}: several nodes are labelling it at the same time", _BY_ITSELF)
+            raise DiskFailed(f"{self.device}: several nodes are labelling it at the same time", _RETRY_REMEDY)
         return label
 
-    def _must_be_blank(self) -> None:
-        refuse_pools_disk(self.device)
+    def _require_blank(self) -> None:
+        reject_pool_disk(self.device)
         # A file system or pool may begin with an empty sector, or have only its trailing labels left: check them all.
-        what = found(self.device)
+        what = detect_contents(self.device)
         if what is None:
             return
-        if self._pread(UNIT, 0) != self._label_raw:
-            raise DiskFailed(f"{self.device}: several nodes are labelling it at the same time", _BY_ITSELF)
+        if self._pread(IO_UNIT_BYTES, 0) != self._label_raw:
+            raise DiskFailed(f"{self.device}: several nodes are labelling it at the same time", _RETRY_REMEDY)
         raise DiskUnusable(
             f"{self.device}: holds {what.text}",
-            f"choose another partition, or to overwrite its contents: {self._give_up(what.kind)}",
+            f"choose another partition, or to overwrite its contents: {self._init_command(what.kind)}",
         )
 
-    def _of_another_version(self, what: str) -> DiskUnusable:
+    def _version_error(self, what: str) -> DiskUnusable:
         return DiskUnusable(
             f"{self.device}: {what} was written by another version of Sundog",
-            f"run the same version on every node; if the data is no longer in use: {self._give_up('sundog')}",
+            f"run the same version on every node; if the data is no longer in use: {self._init_command('sundog')}",
         )
 
-    def _give_up(self, kind: str) -> str:
+    def _init_command(self, kind: str) -> str:
         return f"sundog quorum init-disk {self.device} --force {kind}"
 
-    def _write_label(self, label: Label) -> None:
-        raw = disklabel.sealed(label, self._sealing)
-        if len(raw) > UNIT:
+    def _write_label(self, label: QuorumDiskLabel) -> None:
+        raw = disklabel.encode_label(label, self._label_key)
+        if len(raw) > IO_UNIT_BYTES:
             raise DiskUnusable(
                 f"{self.device}: {len(label.slots)} nodes do not fit into its label", "use shorter node names"
             )
@@ -192,7 +192,7 @@ class SlotDisk(Passive):
         os.fsync(self._file())
 
     def _check_size(self) -> None:
-        need = UNIT + len(self._slots) * 2 * SLOT
+        need = IO_UNIT_BYTES + len(self._slots) * 2 * SLOT_BYTES
         have = os.lseek(self._file(), 0, os.SEEK_END)
         # A raw device may not report its size this way. The first write beyond the end then fails instead.
         if 0 < have < need:
@@ -202,13 +202,13 @@ class SlotDisk(Passive):
 
     # ---- slots
 
-    def _at(self, name: str, side: int) -> int:
-        return UNIT + (self._slots.index(name) * 2 + side) * SLOT
+    def _slot_offset(self, name: str, side: int) -> int:
+        return IO_UNIT_BYTES + (self._slots.index(name) * 2 + side) * SLOT_BYTES
 
     def _resume(self) -> None:
         """Continue from the sequence number that this node last wrote."""
-        newest = self._newest(self.name)
-        self._sequence, self._kept = newest if newest else (0, None)
+        newest = self._read_newest(self.name)
+        self._sequence, self._own_block = newest if newest else (0, None)
         self._first_sequence = self._sequence + 1
         self._flushed = 0
 
@@ -217,55 +217,58 @@ class SlotDisk(Passive):
         sequence = self._sequence + 1
         text = _SLOT_HEAD.pack(_SLOT_MAGIC, self.cluster, sequence, len(packed)) + packed
         raw = text + self._mac(self.name, text)
-        if len(raw) > SLOT:
+        if len(raw) > SLOT_BYTES:
             raise DiskFailed(
-                f"{self.device}: a block of {len(raw)} bytes does not fit into a slot of {SLOT}",
+                f"{self.device}: a block of {len(raw)} bytes does not fit into a slot of {SLOT_BYTES}",
                 "reduce the number of groups in the cluster",
             )
         # Odd sequences go to slot A and even ones to slot B, so the newest intact block is never overwritten.
-        self._pwrite(raw.ljust(-(-len(raw) // UNIT) * UNIT, b"\0"), self._at(self.name, 1 - sequence % 2))
-        if not self._flushed or sequence >= self._flushed + _FLUSHED_EACH or _counts(self._kept, block):
+        self._pwrite(
+            raw.ljust(-(-len(raw) // IO_UNIT_BYTES) * IO_UNIT_BYTES, b"\0"),
+            self._slot_offset(self.name, 1 - sequence % 2),
+        )
+        if not self._flushed or sequence >= self._flushed + _FLUSH_EVERY or _needs_flush(self._own_block, block):
             os.fsync(self._file())
             self._flushed = sequence
         self._sequence = sequence
-        self._kept = block
+        self._own_block = block
 
-    def _must_be_the_same(self) -> None:
+    def _require_same_store(self) -> None:
         """Raise `DiskFailed` if the disk was relabelled or has lost acknowledged writes.
 
         Otherwise the blocks just read would be attributed to a store ID for which they are not valid.
         """
-        if self._pread(UNIT, 0) != self._label_raw:
+        if self._pread(IO_UNIT_BYTES, 0) != self._label_raw:
             self.close()
-            raise DiskFailed(f"{self.device}: was relabelled during the exchange", _BY_ITSELF)
-        if self._first_sequence < self._sequence and self._is_older():
-            self._write_label(Label(self.cluster_name, _new_life(), self._slots))
+            raise DiskFailed(f"{self.device}: was relabelled during the exchange", _RETRY_REMEDY)
+        if self._first_sequence < self._sequence and self._is_rolled_back():
+            self._write_label(QuorumDiskLabel(self.cluster_name, _new_store_id(), self._slots))
             self.close()
             raise DiskFailed(
                 f"{self.device}: an older copy was restored while the cluster was running",
                 "the disk now has a new store ID, and votes again once the cluster has accepted that ID",
             )
 
-    def _is_older(self) -> bool:
+    def _is_rolled_back(self) -> bool:
         """Return whether this node's other slot is older than the last flush, so that acknowledged writes were lost."""
         # Read a whole unit, because a raw device refuses a read that does not end on a sector boundary.
-        head = self._pread(UNIT, self._at(self.name, self._sequence % 2))[: _SLOT_HEAD.size]
+        head = self._pread(IO_UNIT_BYTES, self._slot_offset(self.name, self._sequence % 2))[: _SLOT_HEAD.size]
         if head[:8] == _SLOT_MAGIC:
             return int(_SLOT_HEAD.unpack(head)[2]) < self._flushed - (self._sequence - 1 - self._flushed) % 2
         return not head.strip(b"\0")
 
-    def _newest(self, name: str) -> Optional[tuple[int, Block]]:
+    def _read_newest(self, name: str) -> Optional[tuple[int, Block]]:
         """Return (sequence, block) of the newer intact slot of node `name`."""
-        slots, torn = self._both(name)
+        slots, torn = self._read_both_slots(name)
         if torn:
             # The torn slot is being written now, and the other slot may have been read before the previous write.
-            slots, _ = self._both(name)
+            slots, _ = self._read_both_slots(name)
         return max(slots, key=lambda slot: slot[0], default=None)
 
-    def _both(self, name: str) -> tuple[list[tuple[int, Block]], bool]:
+    def _read_both_slots(self, name: str) -> tuple[list[tuple[int, Block]], bool]:
         """Read both slots in one request. Return the intact ones, and whether a slot is torn."""
-        pair = self._pread(2 * SLOT, self._at(name, 0))
-        halves = pair[:SLOT], pair[SLOT:]
+        pair = self._pread(2 * SLOT_BYTES, self._slot_offset(name, 0))
+        halves = pair[:SLOT_BYTES], pair[SLOT_BYTES:]
         parsed = [self._read_slot(name, side, half) for side, half in enumerate(halves)]
         return [slot for slot in parsed if slot], any(
             slot is None and half.strip(b"\0") for slot, half in zip(parsed, halves)
@@ -273,30 +276,30 @@ class SlotDisk(Passive):
 
     def _read_slot(self, name: str, side: int, raw: bytes) -> Optional[tuple[int, Block]]:
         """Return (sequence, block) if the slot is intact and was written by node `name`, else None."""
-        cached = self._whole.get((name, side))
+        cached = self._slot_cache.get((name, side))
         if cached and raw.startswith(cached[0]):
             return cached[1], cached[2]
-        if len(raw) < SLOT or raw[:_FAMILY] != _SLOT_MAGIC[:_FAMILY]:
+        if len(raw) < SLOT_BYTES or raw[:_MAGIC_PREFIX_BYTES] != _SLOT_MAGIC[:_MAGIC_PREFIX_BYTES]:
             return None
         _, cluster, sequence, length = _SLOT_HEAD.unpack_from(raw)
         end = _SLOT_HEAD.size + length
         text = raw[:end]
-        mac = raw[end : end + _MAC]
+        mac = raw[end : end + _MAC_BYTES]
         if cluster != self.cluster or not hmac.compare_digest(self._mac(name, text), mac):
             return None
         if raw[:8] != _SLOT_MAGIC:
-            raise self._of_another_version(f"the slot of {name}")
+            raise self._version_error(f"the slot of {name}")
         try:
             block: Block = unpack(Block, text[_SLOT_HEAD.size :])
         except FrameError:
-            raise self._of_another_version(f"the slot of {name}") from None
+            raise self._version_error(f"the slot of {name}") from None
         if block.writer != name:
             return None
-        self._whole[name, side] = (text + mac, sequence, block)
+        self._slot_cache[name, side] = (text + mac, sequence, block)
         return sequence, block
 
     def _mac(self, name: str, text: bytes) -> bytes:
-        return mac(self._sealing, b"slot " + name.encode() + b"\0" + text)
+        return mac(self._label_key, b"slot " + name.encode() + b"\0" + text)
 
     # ---- device
 
@@ -319,9 +322,9 @@ class SlotDisk(Passive):
             raise OSError(errno.EIO, os.strerror(errno.EIO))
 
 
-def refuse_pools_disk(device: str) -> None:
+def reject_pool_disk(device: str) -> None:
     """Raise `DiskUnusable` if a ZFS pool owns the whole disk, because votes would be lost or written into the pool."""
-    pool = pool_of_disk(device)
+    pool = find_whole_disk_pool(device)
     if pool:
         raise DiskUnusable(
             f"{device}: the whole disk belongs to the ZFS pool {pool}, which leaves no slice for votes",
@@ -329,7 +332,7 @@ def refuse_pools_disk(device: str) -> None:
         )
 
 
-def _counts(previous: Optional[Block], block: Block) -> bool:
+def _needs_flush(previous: Optional[Block], block: Block) -> bool:
     """Return whether the block must be flushed: a leader's write, a new ballot or a new ledger, but no mere
     heartbeat.
     """
@@ -340,5 +343,5 @@ def _counts(previous: Optional[Block], block: Block) -> bool:
     )
 
 
-def _new_life() -> str:
+def _new_store_id() -> str:
     return hexlify(os.urandom(8)).decode()

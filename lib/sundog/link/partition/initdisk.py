@@ -11,69 +11,77 @@ from typing import Optional
 from sundog.core.ledger.frames import Block
 from sundog.link.frame import cluster_id
 from sundog.link.partition import disklabel
-from sundog.link.partition.disk import SLOT, UNIT, UNNAMED, DiskFailed, DiskUnusable, SlotDisk, refuse_pools_disk
-from sundog.link.partition.label import Found, found
+from sundog.link.partition.disk import (
+    IO_UNIT_BYTES,
+    SLOT_BYTES,
+    UNNAMED,
+    DiskFailed,
+    DiskUnusable,
+    QuorumDiskClient,
+    reject_pool_disk,
+)
+from sundog.link.partition.label import PartitionContents, detect_contents
 
-_CLEARED = 320 * 1024  # covers every signature at the start of the partition
-_WATCHED = UNIT + 128 * 2 * SLOT  # the slots of the largest cluster
+_MIN_CLEARED_BYTES = 320 * 1024  # covers every signature at the start of the partition
+_WATCHED_BYTES = IO_UNIT_BYTES + 128 * 2 * SLOT_BYTES  # the slots of the largest cluster
 #: Longer than the interval between a node's disk heartbeats, which is a tenth of a timeout of at most 60 s.
 IDLE_S = 8.0
 
 
-def held(device: str, cluster: str, key: bytes) -> Optional[Found]:
+def identify_contents(device: str, cluster: str, key: bytes) -> Optional[PartitionContents]:
     """Return the partition's contents, Sundog labels included, as seen from `cluster`; None if blank.
 
     Raises OSError.
     """
-    return _told(device, cluster, key, _label(device))
+    return _describe_contents(device, cluster, key, _read_label(device))
 
 
-def must_be_usable(device: str, cluster: str, nodes: tuple[str, ...], key: bytes) -> None:
+def require_usable(device: str, cluster: str, nodes: tuple[str, ...], key: bytes) -> None:
     """Check that a coordinator would use the partition: it is blank, or is this cluster's quorum disk.
 
     Raises `DiskUnusable` or `DiskFailed`.
     """
     try:
-        _must_have_room(device, nodes)
-        contents = held(device, cluster, key)
-        label = _label(device)
+        _require_size(device, nodes)
+        contents = identify_contents(device, cluster, key)
+        label = _read_label(device)
     except OSError as error:
-        raise _unreadable(device, error) from None
-    if label is not None and _ours(label, cluster, key):
+        raise _unreadable_error(device, error) from None
+    if label is not None and _is_own_label(label, cluster, key):
         return
-    refuse_pools_disk(device)
+    reject_pool_disk(device)
     if contents is not None:
-        raise _occupied(device, contents)
+        raise _occupied_error(device, contents)
 
 
-def life(device: str, cluster: str, key: bytes) -> str:
+def read_store_id(device: str, cluster: str, key: bytes) -> str:
     """Return the store ID, which identifies the partition; "" if it is unreadable or not this cluster's quorum disk."""
     try:
-        label = _label(device)
+        label = _read_label(device)
     except OSError:
         return ""
-    return label.label().life if label is not None and _ours(label, cluster, key) else ""
+    return label.label().life if label is not None and _is_own_label(label, cluster, key) else ""
 
 
 def inspect(
     device: str, cluster: str, nodes: tuple[str, ...], key: bytes
-) -> tuple[Optional[Found], Optional[tuple[Block, ...]]]:
+) -> tuple[Optional[PartitionContents], Optional[tuple[Block, ...]]]:
     """Return the partition's contents, and its blocks if they belong to this cluster and key. Nothing is written.
 
     Raises `DiskUnusable` if the partition cannot be labelled at all, and `DiskFailed`.
     """
     try:
-        _must_have_room(device, nodes)
-        label = _label(device)
-        contents = _told(device, cluster, key, label)
-        if label is None or not _ours(label, cluster, key):
-            refuse_pools_disk(device)
+        _require_size(device, nodes)
+        label = _read_label(device)
+        contents = _describe_contents(device, cluster, key, label)
+        if label is None or not _is_own_label(label, cluster, key):
+            reject_pool_disk(device)
             return contents, None
     except OSError as error:
-        raise _unreadable(device, error) from None
+        raise _unreadable_error(device, error) from None
     # Pass the label's own nodes, because opening the disk would add slots for any others.
     slots = label.label().slots
-    disk = SlotDisk(device, cluster, slots, slots[0], key)
+    disk = QuorumDiskClient(device, cluster, slots, slots[0], key)
     try:
         return contents, disk.exchange(None)
     except DiskUnusable:  # slots of another version
@@ -85,9 +93,9 @@ def inspect(
 def fingerprint(device: str) -> bytes:
     """Return a digest that changes whenever a node writes to the partition. Raises `DiskFailed`."""
     try:
-        return hashlib.sha256(_read(device, _WATCHED)).digest()
+        return hashlib.sha256(_read(device, _WATCHED_BYTES)).digest()
     except OSError as error:
-        raise _unreadable(device, error) from None
+        raise _unreadable_error(device, error) from None
 
 
 def initialise(
@@ -95,36 +103,36 @@ def initialise(
 ) -> str:
     """Label the partition for the cluster's nodes, with all slots empty. Return its new store ID.
 
-    `force` must name the kind of the existing contents (see `Found`), which are destroyed. Raises `DiskUnusable` or
-    `DiskFailed`.
+    `force` must name the kind of the existing contents (see `PartitionContents`), which are destroyed. Raises
+    `DiskUnusable` or `DiskFailed`.
     """
     try:
-        _must_have_room(device, nodes)
-        label = _label(device)
-        if label is None or not _ours(label, cluster, key):
-            refuse_pools_disk(device)
-        contents = _told(device, cluster, key, label)
+        _require_size(device, nodes)
+        label = _read_label(device)
+        if label is None or not _is_own_label(label, cluster, key):
+            reject_pool_disk(device)
+        contents = _describe_contents(device, cluster, key, label)
         if contents is not None and contents.kind != force:
-            raise _occupied(device, contents)
+            raise _occupied_error(device, contents)
         if contents is None and force:
             raise DiskUnusable(
                 f"{device}: is blank, and does not hold {force}", "if this is the right device, omit --force"
             )
-        if label is not None and not _ours(label, cluster, key):
-            _must_be_idle(device, idle_s)
-        _clear(device, UNIT + len(nodes) * 2 * SLOT)
-        disk = SlotDisk(device, cluster, nodes, nodes[0], key)
+        if label is not None and not _is_own_label(label, cluster, key):
+            _require_idle(device, idle_s)
+        _clear(device, IO_UNIT_BYTES + len(nodes) * 2 * SLOT_BYTES)
+        disk = QuorumDiskClient(device, cluster, nodes, nodes[0], key)
         try:
             # A coordinator may have found the partition blank, labelled it, and written slots that were then cleared.
             disk.open(anew=True)
-            return disk.life
+            return disk.store_id
         finally:
             disk.close()
     except OSError as error:
-        raise _unreadable(device, error) from None
+        raise _unreadable_error(device, error) from None
 
 
-def _occupied(device: str, contents: Found) -> DiskUnusable:
+def _occupied_error(device: str, contents: PartitionContents) -> DiskUnusable:
     return DiskUnusable(
         f"{device}: holds {contents.text}",
         f"choose another partition, or to overwrite its contents: sundog quorum init-disk {device} --force "
@@ -132,49 +140,51 @@ def _occupied(device: str, contents: Found) -> DiskUnusable:
     )
 
 
-def _unreadable(device: str, error: OSError) -> DiskFailed:
-    refuse_pools_disk(device)
+def _unreadable_error(device: str, error: OSError) -> DiskFailed:
+    reject_pool_disk(device)
     return DiskFailed(f"{device}: {error.strerror}", "check the device and its permissions: format(8)")
 
 
-def _ours(label: disklabel.Seen, cluster: str, key: bytes) -> bool:
-    return label.name == cluster and label.fits(key)
+def _is_own_label(label: disklabel.RawLabel, cluster: str, key: bytes) -> bool:
+    return label.name == cluster and label.is_signed_with(key)
 
 
-def _label(device: str) -> Optional[disklabel.Seen]:
-    return disklabel.seen(_read(device, UNIT))
+def _read_label(device: str) -> Optional[disklabel.RawLabel]:
+    return disklabel.parse_label(_read(device, IO_UNIT_BYTES))
 
 
-def _told(device: str, cluster: str, key: bytes, label: Optional[disklabel.Seen]) -> Optional[Found]:
+def _describe_contents(
+    device: str, cluster: str, key: bytes, label: Optional[disklabel.RawLabel]
+) -> Optional[PartitionContents]:
     if label is None:
-        return found(device)
+        return detect_contents(device)
     text = f"the votes of the Sundog cluster {label.name}" if label.name else "the damaged label of a Sundog cluster"
-    if label.whole and not label.fits(key):
+    if label.is_intact and not label.is_signed_with(key):
         text += ", labelled with another key"
     # Overwriting another cluster's votes requires that cluster's name. An operator who mistypes the device then names
     # the cluster that was expected, not the one on the disk, and is refused.
     ours = label.cluster == cluster_id(cluster)
-    return Found("sundog" if ours else f"sundog:{label.name or UNNAMED}", text)
+    return PartitionContents("sundog" if ours else f"sundog:{label.name or UNNAMED}", text)
 
 
-def _must_have_room(device: str, nodes: tuple[str, ...]) -> None:
+def _require_size(device: str, nodes: tuple[str, ...]) -> None:
     """Check the size by reading the last required block, because a raw device may not report its size."""
-    need = UNIT + len(nodes) * 2 * SLOT
-    if len(_read(device, UNIT, need - UNIT)) < UNIT:
-        refuse_pools_disk(device)
+    need = IO_UNIT_BYTES + len(nodes) * 2 * SLOT_BYTES
+    if len(_read(device, IO_UNIT_BYTES, need - IO_UNIT_BYTES)) < IO_UNIT_BYTES:
+        reject_pool_disk(device)
         raise DiskUnusable(
             f"{device}: too small for {len(nodes)} nodes, which need {need} bytes", "choose a larger partition"
         )
 
 
-def _must_be_idle(device: str, for_s: float) -> None:
+def _require_idle(device: str, for_s: float) -> None:
     """Raise `DiskUnusable` if the partition is written to within `for_s` seconds.
 
     Only a cluster that has this key may lose votes that are in use, because it detects the new store ID.
     """
-    before = _read(device, _WATCHED)
+    before = _read(device, _WATCHED_BYTES)
     time.sleep(for_s)
-    if _read(device, _WATCHED) != before:
+    if _read(device, _WATCHED_BYTES) != before:
         raise DiskUnusable(
             f"{device}: is in use by a cluster with another name, key or version",
             "if this is the right device, first disable the coordinator on every node of that cluster",
@@ -194,7 +204,7 @@ def _clear(device: str, needed: int) -> None:
     try:
         size = os.lseek(fd, 0, os.SEEK_END)
         # A raw device may not report its size this way. The full amount is then cleared.
-        left = max(needed, _CLEARED) if size == 0 else min(size, max(needed, _CLEARED))
+        left = max(needed, _MIN_CLEARED_BYTES) if size == 0 else min(size, max(needed, _MIN_CLEARED_BYTES))
         at = 0
         while at < left:
             at += os.pwrite(fd, bytes(min(1 << 16, left - at)), at)

@@ -10,7 +10,7 @@ import re
 import struct
 from typing import Callable, NamedTuple, Optional
 
-_LOOK = 512 * 1024  # covers two ZFS labels and every other signature
+_SCANNED_BYTES = 512 * 1024  # covers two ZFS labels and every other signature
 _SECTOR = 512
 
 _UBERBLOCK = 0x00BAB10C
@@ -27,34 +27,34 @@ _SLICE = re.compile(r"(.*/c\d+(?:t\w+)?d\d+)s\d+")
 _DESTROYED = 2
 
 
-class Found(NamedTuple):
+class PartitionContents(NamedTuple):
     """The contents of a partition. `kind` is the value that --force must name, and `text` is a description."""
 
     kind: str
     text: str
 
 
-def found(device: str) -> Optional[Found]:
+def detect_contents(device: str) -> Optional[PartitionContents]:
     """Identify contents other than a Sundog label. Return None if the scanned area is blank. Raises OSError."""
     fd = os.open(device, os.O_RDONLY | os.O_CLOEXEC)
     try:
-        head = os.pread(fd, _LOOK, 0)
+        head = os.pread(fd, _SCANNED_BYTES, 0)
         size = os.lseek(fd, 0, os.SEEK_END)
         tail = b"" if size < 2 * _ZFS_LABEL else os.pread(fd, _ZFS_LABEL, (size // _ZFS_LABEL - 1) * _ZFS_LABEL)
     finally:
         os.close(fd)
-    for detect in _LOOKS:
+    for detect in _DETECTORS:
         contents = detect(head)
         if contents is not None:
             return contents
     # A pool's leading labels may have been overwritten, but its trailing labels still identify it.
-    trailing = _zfs(tail)
+    trailing = _detect_zfs_label(tail)
     if trailing is not None:
         return trailing
-    return Found("unknown", "data with no known signature") if head.strip(b"\0") else None
+    return PartitionContents("unknown", "data with no known signature") if head.strip(b"\0") else None
 
 
-def pool_of_disk(device: str) -> str:
+def find_whole_disk_pool(device: str) -> str:
     """Return the ZFS pool that owns the whole disk of this slice, or "" if none is found.
 
     ZFS writes its own label to such a disk. The only usable slice belongs to the pool: slice 0, or slice 1 after a boot
@@ -62,18 +62,18 @@ def pool_of_disk(device: str) -> str:
     """
     own = _SLICE.fullmatch(device)
     for other in (f"{own[1]}s0", f"{own[1]}s1") if own else ():
-        raw = b"" if other == device else begins(other, _ZFS_LABEL)
+        raw = b"" if other == device else read_first_bytes(other, _ZFS_LABEL)
         pairs = raw[_NVLIST_AT:_UBERBLOCKS_AT]
         if (
-            _zfs(raw) is not None
+            _detect_zfs_label(raw) is not None
             and _nvlist_number(pairs, b"state") != _DESTROYED
-            and (_nvlist_number(pairs, b"whole_disk") == 1 or not begins(device, 4096))
+            and (_nvlist_number(pairs, b"whole_disk") == 1 or not read_first_bytes(device, 4096))
         ):
             return _nvlist_string(pairs, b"name") or "of an unknown name"
     return ""
 
 
-def begins(device: str, size: int) -> bytes:
+def read_first_bytes(device: str, size: int) -> bytes:
     """Return the first `size` bytes of the device, or b"" if it is unreadable or empty."""
     try:
         fd = os.open(device, os.O_RDONLY | os.O_CLOEXEC)
@@ -87,11 +87,11 @@ def begins(device: str, size: int) -> bytes:
         os.close(fd)
 
 
-def _pool(raw: bytes) -> Optional[Found]:
-    return _zfs(raw) or _zfs(raw[_ZFS_LABEL:])
+def _detect_pool(raw: bytes) -> Optional[PartitionContents]:
+    return _detect_zfs_label(raw) or _detect_zfs_label(raw[_ZFS_LABEL:])
 
 
-def _zfs(raw: bytes) -> Optional[Found]:
+def _detect_zfs_label(raw: bytes) -> Optional[PartitionContents]:
     """Detect a vdev label: 8 KiB blank, boot header, name-value pairs at 16 KiB, a ring of uberblocks at 128 KiB."""
     ring = range(_UBERBLOCKS_AT, min(_ZFS_LABEL, len(raw)) - 8, _UBERBLOCK_STEP)
     if not any(
@@ -99,7 +99,7 @@ def _zfs(raw: bytes) -> Optional[Found]:
     ):
         return None
     name = _nvlist_string(raw[_NVLIST_AT:_UBERBLOCKS_AT], b"name")
-    return Found("zfs", f"a device of the ZFS pool {name}" if name else "a device of a ZFS pool")
+    return PartitionContents("zfs", f"a device of the ZFS pool {name}" if name else "a device of a ZFS pool")
 
 
 def _nvlist_string(raw: bytes, key: bytes) -> str:
@@ -122,19 +122,21 @@ def _nvlist_value(raw: bytes, key: bytes, kind: int) -> bytes:
     return b"" if at < 0 else raw[at + len(mark) :]
 
 
-def _ufs(raw: bytes) -> Optional[Found]:
+def _detect_ufs(raw: bytes) -> Optional[PartitionContents]:
     """Detect the superblock in sector 16. Its magic number is near the end, in the byte order of the creating host."""
     magic = raw[_UFS_AT + _UFS_MAGIC_AT : _UFS_AT + _UFS_MAGIC_AT + 4]
     known = [struct.pack(order + "I", number) for number in _UFS_MAGICS for order in "<>"]
-    return Found("ufs", "a UFS file system") if magic in known else None
+    return PartitionContents("ufs", "a UFS file system") if magic in known else None
 
 
-def _efi(raw: bytes) -> Optional[Found]:
+def _detect_efi(raw: bytes) -> Optional[PartitionContents]:
     at = next((at for at in (_SECTOR, 4096) if raw[at : at + 8] == b"EFI PART"), None)
-    return None if at is None else Found("efi", "an EFI (GPT) label: this is a whole disk, not a slice of it")
+    return (
+        None if at is None else PartitionContents("efi", "an EFI (GPT) label: this is a whole disk, not a slice of it")
+    )
 
 
-def _vtoc(raw: bytes) -> Optional[Found]:
+def _detect_vtoc(raw: bytes) -> Optional[PartitionContents]:
     """Detect a VTOC label, which is in sector 0 of a SPARC disk and in sector 1 of an x86 Solaris partition."""
     for at in (0, _SECTOR):
         sector = raw[at : at + _SECTOR]
@@ -142,15 +144,15 @@ def _vtoc(raw: bytes) -> Optional[Found]:
             if (
                 len(sector) == _SECTOR
                 and struct.unpack_from(order + "H", sector, 508)[0] == _VTOC_MAGIC
-                and _even(sector)
+                and _has_valid_checksum(sector)
             ):
-                return Found("vtoc", "a disk's VTOC label: the slice begins where the disk does")
+                return PartitionContents("vtoc", "a disk's VTOC label: the slice begins where the disk does")
             if len(sector) == _SECTOR and struct.unpack_from(order + "I", sector, 12)[0] == _VTOC_SANE:
-                return Found("vtoc", "a disk's VTOC label: the slice begins where the disk does")
+                return PartitionContents("vtoc", "a disk's VTOC label: the slice begins where the disk does")
     return None
 
 
-def _even(sector: bytes) -> bool:
+def _has_valid_checksum(sector: bytes) -> bool:
     """Return whether the XOR of the sector's 16-bit words is zero, as the VTOC checksum requires."""
     total = 0
     for (word,) in struct.iter_unpack(">H", sector):
@@ -158,18 +160,30 @@ def _even(sector: bytes) -> bool:
     return total == 0
 
 
-def _pcfs(raw: bytes) -> Optional[Found]:
+def _detect_pcfs(raw: bytes) -> Optional[PartitionContents]:
     fat = raw[54:57] == b"FAT" or raw[82:87] == b"FAT32"
-    return Found("pcfs", "a PC (FAT) file system") if fat and raw[510:512] == b"\x55\xaa" else None
+    return PartitionContents("pcfs", "a PC (FAT) file system") if fat and raw[510:512] == b"\x55\xaa" else None
 
 
-def _fdisk(raw: bytes) -> Optional[Found]:
-    return Found("fdisk", "an fdisk partition table: this is a whole disk") if raw[510:512] == b"\x55\xaa" else None
+def _detect_fdisk(raw: bytes) -> Optional[PartitionContents]:
+    return (
+        PartitionContents("fdisk", "an fdisk partition table: this is a whole disk")
+        if raw[510:512] == b"\x55\xaa"
+        else None
+    )
 
 
-def _hsfs(raw: bytes) -> Optional[Found]:
-    return Found("hsfs", "a High Sierra (ISO 9660) file system") if raw[32769:32774] == b"CD001" else None
+def _detect_hsfs(raw: bytes) -> Optional[PartitionContents]:
+    return PartitionContents("hsfs", "a High Sierra (ISO 9660) file system") if raw[32769:32774] == b"CD001" else None
 
 
 # The order matters: a pool or file system in a slice at the start of the disk also contains the disk's own label.
-_LOOKS: tuple[Callable[[bytes], Optional[Found]], ...] = (_pool, _ufs, _hsfs, _efi, _vtoc, _pcfs, _fdisk)
+_DETECTORS: tuple[Callable[[bytes], Optional[PartitionContents]], ...] = (
+    _detect_pool,
+    _detect_ufs,
+    _detect_hsfs,
+    _detect_efi,
+    _detect_vtoc,
+    _detect_pcfs,
+    _detect_fdisk,
+)

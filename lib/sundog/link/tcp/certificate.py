@@ -15,19 +15,22 @@ from sundog.errors import SundogError
 from sundog.solaris.run import CommandFailed, Run, run
 
 _OPENSSL = ("/usr/bin/openssl", "/opt/ooce/bin/openssl", "/opt/local/bin/openssl", "/usr/sfw/bin/openssl")
-_MAKES_WITHIN_S = 60.0
+_GENERATE_TIMEOUT_S = 60.0
 #: RSA takes seconds on a slow host. It is the fallback for an openssl without elliptic curves.
-_KEYS = (("ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-pkeyopt", "ec_param_enc:named_curve"), ("rsa:2048",))
+_KEY_OPTIONS = (
+    ("ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-pkeyopt", "ec_param_enc:named_curve"),
+    ("rsa:2048",),
+)
 #: Avoids any dependence on the host's openssl.cnf.
-_REQUEST = "[req]\ndistinguished_name = name\nprompt = no\n[name]\nCN = sundog\n"
+_OPENSSL_CONFIG = "[req]\ndistinguished_name = name\nprompt = no\n[name]\nCN = sundog\n"
 
 
-class Certificate(NamedTuple):
+class TemporaryCertificate(NamedTuple):
     context: ssl.SSLContext  # holds the private key, whose file has been deleted
     der: bytes
 
 
-def openssl() -> str:
+def find_openssl() -> str:
     """Return the path of the host's openssl. Raises SundogError."""
     tool = next((path for path in _OPENSSL if shutil.which(path)), None)
     if tool is None:
@@ -40,12 +43,12 @@ def write_certificate(settings: str, days: int, key: str, certificate_path: str,
 
     `settings` is the text of an OpenSSL configuration file.
     """
-    tool = openssl()
+    tool = find_openssl()
     with tempfile.TemporaryDirectory(prefix="sundog-") as directory:  # mode 0700
         request = os.path.join(directory, "request")
         with open(request, "w", encoding="ascii") as file:
             file.write(settings)
-        for kind in _KEYS:
+        for kind in _KEY_OPTIONS:
             result = run(
                 [
                     tool,
@@ -64,27 +67,27 @@ def write_certificate(settings: str, days: int, key: str, certificate_path: str,
                     "-out",
                     certificate_path,
                 ],
-                timeout_s=_MAKES_WITHIN_S,
+                timeout_s=_GENERATE_TIMEOUT_S,
             )
             if result.ok:
                 return
     raise CommandFailed(result)
 
 
-def certificate(run: Run = run) -> Certificate:
+def create_certificate(run: Run = run) -> TemporaryCertificate:
     """Create a certificate and a server context that uses it. Raises SundogError."""
     with tempfile.TemporaryDirectory(prefix="sundog-") as directory:  # mode 0700
         key = os.path.join(directory, "key")
         certificate_path = os.path.join(directory, "certificate")
-        write_certificate(_REQUEST, 1, key, certificate_path, run)
+        write_certificate(_OPENSSL_CONFIG, 1, key, certificate_path, run)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.minimum_version = ssl.TLSVersion.TLSv1_2
         context.load_cert_chain(certificate_path, key)
         with open(certificate_path, encoding="ascii") as file:
-            return Certificate(context, ssl.PEM_cert_to_DER_cert(file.read()))
+            return TemporaryCertificate(context, ssl.PEM_cert_to_DER_cert(file.read()))
 
 
-def guests_context() -> ssl.SSLContext:
+def unverified_client_context() -> ssl.SSLContext:
     """Return a client context that accepts any certificate. The proofs of the key cover the certificate presented."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.minimum_version = ssl.TLSVersion.TLSv1_2

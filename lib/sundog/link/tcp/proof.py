@@ -21,8 +21,8 @@ from sundog.link.frame import cluster_id
 from sundog.text import clean, shorten_message
 
 PORT = 3122
-LARGEST = 4 << 20  # one message may hold a block of every node
-LARGEST_UNPROVEN = 1024
+MAX_MESSAGE_BYTES = 4 << 20  # one message may hold a block of every node
+MAX_UNAUTHENTICATED_BYTES = 1024
 HELLO = struct.Struct(">7sB8s32s")
 LENGTH = struct.Struct(">I")
 PROOF = b"P"
@@ -30,61 +30,63 @@ REFUSAL = b"R"
 SEALED = b"S"
 MAGIC = b"SUNDOGW"
 VERSION = 1
-_FRESH = 32
-_MAC = 32
+_NONCE_BYTES = 32
+_MAC_BYTES = 32
 
 
-class NotProven(SundogError):
+class AuthenticationFailed(SundogError):
     """The peer has not proved that it has the key, or a message was altered in transit."""
 
 
-def hello(cluster: str) -> bytes:
-    return HELLO.pack(MAGIC, VERSION, cluster_id(cluster), os.urandom(_FRESH))
+def build_hello(cluster: str) -> bytes:
+    return HELLO.pack(MAGIC, VERSION, cluster_id(cluster), os.urandom(_NONCE_BYTES))
 
 
-def heard(raw: bytes) -> tuple[int, bytes]:
-    """Return (version, cluster ID) of a hello. Raises `NotProven`."""
+def parse_hello(raw: bytes) -> tuple[int, bytes]:
+    """Return (version, cluster ID) of a hello. Raises `AuthenticationFailed`."""
     magic, version, cluster, _ = HELLO.unpack(raw)
     if magic != MAGIC:
-        raise NotProven("not a node of a Sundog cluster")
+        raise AuthenticationFailed("not a node of a Sundog cluster")
     return version, cluster
 
 
-def challenge(key: bytes, hello_message: bytes) -> bytes:
+def build_challenge(key: bytes, hello_message: bytes) -> bytes:
     """Return the witness's reply to a hello."""
-    nonce = os.urandom(_FRESH)
+    nonce = os.urandom(_NONCE_BYTES)
     return PROOF + nonce + hmac.digest(key, b"witness" + hello_message + nonce, "sha256")
 
 
-def proves(key: bytes, hello_message: bytes, challenge_message: bytes) -> bool:
+def is_valid_challenge(key: bytes, hello_message: bytes, challenge_message: bytes) -> bool:
     """Return whether the witness that sent this challenge has the key."""
-    nonce = challenge_message[1 : 1 + _FRESH]
-    proof = challenge_message[1 + _FRESH :]
+    nonce = challenge_message[1 : 1 + _NONCE_BYTES]
+    proof = challenge_message[1 + _NONCE_BYTES :]
     return challenge_message[:1] == PROOF and hmac.compare_digest(
         hmac.digest(key, b"witness" + hello_message + nonce, "sha256"), proof
     )
 
 
-def answer(key: bytes, said: bytes, challenge_message: bytes, name: str) -> bytes:
-    """Return the node's response to the witness's challenge. Raises `NotProven` if the witness has another key."""
-    nonce = challenge_message[1 : 1 + _FRESH]
-    if not proves(key, said, challenge_message):
-        raise NotProven("the witness has another key for this cluster")
+def build_response(key: bytes, said: bytes, challenge_message: bytes, name: str) -> bytes:
+    """Return the node's response to the witness's challenge. Raises `AuthenticationFailed` if the witness has another
+    key.
+    """
+    nonce = challenge_message[1 : 1 + _NONCE_BYTES]
+    if not is_valid_challenge(key, said, challenge_message):
+        raise AuthenticationFailed("the witness has another key for this cluster")
     return PROOF + hmac.digest(key, b"node" + said + nonce + name.encode(), "sha256") + name.encode()
 
 
-def prover(key: bytes, hello_message: bytes, challenge_message: bytes, response: bytes) -> str:
-    """Verify a node's response, and return the node's name. Raises `NotProven`."""
-    nonce = challenge_message[1 : 1 + _FRESH]
-    proof = response[1 : 1 + _MAC]
-    name = response[1 + _MAC :]
+def verify_response(key: bytes, hello_message: bytes, challenge_message: bytes, response: bytes) -> str:
+    """Verify a node's response, and return the node's name. Raises `AuthenticationFailed`."""
+    nonce = challenge_message[1 : 1 + _NONCE_BYTES]
+    proof = response[1 : 1 + _MAC_BYTES]
+    name = response[1 + _MAC_BYTES :]
     expected = hmac.digest(key, b"node" + hello_message + nonce + name, "sha256")
     if response[:1] != PROOF or not hmac.compare_digest(expected, proof):
-        raise NotProven("the node has another key for this cluster")
+        raise AuthenticationFailed("the node has another key for this cluster")
     return name.decode("ascii", "replace")
 
 
-class Seal:
+class MessageSigner:
     """Signs or verifies, in order, the messages of one direction of a connection."""
 
     def __init__(self, key: bytes, direction: bytes, hello_message: bytes, challenge_message: bytes, name: str) -> None:
@@ -95,11 +97,11 @@ class Seal:
         return SEALED + self._mac(text) + text
 
     def open(self, message: bytes) -> bytes:
-        """Verify the next message and return its text. Raises `NotProven`."""
-        mac = message[1 : 1 + _MAC]
-        text = message[1 + _MAC :]
+        """Verify the next message and return its text. Raises `AuthenticationFailed`."""
+        mac = message[1 : 1 + _MAC_BYTES]
+        text = message[1 + _MAC_BYTES :]
         if message[:1] != SEALED or not hmac.compare_digest(self._mac(text), mac):
-            raise NotProven("a message failed authentication")
+            raise AuthenticationFailed("a message failed authentication")
         return text
 
     def _mac(self, text: bytes) -> bytes:
@@ -107,21 +109,25 @@ class Seal:
         return hmac.digest(self._key, self._number.to_bytes(8, "big") + text, "sha256")
 
 
-def seals(key: bytes, hello_message: bytes, challenge_message: bytes, name: str) -> tuple[Seal, Seal]:
+def create_signers(
+    key: bytes, hello_message: bytes, challenge_message: bytes, name: str
+) -> tuple[MessageSigner, MessageSigner]:
     """Return the signers of one connection: (node to witness, witness to node)."""
-    return Seal(key, b"to witness", hello_message, challenge_message, name), Seal(
+    return MessageSigner(key, b"to witness", hello_message, challenge_message, name), MessageSigner(
         key, b"to node", hello_message, challenge_message, name
     )
 
 
-def framed(message: bytes) -> bytes:
+def prefix_length(message: bytes) -> bytes:
     return LENGTH.pack(len(message)) + message
 
 
-def refusal(text: str) -> bytes:
-    return framed(REFUSAL + shorten_message(text, LARGEST_UNPROVEN - 1).encode()[: LARGEST_UNPROVEN - 1])
+def build_refusal(text: str) -> bytes:
+    return prefix_length(
+        REFUSAL + shorten_message(text, MAX_UNAUTHENTICATED_BYTES - 1).encode()[: MAX_UNAUTHENTICATED_BYTES - 1]
+    )
 
 
 def printable(raw: bytes) -> str:
     """Sanitise and shorten unauthenticated text for a log."""
-    return shorten_message(clean(raw, LARGEST_UNPROVEN), 400)
+    return shorten_message(clean(raw, MAX_UNAUTHENTICATED_BYTES), 400)

@@ -10,9 +10,9 @@ A quorum device has one key at a time: a quorum disk is relabelled, and a witnes
 import asyncio
 from typing import Iterable
 
-from sundog.link.key import Key, accepted
+from sundog.link.key import ClusterKey, accepted_keys
 from sundog.link.tcp import sealed
-from sundog.link.tcp.certificate import guests_context
+from sundog.link.tcp.certificate import unverified_client_context
 
 #: How a coordinator treats a key. The answer is `UNKNOWN` for a coordinator of the first release or without openssl.
 SPEAKS = "speaks"
@@ -20,43 +20,43 @@ ACCEPTS = "accepts"
 REFUSES = "refuses"
 UNKNOWN = "unknown"
 SILENT = "silent"
-_WITHIN_S = 5.0
+_TIMEOUT_S = 5.0
 
 
-def next_step(key: Key, new: bytes) -> Key:
+def next_step(key: ClusterKey, new: bytes) -> ClusterKey:
     """Return the next contents of the key file. They stay the same once the rotation is complete."""
-    if new not in accepted(key):
-        return made(key, new)
-    return made(new) if key == new else made(new, key)
+    if new not in accepted_keys(key):
+        return build_key(key, new)
+    return build_key(new) if key == new else build_key(new, key)
 
 
-def made(own: bytes, *also: bytes) -> Key:
-    key = Key(own)
+def build_key(own: bytes, *also: bytes) -> ClusterKey:
+    key = ClusterKey(own)
     key.also = tuple(map(bytes, also))
     return key
 
 
-async def standing(endpoints: Iterable[tuple[str, int]], key: bytes, new: bytes) -> str:
+async def query_key_state(endpoints: Iterable[tuple[str, int]], key: bytes, new: bytes) -> str:
     """Return how the coordinator at any of these addresses treats the key `new`. `key` is this host's current key."""
     for address, port in endpoints:
         try:
-            return await asyncio.wait_for(_standing(address, port, key, new), _WITHIN_S)
+            return await asyncio.wait_for(_query_address(address, port, key, new), _TIMEOUT_S)
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError):
             continue
     return SILENT
 
 
-async def _standing(address: str, port: int, key: bytes, new: bytes) -> str:
+async def _query_address(address: str, port: int, key: bytes, new: bytes) -> str:
     reader, writer = await asyncio.open_connection(address, port)
     try:
         challenge = await reader.readexactly(sealed.SIZE)
-        if sealed.offered(new, challenge):
+        if sealed.is_tls_offered(new, challenge):
             return SPEAKS
-        if not sealed.offered(key, challenge):
+        if not sealed.is_tls_offered(key, challenge):
             return UNKNOWN
-        writer.write(sealed.WISH + sealed.proof(new, challenge, sealed.WISH))
+        writer.write(sealed.TLS_REQUEST + sealed.build_proof(new, challenge, sealed.TLS_REQUEST))
         try:
-            await sealed.Ciphered(reader, writer, guests_context(), server=False).shake_hands()
+            await sealed.TlsStream(reader, writer, unverified_client_context(), server=False).handshake()
         except (OSError, asyncio.IncompleteReadError):
             return REFUSES  # the coordinator closed the connection after the proof
         return ACCEPTS

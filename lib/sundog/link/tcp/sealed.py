@@ -16,41 +16,41 @@ import os
 import ssl
 from typing import Any, Callable, Optional
 
-from sundog.link.key import accepted
-from sundog.link.tcp.certificate import Certificate, guests_context
+from sundog.link.key import accepted_keys
+from sundog.link.tcp.certificate import TemporaryCertificate, unverified_client_context
 
 SIZE = 32  # bytes in a challenge, a digest or a proof
-WISH = hashlib.sha256(b"sundog: go on in TLS").digest()
-_FRESH = 16
-_AT_ONCE = 1 << 16
+TLS_REQUEST = hashlib.sha256(b"sundog: go on in TLS").digest()
+_NONCE_BYTES = 16
+_CHUNK_BYTES = 1 << 16
 
 
-def challenge(key: bytes) -> bytes:
-    nonce = os.urandom(_FRESH)
-    return nonce + _mark(key, nonce)
+def build_challenge(key: bytes) -> bytes:
+    nonce = os.urandom(_NONCE_BYTES)
+    return nonce + _tls_mark(key, nonce)
 
 
-def offered(key: bytes, challenge_bytes: bytes) -> bool:
+def is_tls_offered(key: bytes, challenge_bytes: bytes) -> bool:
     """Return whether the sender of this challenge has the key and supports TLS."""
-    nonce = challenge_bytes[:_FRESH]
-    mark = challenge_bytes[_FRESH:]
-    return any(hmac.compare_digest(_mark(candidate, nonce), mark) for candidate in accepted(key))
+    nonce = challenge_bytes[:_NONCE_BYTES]
+    mark = challenge_bytes[_NONCE_BYTES:]
+    return any(hmac.compare_digest(_tls_mark(candidate, nonce), mark) for candidate in accepted_keys(key))
 
 
-def proof(key: bytes, *fields: bytes) -> bytes:
+def build_proof(key: bytes, *fields: bytes) -> bytes:
     return hmac.digest(key, b"bundle" + b"".join(fields), "sha256")
 
 
-def holds(given: bytes, key: bytes, *fields: bytes) -> bool:
+def is_valid_proof(given: bytes, key: bytes, *fields: bytes) -> bool:
     """Return whether the proof was made with one of the accepted keys."""
-    return any(hmac.compare_digest(proof(candidate, *fields), given) for candidate in accepted(key))
+    return any(hmac.compare_digest(build_proof(candidate, *fields), given) for candidate in accepted_keys(key))
 
 
-def _mark(key: bytes, nonce: bytes) -> bytes:
-    return hmac.digest(key, b"knows TLS" + nonce, "sha256")[: SIZE - _FRESH]
+def _tls_mark(key: bytes, nonce: bytes) -> bytes:
+    return hmac.digest(key, b"knows TLS" + nonce, "sha256")[: SIZE - _NONCE_BYTES]
 
 
-class Ciphered:
+class TlsStream:
     """One end of a TLS connection. Methods raise OSError, including ssl.SSLError, or asyncio.IncompleteReadError.
 
     asyncio's StreamWriter can switch to TLS only from Python 3.11 on.
@@ -68,7 +68,7 @@ class Ciphered:
     async def readexactly(self, size: int) -> bytes:
         text = bytearray()
         while len(text) < size:
-            part = await self._carry_out(self._tls.read, min(size - len(text), _AT_ONCE))
+            part = await self._run_tls_operation(self._tls.read, min(size - len(text), _CHUNK_BYTES))
             if not part:
                 raise asyncio.IncompleteReadError(bytes(text), size)
             text += part
@@ -77,15 +77,15 @@ class Ciphered:
     async def write(self, text: bytes) -> None:
         rest = memoryview(text)
         while rest:
-            rest = rest[await self._carry_out(self._tls.write, rest[:_AT_ONCE]) :]
+            rest = rest[await self._run_tls_operation(self._tls.write, rest[:_CHUNK_BYTES]) :]
 
-    async def _carry_out(self, call: Callable[..., Any], *arguments: Any) -> Any:
+    async def _run_tls_operation(self, call: Callable[..., Any], *arguments: Any) -> Any:
         while True:
             try:
                 result = call(*arguments)
             except ssl.SSLWantReadError:
                 await self._flush()
-                more = await self._reader.read(_AT_ONCE)
+                more = await self._reader.read(_CHUNK_BYTES)
                 if not more:
                     raise asyncio.IncompleteReadError(b"", None) from None
                 self._in.write(more)
@@ -97,34 +97,34 @@ class Ciphered:
         self._writer.write(self._out.read())
         await self._writer.drain()
 
-    async def shake_hands(self) -> bytes:
+    async def handshake(self) -> bytes:
         """Run the TLS handshake. Return the peer's certificate, or b"" if it has none."""
-        await self._carry_out(self._tls.do_handshake)
+        await self._run_tls_operation(self._tls.do_handshake)
         return self._tls.getpeercert(binary_form=True) or b""
 
 
-async def served(
+async def accept_tls(
     reader: asyncio.StreamReader,
     writer: asyncio.StreamWriter,
-    certificate: Certificate,
+    certificate: TemporaryCertificate,
     key: bytes,
     challenge_bytes: bytes,
-) -> Ciphered:
+) -> TlsStream:
     """Run the server's handshake, send the server's proof, and return the stream."""
-    stream = Ciphered(reader, writer, certificate.context, server=True)
-    await stream.shake_hands()
-    await stream.write(proof(key, b"server", challenge_bytes, certificate.der))
+    stream = TlsStream(reader, writer, certificate.context, server=True)
+    await stream.handshake()
+    await stream.write(build_proof(key, b"server", challenge_bytes, certificate.der))
     return stream
 
 
-async def asked(
+async def request_tls(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, challenge_bytes: bytes, digest: bytes
-) -> Optional[Ciphered]:
+) -> Optional[TlsStream]:
     """Run the client's handshake, verify the server and request `digest`. Return None if the server has another key."""
-    writer.write(WISH + proof(key, challenge_bytes, WISH))
-    stream = Ciphered(reader, writer, guests_context(), server=False)
-    seen = await stream.shake_hands()
-    if not holds(await stream.readexactly(SIZE), key, b"server", challenge_bytes, seen):
+    writer.write(TLS_REQUEST + build_proof(key, challenge_bytes, TLS_REQUEST))
+    stream = TlsStream(reader, writer, unverified_client_context(), server=False)
+    seen = await stream.handshake()
+    if not is_valid_proof(await stream.readexactly(SIZE), key, b"server", challenge_bytes, seen):
         return None
-    await stream.write(digest + proof(key, b"client", challenge_bytes, seen, digest))
+    await stream.write(digest + build_proof(key, b"client", challenge_bytes, seen, digest))
     return stream

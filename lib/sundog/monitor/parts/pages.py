@@ -5,7 +5,7 @@ import re
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from sundog.link.key import password_of
+from sundog.link.key import read_password
 from sundog.monitor.parts.talk import MOST_BYTES, Call, Talk
 from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold, foreign, shown
 from sundog.text import clean
@@ -94,7 +94,7 @@ def get(
         return _get(call, params, url, name, reads, accept, "")
     from base64 import b64encode
 
-    password = password_of(params.password_file) if params.password_file else ""
+    password = read_password(params.password_file) if params.password_file else ""
     login = "Basic " + b64encode(f"{params.user}:{password}".encode()).decode()
     page = _get(call, params, url, name, reads, accept, login if basic else "")
     if page.status != 401 or basic and not page.challenge:

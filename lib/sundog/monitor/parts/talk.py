@@ -394,4 +394,4 @@ def _context(checks: bool) -> Any:
         return context
     from sundog.link import pinned
 
-    return pinned.context()  # any certificate, and every TLS version that this host's OpenSSL supports
+    return pinned.create_client_context()  # any certificate, and every TLS version that this host's OpenSSL supports

@@ -13,14 +13,14 @@ PORT = "'ls -lL /dev/cua /dev/term' shows the ports and their owners; run this a
 def objections(cluster: Cluster) -> list[str]:
     """Return the prerequisites that this host is missing to be a node of `cluster`."""
     from sundog.errors import ConfigProblem
-    from sundog.link.key import load_key, must_be_ours
+    from sundog.link.key import load_key, require_trusted_owner
     from sundog.solaris.watchdog import missing
 
     problems = []
     try:
         if not cluster.single or os.path.lexists(cluster.key_file):
             load_key(cluster.key_file)
-            must_be_ours(cluster.key_file)
+            require_trusted_owner(cluster.key_file)
     except ConfigProblem as error:
         problems.append(str(error))
     name = cluster.name if cluster.single else os.uname().nodename.split(".")[0]
@@ -103,7 +103,11 @@ def partition_objections(what: str, device: str) -> list[str]:
     """
     from sundog.link.partition import disklabel, label
 
-    pool = "" if disklabel.seen(label.begins(device, disklabel.SIZE)) else label.pool_of_disk(device)
+    pool = (
+        ""
+        if disklabel.parse_label(label.read_first_bytes(device, disklabel.SIZE))
+        else label.find_whole_disk_pool(device)
+    )
     if pool:
         return [
             f"{what}: all of the disk of {device} belongs to the ZFS pool {pool}, which leaves no slice for it; "
@@ -137,14 +141,14 @@ def holder_objections(holder: PassiveHolder, node: str = "") -> list[str]:
         return [unreached("witness " + holder.name, holder.address, holder.port)] * (
             not reached(holder.address, holder.port)
         )
-    from sundog.link.ensemble import login_of, tls_of
+    from sundog.link.ensemble import load_auth_data, load_tls_context
     from sundog.link.zookeeper import require_kazoo
 
     problems = []
     try:
         require_kazoo()
-        login_of(holder)
-        tls_of(holder)
+        load_auth_data(holder)
+        load_tls_context(holder)
     except ConfigProblem as error:
         problems.append(str(error))
     servers = [server.rpartition(":") for server in holder.servers]

@@ -26,7 +26,7 @@ def answer(
     ledger = Ledger(version, voters=lives, distrusted=lives if distrusted else {})
     nodes = {name: NodeSpec(name, ("10.0.0.1",)) for name in ("n1", "n2")}
     voting = SimpleNamespace(
-        life=LIFE,
+        store_id=LIFE,
         store_ids=SimpleNamespace(by_voter=dict.fromkeys(NAMES, LIFE)),
         roll=SimpleNamespace(has_vote=True, distrust=of),
         alone=SimpleNamespace(has_current_timeout=current),

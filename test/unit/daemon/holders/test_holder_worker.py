@@ -13,14 +13,14 @@ from sundog.core.ledger.frames import Block
 from sundog.daemon.holders.aliases import DuplicateDeviceGuard
 from sundog.daemon.holders.known import QuorumDeviceRegistry
 from sundog.daemon.holders.worker import QuorumDeviceWorker
-from sundog.link.holder import HolderFailed, HolderRefused, Passive
-from sundog.link.partition.disk import SlotDisk
+from sundog.link.holder import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.link.partition.disk import QuorumDiskClient
 
 KEY = bytes(32)
 BLANK = bytes(1 << 17)
 
 
-class Scripted(Passive):
+class Scripted(QuorumDeviceClient):
     """A quorum device with a scripted outcome for each exchange. `go` releases a hung exchange."""
 
     def __init__(self, *outcomes: Any) -> None:
@@ -35,7 +35,7 @@ class Scripted(Passive):
             outcome = ()
         if isinstance(outcome, Exception):
             raise outcome
-        self.life, blocks = outcome if len(outcome) == 2 else ("", outcome)
+        self.store_id, blocks = outcome if len(outcome) == 2 else ("", outcome)
         return tuple(blocks)
 
     def close(self) -> None:
@@ -43,7 +43,7 @@ class Scripted(Passive):
 
 
 class Bench:
-    def __init__(self, passive: Passive, within_s: float = 30.0, kind: str = "witness") -> None:
+    def __init__(self, passive: QuorumDeviceClient, within_s: float = 30.0, kind: str = "witness") -> None:
         self.answers: "asyncio.Queue[DiskReplied]" = asyncio.Queue()
         self.told: list[tuple[str, str, str]] = []
         self.worker = QuorumDeviceWorker(
@@ -97,7 +97,11 @@ def test_failures_are_told_once_and_by_their_kind() -> None:
     async def story() -> None:
         bench = Bench(
             Scripted(
-                HolderFailed("gone"), HolderFailed("gone"), HolderRefused("wrong key", "copy it"), ("a", ()), ("b", ())
+                QuorumDeviceFailed("gone"),
+                QuorumDeviceFailed("gone"),
+                QuorumDeviceRefused("wrong key", "copy it"),
+                ("a", ()),
+                ("b", ()),
             )
         )
         assert [(await bench.exchange(number)).error for number in range(3)] == ["gone", "gone", "wrong key; copy it"]
@@ -117,12 +121,12 @@ def test_a_disk_that_a_human_must_see_to_is_told_as_refused_and_one_that_fails_a
     def holds(raw: bytes, cluster: str = "", key: bytes = KEY) -> None:
         device.write_bytes(raw)
         if cluster:
-            other = SlotDisk(str(device), cluster, ("n1",), "n1", key)
+            other = QuorumDiskClient(str(device), cluster, ("n1",), "n1", key)
             other.exchange(None)
             other.close()
 
     async def story() -> None:
-        bench = Bench(SlotDisk(str(device), "shop", ("n1",), "n1", KEY), kind="disk")
+        bench = Bench(QuorumDiskClient(str(device), "shop", ("n1",), "n1", KEY), kind="disk")
         await bench.exchange(0)
         for raw, cluster, key in (
             (b"UFS!" * (1 << 15), "", KEY),
@@ -166,7 +170,7 @@ from sundog.core.ledger.effects import WriteDisk
 from sundog.daemon.holders.aliases import DuplicateDeviceGuard as Aliases
 from sundog.daemon.holders.worker import QuorumDeviceWorker as HolderWorker
 from sundog.daemon.holders.known import QuorumDeviceRegistry as Racks
-from sundog.link.holder import Passive
+from sundog.link.holder import QuorumDeviceClient as Passive
 
 class Hangs(Passive):
     def exchange(self, block):

@@ -16,7 +16,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.holders.aliases import DuplicateDeviceGuard
 from sundog.daemon.holders.worker import QuorumDeviceWorker
 from sundog.daemon.holders.workers import QuorumDevices
-from sundog.link.partition.disk import SlotDisk
+from sundog.link.partition.disk import QuorumDiskClient
 
 KEY = bytes(32)
 NODES = ("n1", "n2", "n3")
@@ -48,7 +48,7 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
     hangs = threading.Event()
     goes_on = threading.Event()
 
-    class Hanging(SlotDisk):
+    class Hanging(QuorumDiskClient):
         def _pwrite(self, raw: bytes, at: int) -> None:
             if hangs.is_set():
                 goes_on.wait()
@@ -59,7 +59,7 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
         loop = asyncio.get_running_loop()
 
         def make(holder: Any) -> QuorumDeviceWorker:
-            kind = SlotDisk if hangs.is_set() else Hanging
+            kind = QuorumDiskClient if hangs.is_set() else Hanging
             made = kind(holder.device, "shop", NODES, "n1", KEY)
             return QuorumDeviceWorker(
                 loop, "n1", holder.name, "disk", made, WITHIN_S, aliases, answers.put_nowait, lambda *said: None
@@ -88,7 +88,7 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
             await asyncio.sleep(0.02)
         while (answer := await answers.get()).blocks is None:
             assert "overtaken" in answer.error
-        seen = SlotDisk(path, "shop", NODES, "n2", KEY).exchange(None)
+        seen = QuorumDiskClient(path, "shop", NODES, "n2", KEY).exchange(None)
         assert seen[0].mbal == (5, "n1/a")
         holders.close()
 
@@ -105,7 +105,7 @@ def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged
     is_hanging = threading.Event()
     goes_on = threading.Event()
 
-    class Hanging(SlotDisk):
+    class Hanging(QuorumDiskClient):
         def _pwrite(self, raw: bytes, at: int) -> None:
             if hangs.is_set() and self.device.endswith("c3"):
                 is_hanging.set()
@@ -150,7 +150,7 @@ def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged
         refused = await answer("c3", 5)
         assert refused.blocks is None and "same store as quorum device c2" in refused.error
         assert any(line.startswith("HOLDER-REFUSED") and "quorum remove c3" in line for line in told)
-        assert SlotDisk(str(tmp_path / "c2"), "shop", NODES, "n2", KEY).exchange(None)[0].mbal == (4, "n1/a")
+        assert QuorumDiskClient(str(tmp_path / "c2"), "shop", NODES, "n2", KEY).exchange(None)[0].mbal == (4, "n1/a")
         holders.close()
 
     asyncio.run(asyncio.wait_for(story(), 30))

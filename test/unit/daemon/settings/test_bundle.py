@@ -16,8 +16,8 @@ from sundog.config.model import Cluster
 from sundog.daemon.settings.bundle import Bundle, BundleServer, BundleStore, FetchFailed, fetch_bundle, unpack_bundle
 from sundog.errors import ConfigProblem
 from sundog.link.tcp import sealed
-from sundog.link.tcp.certificate import certificate, guests_context
-from sundog.link.tcp.connections import MOST_OF_ONE
+from sundog.link.tcp.certificate import create_certificate, unverified_client_context
+from sundog.link.tcp.connections import MAX_UNAUTHENTICATED_PER_ADDRESS
 from sundog.resource import parameters
 
 KEY = bytes(range(32))
@@ -109,17 +109,17 @@ def test_who_stands_in_between_with_a_certificate_of_his_own_is_told_nothing(tmp
         server = serving(tmp_path)
         await server.open([("127.0.3.1", 0)])
         seat = seat_of(server)
-        own = certificate()
+        own = create_certificate()
         asked = []
 
         async def between(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             there = await asyncio.open_connection(*seat)
             writer.write(await there[0].readexactly(32))
             there[1].write(await reader.readexactly(64))
-            line = sealed.Ciphered(*there, guests_context(), server=False)
-            await line.shake_hands()
-            mine = sealed.Ciphered(reader, writer, own.context, server=True)
-            await mine.shake_hands()
+            line = sealed.TlsStream(*there, unverified_client_context(), server=False)
+            await line.handshake()
+            mine = sealed.TlsStream(reader, writer, own.context, server=True)
+            await mine.handshake()
             await mine.write(await line.readexactly(32))
             try:
                 asked.append(await mine.readexactly(64))
@@ -318,7 +318,7 @@ def test_who_proves_nothing_takes_no_more_than_some_connections(tmp_path):
         server = serving(tmp_path)
         await server.open([("127.0.3.1", 0)])
         seat = seat_of(server)
-        strangers = [await asyncio.open_connection(*seat) for _ in range(MOST_OF_ONE)]
+        strangers = [await asyncio.open_connection(*seat) for _ in range(MAX_UNAUTHENTICATED_PER_ADDRESS)]
         for reader, _ in strangers:
             assert len(await reader.readexactly(32)) == 32
         with pytest.raises(FetchFailed):

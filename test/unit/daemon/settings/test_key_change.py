@@ -16,10 +16,10 @@ from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem
 from sundog.link.codec import FrameError
-from sundog.link.frame import Frame, cluster_id, seal, unseal
-from sundog.link.holder import HolderRefused
-from sundog.link.key import Key, accepted, load_key, witness_key, written
-from sundog.link.partition.disk import SLOT, UNIT, DiskUnusable, SlotDisk
+from sundog.link.frame import Frame, cluster_id, decode_frame, encode_frame
+from sundog.link.holder import QuorumDeviceRefused
+from sundog.link.key import ClusterKey, accepted_keys, derive_witness_key, format_key_file, load_key
+from sundog.link.partition.disk import IO_UNIT_BYTES, SLOT_BYTES, DiskUnusable, QuorumDiskClient
 from sundog.link.partition.initdisk import initialise
 from sundog.link.tcp import rekey
 from unit.daemon.test_three import Three, play
@@ -34,9 +34,9 @@ nodes: {{n1: {{addresses: [127.0.5.1]}}, n2: {{addresses: [127.0.5.2]}}}}
 links: {{lan1: {{type: lan, network: 127.0.5.0/24}}}}
 groups: {{web: {{nodes: [n1, n2], resources: {{app: {{type: exec, start: /bin/true}}}}}}}}
 """
-FIRST = rekey.made(OLD, NEW)
-SECOND = rekey.made(NEW, OLD)
-THIRD = rekey.made(NEW)
+FIRST = rekey.build_key(OLD, NEW)
+SECOND = rekey.build_key(NEW, OLD)
+THIRD = rekey.build_key(NEW)
 
 
 def block(writer: str, counter: int = 1) -> Block:
@@ -44,24 +44,24 @@ def block(writer: str, counter: int = 1) -> Block:
 
 
 def test_a_key_takes_three_steps_and_every_neighbour_of_a_step_is_understood() -> None:
-    way = [rekey.made(OLD)]
-    while accepted(rekey.next_step(way[-1], NEW)) != accepted(way[-1]):
+    way = [rekey.build_key(OLD)]
+    while accepted_keys(rekey.next_step(way[-1], NEW)) != accepted_keys(way[-1]):
         way.append(rekey.next_step(way[-1], NEW))
-    assert list(map(accepted, way)) == [(OLD,), (OLD, NEW), (NEW, OLD), (NEW,)]
+    assert list(map(accepted_keys, way)) == [(OLD,), (OLD, NEW), (NEW, OLD), (NEW,)]
     frame = Frame("n1", "boot", 1, bytes(8), bytes(8), 1)
     for one, other in zip(way, way[1:]):
         for sender, receiver in ((one, other), (other, one)):
-            assert unseal(seal(frame, cluster_id("shop"), sender), cluster_id("shop"), receiver) == frame
+            assert decode_frame(encode_frame(frame, cluster_id("shop"), sender), cluster_id("shop"), receiver) == frame
     with pytest.raises(FrameError, match="authentication"):
-        unseal(seal(frame, cluster_id("shop"), way[0]), cluster_id("shop"), way[3])
+        decode_frame(encode_frame(frame, cluster_id("shop"), way[0]), cluster_id("shop"), way[3])
 
 
 def test_a_key_file_may_have_two_lines_and_no_third(tmp_path: Path) -> None:
     file = tmp_path / "key"
     file.touch(0o600)
-    file.write_bytes(written(FIRST).replace(b"\n", b"\r\n"))
-    assert accepted(load_key(str(file))) == (OLD, NEW)
-    file.write_bytes(written(FIRST) + base64.b64encode(bytes(32)))
+    file.write_bytes(format_key_file(FIRST).replace(b"\n", b"\r\n"))
+    assert accepted_keys(load_key(str(file))) == (OLD, NEW)
+    file.write_bytes(format_key_file(FIRST) + base64.b64encode(bytes(32)))
     with pytest.raises(ConfigProblem, match="3 keys"):
         load_key(str(file))
 
@@ -73,16 +73,18 @@ def test_the_key_changes_on_one_node_after_the_other_and_moves_nothing(tmp_path:
         await cluster.until(lambda: all(cluster.entry(one.name).state == "online" for one in cluster.machines))
         config = cluster["n1"].run.cluster
 
-        held = dict.fromkeys(("n1", "n2", "n3"), Key(OLD))
+        held = dict.fromkeys(("n1", "n2", "n3"), ClusterKey(OLD))
 
         async def in_the_way(here: str) -> Any:
-            return await loop.run_in_executor(None, find_blockers, config, here, held[here], Key(NEW), ())
+            return await loop.run_in_executor(None, find_blockers, config, here, held[here], ClusterKey(NEW), ())
 
         for step in (FIRST, SECOND, THIRD):
             for machine in cluster.machines:
                 if step is not FIRST:
                     assert await in_the_way(machine.name) == []
-                key_file.write_bytes(written(step))  # each node has its own file, which its daemon reads at start
+                key_file.write_bytes(
+                    format_key_file(step)
+                )  # each node has its own file, which its daemon reads at start
                 await machine.kill()
                 machine.start()
                 held[machine.name] = step
@@ -94,7 +96,7 @@ def test_the_key_changes_on_one_node_after_the_other_and_moves_nothing(tmp_path:
                     ]
             assert (cluster.owner(), cluster.entry("n3").epoch) == ("n1", 1)
         seats = [list(paths.lan_endpoints(config, one.name).values()) for one in cluster.machines]
-        assert [await rekey.standing(one, THIRD, OLD) for one in seats] == [rekey.REFUSES] * 3
+        assert [await rekey.query_key_state(one, THIRD, OLD) for one in seats] == [rekey.REFUSES] * 3
 
     play(tmp_path, 190, scene)
 
@@ -107,7 +109,7 @@ def sundog(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Captu
     (tmp_path / "cluster.yaml").write_text(TEXT.format(key=tmp_path / "key"))
     for name, key in (("key", OLD), ("new", NEW)):
         (tmp_path / name).touch(0o600)
-        (tmp_path / name).write_bytes(written(key))
+        (tmp_path / name).write_bytes(format_key_file(key))
 
     def call(*words: str) -> tuple[int, str]:
         code = run(["--control", str(tmp_path / "control"), "key", *words])
@@ -124,14 +126,14 @@ def test_the_command_makes_one_step_at_a_time_and_none_that_cuts_a_node_off(sund
     assert code == 0 and said.startswith(
         "n1 accepts the new key as well as the old one; repeat this on every other node"
     )
-    assert accepted(load_key(str(tmp_path / "key"))) == (OLD, NEW)
+    assert accepted_keys(load_key(str(tmp_path / "key"))) == (OLD, NEW)
     code, said = sundog("change", new)
     assert code == 1 and "n2 does not answer: start its coordinator, or, if it is switched off, --without n2" in said
-    assert accepted(load_key(str(tmp_path / "key"))) == (OLD, NEW)
+    assert accepted_keys(load_key(str(tmp_path / "key"))) == (OLD, NEW)
     for keys, step, changed in (((NEW, OLD), "speaks", True), ((NEW,), "over", True), ((NEW,), "over", False)):
         code, said = sundog("change", new, *away, "--json")
         assert (code, json.loads(said)) == (0, {"ok": True, "step": step, "changed": changed})
-        assert accepted(load_key(str(tmp_path / "key"))) == keys
+        assert accepted_keys(load_key(str(tmp_path / "key"))) == keys
     assert (tmp_path / "key").stat().st_mode & 0o777 == 0o600
 
 
@@ -139,7 +141,7 @@ def test_a_node_that_has_begun_with_a_key_of_its_own_is_told_the_way_back(sundog
     code, said = sundog("change", str(tmp_path / "none"))
     assert code == 2 and "copy it from the node that has it; create it only on the first node: (umask 077; " in said
     (tmp_path / "own").touch(0o600)
-    (tmp_path / "own").write_bytes(written(bytes(32)))
+    (tmp_path / "own").write_bytes(format_key_file(bytes(32)))
     assert sundog("change", str(tmp_path / "own"))[0] == 0
     new = str(tmp_path / "new")
     code, said = sundog("change", new)
@@ -147,26 +149,26 @@ def test_a_node_that_has_begun_with_a_key_of_its_own_is_told_the_way_back(sundog
     (tmp_path / "new.before").touch(0o600)
     (tmp_path / "new.before").write_bytes((tmp_path / "key").read_bytes().split(b"\n")[0])
     assert sundog("change", f"{new}.before", "--without", "n1", "--without", "n2")[0] == 0
-    assert accepted(load_key(str(tmp_path / "key"))) == (OLD,)
+    assert accepted_keys(load_key(str(tmp_path / "key"))) == (OLD,)
     assert sundog("change", new)[0] == 0
 
 
 def test_the_key_of_a_witness_is_written_once_and_for_nobody_else_to_read(sundog: Any, tmp_path: Path) -> None:
     file = tmp_path / "w1"
     assert sundog("witness", "w1", str(file))[0] == 0
-    assert load_key(str(file)) == witness_key(OLD, "w1") and file.stat().st_mode & 0o777 == 0o600
+    assert load_key(str(file)) == derive_witness_key(OLD, "w1") and file.stat().st_mode & 0o777 == 0o600
     code, said = sundog("witness", "w1", str(file))
     assert code == 2 and "already exists" in said
 
 
-def disk(path: Path, name: str, key: bytes) -> SlotDisk:
-    return SlotDisk(str(path), "shop", ("n1", "n2"), name, key)
+def disk(path: Path, name: str, key: bytes) -> QuorumDiskClient:
+    return QuorumDiskClient(str(path), "shop", ("n1", "n2"), name, key)
 
 
 def test_all_who_use_a_partition_have_the_key_of_its_label(tmp_path: Path) -> None:
     """A node that could not read another node's slot would treat it as torn, and a vote would be lost."""
     path = tmp_path / "disk"
-    path.write_bytes(bytes(UNIT + 4 * SLOT))
+    path.write_bytes(bytes(IO_UNIT_BYTES + 4 * SLOT_BYTES))
     disk(path, "n1", OLD).exchange(block("n1"))
     assert {one.writer for one in disk(path, "n2", SECOND).exchange(block("n2"))} == {"n1", "n2"}
     assert {one.writer for one in disk(path, "n1", OLD).exchange(None)} == {"n1", "n2"}
@@ -187,8 +189,10 @@ def site(tmp_path: Path) -> Any:
 
 
 @pytest.mark.parametrize("keys", [(OLD, OLD), (OLD, FIRST), (NEW, FIRST), (OLD, SECOND)])
-def test_a_witness_with_the_clusters_key_or_its_own_serves_who_accepts_it(site: Site, keys: tuple[bytes, Key]) -> None:
-    for key in (keys[0], witness_key(keys[0], "w1")):
+def test_a_witness_with_the_clusters_key_or_its_own_serves_who_accepts_it(
+    site: Site, keys: tuple[bytes, ClusterKey]
+) -> None:
+    for key in (keys[0], derive_witness_key(keys[0], "w1")):
         site.serve("shop", key)
         site.start()
         one = site.node("n1", key=keys[1])
@@ -203,9 +207,13 @@ def test_a_witness_with_the_clusters_key_or_its_own_serves_who_accepts_it(site: 
 
 
 def test_a_witness_cannot_speak_as_a_node_nor_make_its_block(site: Site) -> None:
-    own = witness_key(OLD, "w1")
+    own = derive_witness_key(OLD, "w1")
     with pytest.raises(FrameError):
-        unseal(seal(Frame("n1", "boot", 1, bytes(8), bytes(8), 1), cluster_id("shop"), own), cluster_id("shop"), OLD)
+        decode_frame(
+            encode_frame(Frame("n1", "boot", 1, bytes(8), bytes(8), 1), cluster_id("shop"), own),
+            cluster_id("shop"),
+            OLD,
+        )
     site.serve("shop", own)
     site.start()
     node = site.node("n1", key=OLD)
@@ -213,10 +221,10 @@ def test_a_witness_cannot_speak_as_a_node_nor_make_its_block(site: Site) -> None
     node.holder = "w1"
     forger.exchange(block("n2"))
     with pytest.raises(
-        HolderRefused, match="the block of n2 was not signed with the cluster key; .* has a new store ID"
+        QuorumDeviceRefused, match="the block of n2 was not signed with the cluster key; .* has a new store ID"
     ):
         node.exchange(None)
     stranger = site.node("n1", key=OLD)
     stranger.holder = "w2"
-    with pytest.raises(HolderRefused, match="another key for this cluster; .*'sundog key witness w2 FILE'"):
+    with pytest.raises(QuorumDeviceRefused, match="another key for this cluster; .*'sundog key witness w2 FILE'"):
         stranger.exchange(None)

@@ -9,7 +9,7 @@ from enum import Enum, auto
 from typing import Any, Iterator, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.link.key import password_of
+from sundog.link.key import read_password
 from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold
 from sundog.text import clean
@@ -105,7 +105,7 @@ def limit_s(call: Call) -> float:
 def ask_database(kind: type[Database], params: Any, call: Call) -> str:
     """Run one check and return its summary. A connection that is still usable is kept for the next check."""
     # Read the password first: MySQL blocks a host that often disconnects without logging in.
-    password = password_of(params.password_file) if params.password_file else ""
+    password = read_password(params.password_file) if params.password_file else ""
     reserve = call.reserve if params.connection == "keep" else None
     key = (kind, params, call.zone)
     database: Database = (reserve and reserve.take(key)) or kind(params)
