@@ -19,7 +19,7 @@ subprocess.run([TOP / "lib/sunlab/packages", "test", *PACKAGES], check=True)
 
 from sundog.kinds import Condition  # noqa: E402
 from sundog.monitor.parts import inside  # noqa: E402
-from sundog.monitor.parts.reserve import Reserve  # noqa: E402
+from sundog.monitor.parts.reserve import ConnectionPool  # noqa: E402
 from unit.monitor.real_servers import SERVERS, private_network, running, zlogin  # noqa: E402
 
 WITHIN_S = 5.0
@@ -75,7 +75,7 @@ def states(server):
         return server.look(within_s, **changed), time.monotonic() - began_at
 
     yield from starting(server)
-    reserve = Reserve()
+    reserve = ConnectionPool()
     inside.ZLOGIN = zlogin(server.top)
     looks = [look(reserve=reserve) for _ in range(11)]
     yield "healthy", looks[-1][0], statistics.median(took_s for _, took_s in looks)

@@ -156,10 +156,10 @@ def send(type_name: str, params: Any, message: Message) -> None:
 def lacks(type_name: str, params: Any) -> list[str]:
     """Return the prerequisites of the alert that this host is missing: packages and password files."""
     from sundog.link.key import read_password
-    from sundog.monitor.parts.words import Secret
+    from sundog.monitor.parts.words import PasswordFile
 
     missing = [str(problem) for problem in ALERTS.lacking(type_name)]
-    for path in (value for value in params if isinstance(value, Secret)):
+    for path in (value for value in params if isinstance(value, PasswordFile)):
         try:
             read_password(path)
         except SundogError as error:

@@ -8,7 +8,7 @@ from sundog.alert import Message, Partly, Refused
 from sundog.alert.parts.tls import Certificate, context, reason
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.errors import SundogError
-from sundog.monitor.parts.words import Host, Port, Secret
+from sundog.monitor.parts.words import PasswordFile, Port, ServerHost
 
 if TYPE_CHECKING:
     from sundog.alert.parts.smtp import SmtpClient
@@ -51,7 +51,7 @@ class Recipient(Field):
 
 
 class MailTls(Word):
-    """Like the monitors' `Tls`. With `none`, TLS is not used even if the server offers it."""
+    """Like the monitors' `TlsMode`. With `none`, TLS is not used even if the server offers it."""
 
     allowed = ("starttls", "direct", "none")
 
@@ -77,7 +77,7 @@ class SendmailPath(AbsPath):
 
 class Params(NamedTuple):
     to: Annotated[tuple[Recipient, ...], "the recipients"]
-    server: Annotated[Host, "the mail server"] = Host("localhost")
+    server: Annotated[ServerHost, "the mail server"] = ServerHost("localhost")
     port: Annotated[Optional[Port], "its TCP port", "25; 465 with `tls: direct`, 587 with `user`"] = None
     tls: Annotated[
         Optional[MailTls],
@@ -87,7 +87,7 @@ class Params(NamedTuple):
     ] = None
     certificate: Annotated[Certificate, "the certificate to trust"] = Certificate("trusted")
     user: Annotated[Optional[Field], "the login name", "no login"] = None
-    password_file: Annotated[Optional[Secret], "a file with that user's password", "none"] = None
+    password_file: Annotated[Optional[PasswordFile], "a file with that user's password", "none"] = None
     sender: Annotated[
         Optional[Recipient], "the sender's address", "`user` if that is an address, else `sundog@` and the host's name"
     ] = None

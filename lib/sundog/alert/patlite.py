@@ -5,7 +5,7 @@ from typing import Annotated, Any, NamedTuple, Optional
 from sundog.alert import ANSWER_S, Message
 from sundog.config.fields import Word
 from sundog.errors import SundogError
-from sundog.monitor.parts.words import Host, Port
+from sundog.monitor.parts.words import Port, ServerHost
 
 TITLE = "warning light"
 EXAMPLE = "{type: patlite, server: 10.0.0.60}"
@@ -45,7 +45,7 @@ class Buzzer(Word):
 
 
 class Params(NamedTuple):
-    server: Annotated[Host, "the signal tower"]
+    server: Annotated[ServerHost, "the signal tower"]
     protocol: Annotated[Protocol, "the protocol that controls it"] = Protocol("pns")
     port: Annotated[Optional[Port], "its TCP port", "10000; 80 with `http`"] = None
     model: Annotated[Model, "its series, for `pns`"] = Model("nh")

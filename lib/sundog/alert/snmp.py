@@ -9,7 +9,7 @@ from typing import Annotated, Any, Iterator, Mapping, NamedTuple, Optional
 from sundog.alert import Message
 from sundog.config.fields import Field, Word
 from sundog.errors import ConfigProblem, SundogError
-from sundog.monitor.parts.words import Host, Port, Secret
+from sundog.monitor.parts.words import PasswordFile, Port, ServerHost
 
 TITLE = "SNMP notification"
 EXAMPLE = "{type: snmp, server: 10.0.0.50, community_file: /etc/sundog/community}"
@@ -70,15 +70,15 @@ class UserName(Field):
 
 
 class Params(NamedTuple):
-    server: Annotated[Host, "the SNMP manager that receives it"]
+    server: Annotated[ServerHost, "the SNMP manager that receives it"]
     port: Annotated[Port, "its UDP port"] = Port("162")
     kind: Annotated[Kind, "`inform` is acknowledged, a `trap` may be lost"] = Kind("inform")
     mib: Annotated[Mib, "the MIB that names the notification"] = Mib("syslog")
-    community_file: Annotated[Optional[Secret], "v2c: a file with the community", "`public`"] = None
+    community_file: Annotated[Optional[PasswordFile], "v2c: a file with the community", "`public`"] = None
     user: Annotated[Optional[UserName], "v3: the user", "v2c is used"] = None
     auth: Annotated[Hash, "v3: the hash of the authentication"] = Hash("sha256")
-    password_file: Annotated[Optional[Secret], "v3: a file with the authentication password", "none"] = None
-    privacy_file: Annotated[Optional[Secret], "v3: a file with the password for AES-128", "not encrypted"] = None
+    password_file: Annotated[Optional[PasswordFile], "v3: a file with the authentication password", "none"] = None
+    privacy_file: Annotated[Optional[PasswordFile], "v3: a file with the password for AES-128", "not encrypted"] = None
     engine: Annotated[
         Optional[Engine], "v3 traps: one engine ID for the cluster, or one for each node", "`cluster`"
     ] = None

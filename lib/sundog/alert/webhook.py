@@ -10,7 +10,7 @@ from sundog.alert.parts.tls import Certificate
 from sundog.alert.parts.urls import ProxyUrl, SecretUrl
 from sundog.config.fields import Field, Word
 from sundog.errors import SundogError
-from sundog.monitor.parts.words import Secret
+from sundog.monitor.parts.words import PasswordFile
 
 if TYPE_CHECKING:
     from sundog.alert.parts.http import Response
@@ -48,14 +48,14 @@ class Params(NamedTuple):
     url: Annotated[SecretUrl, "the receiver"]
     certificate: Annotated[Certificate, "the certificate to trust"] = Certificate("trusted")
     token_file: Annotated[
-        Optional[Secret],
+        Optional[PasswordFile],
         "a file with a token for `Authorization: Bearer`; with `format: pagerduty`, with the routing key",
         "none",
     ] = None
     format: Annotated[Optional[Format], "the service that receives it", "Sundog's own JSON"] = None
     proxy: Annotated[Optional[ProxyUrl], "an HTTP proxy", "a direct connection"] = None
     proxy_user: Annotated[Optional[Field], "the user for the proxy's Basic login", "no login"] = None
-    proxy_password_file: Annotated[Optional[Secret], "a file with that user's password", "none"] = None
+    proxy_password_file: Annotated[Optional[PasswordFile], "a file with that user's password", "none"] = None
 
 
 def conflict(keys: Mapping[str, Any]) -> str:

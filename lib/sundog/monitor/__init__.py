@@ -5,9 +5,9 @@ Each file in this package is one type (sundog/kinds.py); parts/ holds shared cod
 (monitor/parts/talk.py), which enforces the monitor's timeout. It reports any other result by raising one of these
 (monitor/parts/verdicts.py):
 
-* `NotServed`: the server reports a failure, or nothing listens. The result is bad.
-* `NotTold`: there is no evidence either way, as after a timeout or a refused login. The result is unknown.
-* `Missing`: the server lacks the requested object. The result is bad if the same check has been good before, and
+* `CheckFailed`: the server reports a failure, or nothing listens. The result is bad.
+* `CheckInconclusive`: there is no evidence either way, as after a timeout or a refused login. The result is unknown.
+* `TargetMissing`: the server lacks the requested object. The result is bad if the same check has been good before, and
   unknown otherwise.
 
 A type calls `call.warn` for anything that an operator should know although the service works.
@@ -27,10 +27,16 @@ from sundog.config.model import Monitor
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition, State
 from sundog.link.key import read_password
-from sundog.monitor.parts.reserve import Reserve
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold, Stalled, Untrusted
-from sundog.monitor.parts.words import Secret
+from sundog.monitor.parts.reserve import ConnectionPool
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import (
+    CertificateUntrusted,
+    CheckFailed,
+    CheckInconclusive,
+    ResponseStalled,
+    TargetMissing,
+)
+from sundog.monitor.parts.words import PasswordFile
 
 #: After three timeouts, one more check runs with the timeout multiplied by this factor. If that check also gets no
 #: answer, the result is bad.
@@ -43,7 +49,7 @@ def ask(
     within_s: float,
     again: bool = False,
     zone: str = "",
-    reserve: Optional[Reserve] = None,
+    reserve: Optional[ConnectionPool] = None,
     overdue: bool = False,
     verified: bool = False,
 ) -> State:
@@ -58,23 +64,23 @@ def ask(
     missing = MONITORS.lacking(type_name)
     if missing:
         return State(Condition.UNKNOWN, missing[0].what, warning=str(missing[0]))
-    call = Call(within_s * (PATIENT if again else 1), zone)
+    call = CheckContext(within_s * (PATIENT if again else 1), zone)
     call.reserve = reserve
     call.verified = verified
     try:
         try:
             summary = MONITORS.module(type_name).ask(params, call)
-        except Untrusted as error:
+        except CertificateUntrusted as error:
             # Only warn and check again: neither a restart nor a failover would fix the certificate.
             call.warn(error.what)
             call.trusts = True
             summary = MONITORS.module(type_name).ask(params, call)
-    except NotServed as error:
+    except CheckFailed as error:
         return State(Condition.FAILED, error.what, warning=call.warning)
-    except NotTold as error:
-        if verified and isinstance(error, Missing):
+    except CheckInconclusive as error:
+        if verified and isinstance(error, TargetMissing):
             return State(Condition.FAILED, error.what, warning=call.warning)
-        if again and (error.silent or overdue and isinstance(error, Stalled)):
+        if again and (error.silent or overdue and isinstance(error, ResponseStalled)):
             return State(Condition.FAILED, error.what, warning=call.warning)
         if error.tells:
             call.warn(str(error))
@@ -89,7 +95,7 @@ def lacks(monitor: Monitor) -> list[str]:
     """Return the prerequisites of the monitor that this host is missing, such as a package or a password file."""
     missing = list(map(str, MONITORS.lacking(monitor.type)))
     for value in monitor.params:
-        if isinstance(value, Secret):
+        if isinstance(value, PasswordFile):
             try:
                 read_password(value)
             except ConfigProblem as error:

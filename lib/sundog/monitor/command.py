@@ -6,8 +6,8 @@ Exit status 0 is good, 1 to 125 is bad, and anything else is unknown.
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Command
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold, Stalled, shown
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, ResponseStalled, quote_output
 from sundog.monitor.parts.words import User
 
 TITLE = "custom command"
@@ -20,17 +20,19 @@ class Params(NamedTuple):
     user: Annotated[Optional[User], "the user to run it as", "root"] = None
 
 
-def ask(p: Params, call: Call) -> str:
+def ask(p: Params, call: CheckContext) -> str:
     result = call.run([SHELL, "-c", p.run], p.user or "")
     first = next((line.strip() for line in result.out.splitlines() if line.strip()), "") or result.last_line
-    summary = f"output: {shown(first)}" if first else "no output"
+    summary = f"output: {quote_output(first)}" if first else "no output"
     if result.timed_out:
-        raise Stalled(f"{p.run.split()[0]} did not finish within {call.within_s:g} s; {summary}")
+        raise ResponseStalled(f"{p.run.split()[0]} did not finish within {call.within_s:g} s; {summary}")
     if not 0 <= result.rc < 126:
-        raise NotTold(f"{p.run.split()[0]} exited with status {result.rc}; {summary}", tells=result.rc in (126, 127))
+        raise CheckInconclusive(
+            f"{p.run.split()[0]} exited with status {result.rc}; {summary}", tells=result.rc in (126, 127)
+        )
     # zlogin(1) runs the command through su(8), which exits with status 1 for an unknown user.
     if call.zone and result.rc and result.err.startswith(("zlogin: ", "su: Unknown id")):
-        raise NotTold(f"zone {call.zone} cannot be entered: {result.last_line}", tells=True)
+        raise CheckInconclusive(f"zone {call.zone} cannot be entered: {result.last_line}", tells=True)
     if result.rc:
-        raise NotServed(f"{summary} (status {result.rc})")
+        raise CheckFailed(f"{summary} (status {result.rc})")
     return summary

@@ -11,9 +11,9 @@ import time
 from typing import Annotated, Any, NamedTuple
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.inside import ZLOGIN, end
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold, shown
+from sundog.monitor.parts.inside import ZLOGIN, reap
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output
 from sundog.solaris.run import spawn
 
 TITLE = "login prompt of a zone"
@@ -23,11 +23,11 @@ EVERY_S = 60.0
 WITHIN_S = 10.0
 START_WAIT_S = 300.0
 #: Control-U comes first, so that a command that was left half typed is not run.
-KNOCK = b"\x15\r"
+WAKE_UP_KEYS = b"\x15\r"
 SULOGIN = rb"for system maintenance"
 SHELL = rb"[#$%>] $"
-MOST_BYTES = 1 << 16
-AGAIN_S = 2.0
+MAX_OUTPUT_BYTES = 1 << 16
+RESEND_S = 2.0
 #: zlogin switches its terminal to raw mode just after it reports the connection.
 RAW_AFTER_S = 0.05
 
@@ -36,28 +36,30 @@ class Params(NamedTuple):
     prompt: Annotated[Field, "text that the prompt contains"] = Field("login:")
 
 
-def ask(p: Params, call: Call) -> str:
+def ask(p: Params, call: CheckContext) -> str:
     import pexpect
     from pexpect.fdpexpect import fdspawn
 
     try:
         terminal, pid = _start_zlogin(call.zone)
     except OSError as error:
-        raise NotTold(f"zlogin cannot be run: {error}", tells=True) from None
+        raise CheckInconclusive(f"zlogin cannot be run: {error}", tells=True) from None
     try:
         console = fdspawn(terminal, use_poll=True)
         console.expect(rb"\[Connected to zone .*?\]", timeout=call.left_s("zlogin -C", True))
         time.sleep(RAW_AFTER_S)
-        return _prompt(p, call, console)
+        return _wait_for_prompt(p, call, console)
     except pexpect.EOF:
-        raise NotTold(f"the console of {call.zone} is not available: {shown(console.before)}") from None
+        raise CheckInconclusive(
+            f"the console of {call.zone} is not available: {quote_output(console.before)}"
+        ) from None
     except pexpect.TIMEOUT:
-        raise NotTold(f"zlogin -C {call.zone} did not connect within {call.within_s:g} s") from None
+        raise CheckInconclusive(f"zlogin -C {call.zone} did not connect within {call.within_s:g} s") from None
     finally:
         os.close(terminal)
         with contextlib.suppress(ProcessLookupError):
             os.killpg(pid, signal.SIGHUP)
-        end(pid)
+        reap(pid)
 
 
 def _start_zlogin(zone: str) -> tuple[int, int]:
@@ -75,28 +77,28 @@ def _start_zlogin(zone: str) -> tuple[int, int]:
         os.close(slave)
 
 
-def _prompt(params: Params, call: Call, console: Any) -> str:
+def _wait_for_prompt(params: Params, call: CheckContext, console: Any) -> str:
     import pexpect
 
     where = f"the console of {call.zone}"
     received = b""
-    console.send(KNOCK)
-    while len(received) < MOST_BYTES:
+    console.send(WAKE_UP_KEYS)
+    while len(received) < MAX_OUTPUT_BYTES:
         # The terminal driver echoes the keys even if no process in the zone runs.
         alive = bool(received.replace(b"^U", b"").replace(b"^M", b"").strip())
         try:
-            received += console.read_nonblocking(4096, min(AGAIN_S, call.left_s(where, alive)))
+            received += console.read_nonblocking(4096, min(RESEND_S, call.left_s(where, alive)))
         except pexpect.TIMEOUT:
             if not alive:
-                console.send(KNOCK)  # zlogin discards input until its terminal is raw
+                console.send(WAKE_UP_KEYS)  # zlogin discards input until its terminal is raw
         if params.prompt.encode() in received:
             return f"{where} shows its login prompt"
         if SULOGIN in received:
-            raise NotServed(f"zone {call.zone} is in system maintenance mode")
+            raise CheckFailed(f"zone {call.zone} is in system maintenance mode")
         if re.search(SHELL, received):
             call.warn(f"a login session was left open on {where}")
             return f"a shell answers on {where}"
-    raise NotTold(f"{where} prints more than {MOST_BYTES >> 10} KiB and no prompt", tells=True)
+    raise CheckInconclusive(f"{where} prints more than {MAX_OUTPUT_BYTES >> 10} KiB and no prompt", tells=True)
 
 
 def objection(params: Params, zone: str) -> str:

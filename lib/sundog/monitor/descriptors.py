@@ -6,9 +6,9 @@ The files are counted in /proc, because pfiles(1) and plimit(1) would stop the p
 import os
 from typing import Annotated, NamedTuple, Optional
 
-from sundog.monitor.parts.host import Program, pids, rated
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotTold
+from sundog.monitor.parts.host import ProgramName, apply_thresholds, list_pids
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckInconclusive
 from sundog.monitor.parts.words import Count
 
 TITLE = "open file descriptors"
@@ -18,19 +18,19 @@ WITHIN_S = 20.0
 
 
 class Params(NamedTuple):
-    name: Annotated[Optional[Program], "only processes of this program", "all"] = None
+    name: Annotated[Optional[ProgramName], "only processes of this program", "all"] = None
     warn: Annotated[Count, "warn when one process has this many"] = Count("50000")
     bad: Annotated[Optional[Count], "bad when one process has this many", "never"] = None
 
 
-def ask(p: Params, call: Call) -> str:
+def ask(p: Params, call: CheckContext) -> str:
     counts = []
-    for pid in pids(call, p.name):
+    for pid in list_pids(call, p.name):
         try:
             counts.append((len(os.listdir(f"/proc/{pid}/fd")), pid))
         except OSError:
             continue  # the process has exited
     if not counts:
-        raise NotTold(f"no process {p.name or 'at all'} can be examined")
+        raise CheckInconclusive(f"no process {p.name or 'at all'} can be examined")
     most, pid = max(counts)
-    return rated(call, f"process {pid} has {most} open files", most, p.warn, p.bad)
+    return apply_thresholds(call, f"process {pid} has {most} open files", most, p.warn, p.bad)

@@ -4,7 +4,7 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Duration, RawPartition
 from sundog.monitor.parts import diskio
-from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.talk import CheckContext
 
 TITLE = "disk read and write"
 EXAMPLE = "{type: disk, read: /dev/rdsk/c0t1d0s0, write: /data, slow: 500ms}"
@@ -22,7 +22,7 @@ def is_per_host(params: Params) -> bool:
     return params.read is not None
 
 
-def ask(p: Params, call: Call) -> str:
+def ask(p: Params, call: CheckContext) -> str:
     return "; ".join(
         probe(call, path, p.slow)
         for probe, path in ((diskio.read, p.read), (diskio.write, p.write))

@@ -7,9 +7,9 @@ import struct
 from typing import Annotated, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Address
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold
-from sundog.monitor.parts.words import Host, Port
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing
+from sundog.monitor.parts.words import Port, ServerHost
 
 TITLE = "name server (DNS)"
 EXAMPLE = "{type: dns, host: 10.0.0.100, name: www.example.com, expect: 10.0.0.80}"
@@ -23,13 +23,13 @@ _REMEDY = "correct the monitor's name, or the server's data"
 
 
 class Params(NamedTuple):
-    name: Annotated[Host, "the name to look up"]
-    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    name: Annotated[ServerHost, "the name to look up"]
+    host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Port, "the server's port (UDP; TCP for a truncated answer)"] = Port("53")
     expect: Annotated[Optional[Address], "an address that the name must resolve to", "any answer is enough"] = None
 
 
-def ask(p: Params, call: Call) -> str:
+def ask(p: Params, call: CheckContext) -> str:
     from sundog import dns_messages
 
     kind = _AAAA if p.expect is not None and ":" in p.expect else _A
@@ -37,28 +37,28 @@ def ask(p: Params, call: Call) -> str:
         query = dns_messages.build_query(p.name, kind, recursive=True)
     except dns_messages.MalformedMessage:
         raise _format_error(p) from None
-    reply = call.datagram(p.host, int(p.port), query, lambda datagram: answers(query, datagram))
+    reply = call.datagram(p.host, int(p.port), query, lambda datagram: is_reply_to(query, datagram))
     header = dns_messages.parse_header(reply)
     if header.is_truncated and not header.rcode:
         if p.expect is None:
             return f"the server answers for {p.name}"
-        reply = whole_answer(p, call, query)
+        reply = query_over_tcp(p, call, query)
     code = dns_messages.parse_header(reply).rcode
     if code in _MISSING:
-        raise Missing(f"{_MISSING[code]}: {p.name}", _REMEDY)
+        raise TargetMissing(f"{_MISSING[code]}: {p.name}", _REMEDY)
     if code == _FORMAT_ERROR:
         raise _format_error(p)
     if code:
-        raise NotServed(f"the server returns error {code}" + (", server failure" if code == 2 else ""))
+        raise CheckFailed(f"the server returns error {code}" + (", server failure" if code == 2 else ""))
     try:
-        resolved = list(addresses(reply))
+        resolved = list(iter_addresses(reply))
         refers = dns_messages.is_referral(reply)
     except dns_messages.MalformedMessage:
-        raise NotTold("the server's answer is incomplete", tells=True) from None
+        raise CheckInconclusive("the server's answer is incomplete", tells=True) from None
     if p.expect is not None and p.expect.identity not in resolved:
-        raise NotServed(f"{p.name} has {', '.join(resolved[:5]) or 'no address'}, and not {p.expect}")
+        raise CheckFailed(f"{p.name} has {', '.join(resolved[:5]) or 'no address'}, and not {p.expect}")
     if refers:
-        raise Missing(f"the server does not have {p.name}, and refers to another server", _REMEDY)
+        raise TargetMissing(f"the server does not have {p.name}, and refers to another server", _REMEDY)
     if not resolved:
         call.warn(
             f"the answer has no IPv4 address for {p.name}; query a name that has one, or set expect to its IPv6 address"
@@ -66,17 +66,17 @@ def ask(p: Params, call: Call) -> str:
     return f"{p.name} has {', '.join(resolved[:5]) or 'no address'}"
 
 
-def _format_error(params: Params) -> NotTold:
-    return NotTold(f"the server does not understand the query: {params.name}", _REMEDY, tells=True)
+def _format_error(params: Params) -> CheckInconclusive:
+    return CheckInconclusive(f"the server does not understand the query: {params.name}", _REMEDY, tells=True)
 
 
-def answers(query: bytes, said: bytes) -> bool:
+def is_reply_to(query: bytes, said: bytes) -> bool:
     from sundog import dns_messages
 
     return dns_messages.is_reply_to(query, said)
 
 
-def whole_answer(params: Params, call: Call, query: bytes) -> bytes:
+def query_over_tcp(params: Params, call: CheckContext, query: bytes) -> bytes:
     """Repeat the query over TCP (RFC 7766). The server has just answered over UDP, so an error here is never bad."""
     from sundog import dns_messages
 
@@ -84,32 +84,32 @@ def whole_answer(params: Params, call: Call, query: bytes) -> bytes:
         with call.to(params.host, int(params.port)) as conn:
             conn.send(len(query).to_bytes(2, "big") + query)
             reply = conn.exactly(int.from_bytes(conn.exactly(2), "big"))
-        if answers(query, reply) and not dns_messages.parse_header(reply).is_truncated:
+        if is_reply_to(query, reply) and not dns_messages.parse_header(reply).is_truncated:
             return reply
         problem = "no complete answer arrives"
-    except (NotServed, NotTold) as error:
+    except (CheckFailed, CheckInconclusive) as error:
         problem = error.what
-    raise NotTold(
+    raise CheckInconclusive(
         f"the answer is truncated, and over TCP {problem}",
         "allow queries over TCP, or query a name with fewer addresses",
         tells=True,
     )
 
 
-def addresses(reply: bytes, at: int = 0) -> Iterator[str]:
+def iter_addresses(reply: bytes, at: int = 0) -> Iterator[str]:
     """Yield the addresses in the answer section. `at` is ignored. Raises MalformedMessage."""
     from sundog import dns_messages
 
     yield from dns_messages.parse_addresses(reply, _A, _AAAA)
 
 
-def numbers(reply: bytes, at: int) -> tuple[int, int]:
+def read_record_header(reply: bytes, at: int) -> tuple[int, int]:
     """Return the type and data length of the record whose name ends at `at`. Kept for callers of version 0.1.0."""
     record_type, _, _, length = struct.unpack_from(">HHIH", reply, at)
     return record_type, length
 
 
-def after_name(reply: bytes, at: int) -> int:
+def skip_name(reply: bytes, at: int) -> int:
     """Return the offset after the name that begins at `at`. Kept for callers of version 0.1.0."""
     import dns.name
 

@@ -4,9 +4,9 @@ import re
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field, Word
-from sundog.monitor.parts.host import output, unreadable
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed
+from sundog.monitor.parts.host import read_output, unparsable_output_error
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed
 
 TITLE = "faults that FMA has diagnosed"
 EXAMPLE = "{type: faults, bad: critical, ignore: [SENSOR]}"
@@ -17,7 +17,7 @@ FMADM = "/usr/sbin/fmadm"
 #: Matches EVENT-ID MSG-ID SEVERITY. They follow the time, whose format depends on the fault's age.
 ROW = re.compile(r"\b[0-9a-f]{8}-[0-9a-f-]{27} +(\S+) +(\w+)")
 #: A service in maintenance is also listed as a fault. The type `services` reports those.
-OF_SMF = "SMF-"
+SMF_PREFIX = "SMF-"
 
 
 class Severity(Word):
@@ -29,17 +29,17 @@ class Params(NamedTuple):
     ignore: Annotated[Optional[tuple[Field, ...]], "prefixes of message IDs to ignore", "none"] = None
 
 
-def ask(p: Params, call: Call) -> str:
-    text = output(call, FMADM, "faulty", "-s", inside=True)
+def ask(p: Params, call: CheckContext) -> str:
+    text = read_output(call, FMADM, "faulty", "-s", inside=True)
     rows = ROW.findall(text)
     if not rows and any(line.strip("- ") and "EVENT-ID" not in line for line in text.splitlines()):
-        raise unreadable("fmadm faulty", text)
-    ignored = (OF_SMF, *(prefix.upper() for prefix in p.ignore or ()))
+        raise unparsable_output_error("fmadm faulty", text)
+    ignored = (SMF_PREFIX, *(prefix.upper() for prefix in p.ignore or ()))
     faults = {code: severity.lower() for code, severity in rows if not code.startswith(ignored)}
     if not faults:
         return "no faults"
     summary = "fmadm faulty lists " + ", ".join(f"{code} ({severity})" for code, severity in faults.items())
     if p.bad is not None and set(faults.values()) & set(Severity.allowed[Severity.allowed.index(p.bad) :]):
-        raise NotServed(summary)
+        raise CheckFailed(summary)
     call.warn(summary)
     return summary

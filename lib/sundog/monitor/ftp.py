@@ -4,14 +4,14 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.link.key import read_password
-from sundog.monitor.parts.lines import Speech, asked, bye, greeted, login, of_codes
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import Missing, NotTold, shown
-from sundog.monitor.parts.words import Certificate, Host, Port, Secret, Tls
+from sundog.monitor.parts.lines import LineProtocol, is_last_coded_line, log_out, open_session, send_command, send_login
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckInconclusive, TargetMissing, quote_output
+from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
 
 TITLE = "file server (FTP)"
 EXAMPLE = "{type: ftp, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/ftp-password}"
-FTP = Speech(
+FTP = LineProtocol(
     "FTP",
     (21, 990),
     greeting=(b"220",),
@@ -19,19 +19,19 @@ FTP = Speech(
     busy=(b"1", b"4"),
     starttls=("AUTH TLS", b"234"),
     bye="QUIT",
-    ends=of_codes,
+    ends=is_last_coded_line,
 )
 
 
 class Params(NamedTuple):
-    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Optional[Port], "the server's port", "21; 990 with `tls: direct`"] = None
-    tls: Annotated[Optional[Tls], "use TLS, from the start or after the greeting", "no TLS"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
-        "any"
+    tls: Annotated[Optional[TlsMode], "use TLS, from the start or after the greeting", "no TLS"] = None
+    certificate: Annotated[CertificatePolicy, "`trusted`: warn if clients would not trust the certificate"] = (
+        CertificatePolicy("any")
     )
     user: Annotated[Optional[Field], "the user to log in as", "no login"] = None
-    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
+    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
     directory: Annotated[Optional[Field], "a directory to enter; needs `user`", "the login is enough"] = None
 
 
@@ -39,16 +39,16 @@ def objection(params: Params, zone: str) -> str:
     return "'directory' needs 'user'" if params.directory is not None and params.user is None else ""
 
 
-def ask(p: Params, call: Call) -> str:
-    with greeted(call, FTP, p) as conn:
+def ask(p: Params, call: CheckContext) -> str:
+    with open_session(call, FTP, p) as conn:
         if p.user is None:
-            asked(conn, FTP, "NOOP", b"2", b"5")  # some servers require a login before any command
-        elif login(conn, FTP, f"USER {p.user}", b"331", b"230").startswith(b"331"):
-            login(conn, FTP, f"PASS {read_password(p.password_file) if p.password_file else ''}", b"2")
-        entered = b"2" if p.directory is None else asked(conn, FTP, f"CWD {p.directory}", b"2", b"5")
-        bye(conn, FTP)
+            send_command(conn, FTP, "NOOP", b"2", b"5")  # some servers require a login before any command
+        elif send_login(conn, FTP, f"USER {p.user}", b"331", b"230").startswith(b"331"):
+            send_login(conn, FTP, f"PASS {read_password(p.password_file) if p.password_file else ''}", b"2")
+        entered = b"2" if p.directory is None else send_command(conn, FTP, f"CWD {p.directory}", b"2", b"5")
+        log_out(conn, FTP)
     if entered.startswith(b"5"):
-        what = f"{p.directory} cannot be entered: {shown(entered)}"
+        what = f"{p.directory} cannot be entered: {quote_output(entered)}"
         remedy = "correct directory and user"
-        raise Missing(what, remedy) if entered.startswith(b"550") else NotTold(what, remedy, tells=True)
+        raise TargetMissing(what, remedy) if entered.startswith(b"550") else CheckInconclusive(what, remedy, tells=True)
     return f"login as {p.user} succeeded" if p.user else "the server sent its greeting"

@@ -4,10 +4,10 @@ from contextlib import suppress
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.pages import REFUSALS, Page, get, refuses_logins_with_401
-from sundog.monitor.parts.talk import MOST_BYTES, Call
-from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold, shown
-from sundog.monitor.parts.words import Certificate, Host, Pattern, Secret, Status, Url
+from sundog.monitor.parts.pages import REFUSALS, HttpPage, get_page, refuses_logins_with_401
+from sundog.monitor.parts.talk import MAX_REPLY_BYTES, CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing, quote_output
+from sundog.monitor.parts.words import CertificatePolicy, HttpStatus, PasswordFile, ServerHost, TextPattern, Url
 
 TITLE = "web page"
 EXAMPLE = "{type: http, url: 'https://10.0.0.100/shop', name: shop.example.com, expect: Welcome}"
@@ -17,27 +17,27 @@ MISDIRECTED = (400, 421, 426)
 
 class Params(NamedTuple):
     url: Annotated[Url, "the page; use an IP address, so that the check does not depend on DNS"]
-    name: Annotated[Optional[Host], "the site's name, if one address serves several sites", "as in `url`"] = None
-    status: Annotated[Optional[Status], "the only good status", "any below 400"] = None
-    expect: Annotated[Optional[Pattern], "text on the page; `*` matches anything", "the status is enough"] = None
+    name: Annotated[Optional[ServerHost], "the site's name, if one address serves several sites", "as in `url`"] = None
+    status: Annotated[Optional[HttpStatus], "the only good status", "any below 400"] = None
+    expect: Annotated[Optional[TextPattern], "text on the page; `*` matches anything", "the status is enough"] = None
     user: Annotated[Optional[Field], "the user to log in as (Basic or Digest)", "no login"] = None
-    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
-        "any"
+    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    certificate: Annotated[CertificatePolicy, "`trusted`: warn if clients would not trust the certificate"] = (
+        CertificatePolicy("any")
     )
 
 
-def ask(p: Params, call: Call) -> str:
+def ask(p: Params, call: CheckContext) -> str:
     host_header, *others = host_headers(p)
-    page = get(call, p, p.url, host_header, reads=p.expect is not None)
+    page = get_page(call, p, p.url, host_header, reads=p.expect is not None)
     try:
-        return judge_page(p, call, page, host_header)
-    except (NotServed, NotTold):
+        return evaluate_page(p, call, page, host_header)
+    except (CheckFailed, CheckInconclusive):
         # Some proxies know a site only by its name without a port. A refused login is not repeated, because that may
         # lock the account.
         for other in others if page.status != 401 else ():
-            with suppress(NotServed, NotTold):
-                return judge_page(p, call, get(call, p, p.url, other, reads=p.expect is not None), other)
+            with suppress(CheckFailed, CheckInconclusive):
+                return evaluate_page(p, call, get_page(call, p, p.url, other, reads=p.expect is not None), other)
         raise
 
 
@@ -53,41 +53,43 @@ def host_headers(params: Params) -> list[str]:
     return [name] if is_default_port else [f"{name}:{url.port}", name]
 
 
-def judge_page(params: Params, call: Call, page: Page, host_header: str) -> str:
-    """Return the summary of a good page. Raises `NotServed` or `NotTold`."""
+def evaluate_page(params: Params, call: CheckContext, page: HttpPage, host_header: str) -> str:
+    """Return the summary of a good page. Raises `CheckFailed` or `CheckInconclusive`."""
     status = page.status
-    summary = page.said
+    summary = page.status_text
     expects_success = int(params.status or 200) < 400
     if status in MISDIRECTED and expects_success:
-        raise NotTold(f"the server returns {summary}", "correct url (http or https) and name", tells=True)
+        raise CheckInconclusive(f"the server returns {summary}", "correct url (http or https) and name", tells=True)
     # nginx and Apache answer 403 for an empty document root, and some applications for a wrong password.
     if (
         status == 403
         and expects_success
         and (params.user is None or (call.verified and refuses_logins_with_401(call, params, params.url, host_header)))
     ):
-        raise Missing(
+        raise TargetMissing(
             f"the server returns {summary}",
             "check that the page exists and that this host may read it; if it needs "
             "a login, set user and password_file",
         )
     if status in REFUSALS and expects_success:
-        raise NotTold(
+        raise CheckInconclusive(
             f"the server returns {summary}",
             "correct user and password_file, or set status to the expected value",
             tells=True,
         )
     if status != int(params.status or status) or params.status is None and status >= 400:
-        raise NotServed(f"the server returns {summary}")
+        raise CheckFailed(f"the server returns {summary}")
     # Also search the raw bytes, because a page in UTF-8 may declare another character set.
     if params.expect is not None and not params.expect.fits(page.body) and not params.expect.fits(page.in_utf8()):
         if page.encoding:
-            raise NotTold(
-                f"the page has the Content-Encoding {shown(page.encoding)}, which cannot be unpacked",
+            raise CheckInconclusive(
+                f"the page has the Content-Encoding {quote_output(page.encoding)}, which cannot be unpacked",
                 "serve it uncompressed or with gzip, or remove expect",
                 tells=True,
             )
         if page.is_cut:
-            raise NotTold(f"'{params.expect}' is not in the first {MOST_BYTES >> 10} KiB of the page", tells=True)
-        raise NotServed(f"the server returns {summary}, and the page does not contain '{params.expect}'")
+            raise CheckInconclusive(
+                f"'{params.expect}' is not in the first {MAX_REPLY_BYTES >> 10} KiB of the page", tells=True
+            )
+        raise CheckFailed(f"the server returns {summary}, and the page does not contain '{params.expect}'")
     return summary

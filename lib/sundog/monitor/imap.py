@@ -4,20 +4,20 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.link.key import read_password
-from sundog.monitor.parts.lines import Speech, asked, bye, greeted, login
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.words import Certificate, Host, Port, Secret, Tls
+from sundog.monitor.parts.lines import LineProtocol, log_out, open_session, send_command, send_login
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
 
 TITLE = "mailbox server (IMAP)"
 EXAMPLE = "{type: imap, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"
 
 
-def ends(line: bytes, is_first: bool) -> bool:
+def is_last_line(line: bytes, is_first: bool) -> bool:
     """Return whether the line ends a reply: a greeting, an unsolicited BYE, or the tagged response to a command."""
     return line.startswith((b"* OK", b"* PREAUTH", b"* BYE", b"a ")) or not line.startswith((b"* ", b"+"))
 
 
-IMAP = Speech(
+IMAP = LineProtocol(
     "IMAP",
     (143, 993),
     greeting=(b"* OK", b"* PREAUTH"),
@@ -26,31 +26,31 @@ IMAP = Speech(
     asides=(b"* OK",),
     starttls=("a STARTTLS", b"a OK"),
     bye="a LOGOUT",
-    ends=ends,
+    ends=is_last_line,
 )
 
 
 class Params(NamedTuple):
-    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Optional[Port], "the server's port", "143; 993 with `tls: direct`"] = None
-    tls: Annotated[Optional[Tls], "use TLS, from the start or after the greeting", "no TLS"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
-        "any"
+    tls: Annotated[Optional[TlsMode], "use TLS, from the start or after the greeting", "no TLS"] = None
+    certificate: Annotated[CertificatePolicy, "`trusted`: warn if clients would not trust the certificate"] = (
+        CertificatePolicy("any")
     )
     user: Annotated[Optional[Field], "the user to log in as", "no login"] = None
-    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
+    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
 
 
-def ask(p: Params, call: Call) -> str:
-    with greeted(call, IMAP, p) as conn:
+def ask(p: Params, call: CheckContext) -> str:
+    with open_session(call, IMAP, p) as conn:
         if p.user is None:
-            asked(conn, IMAP, "a NOOP", b"a OK")
+            send_command(conn, IMAP, "a NOOP", b"a OK")
         else:
             password = read_password(p.password_file) if p.password_file else ""
-            login(conn, IMAP, f"a LOGIN {quoted(p.user)} {quoted(password)}", b"a OK")
-        bye(conn, IMAP)
+            send_login(conn, IMAP, f"a LOGIN {quote_string(p.user)} {quote_string(password)}", b"a OK")
+        log_out(conn, IMAP)
     return f"login as {p.user} succeeded" if p.user else "the server responds"
 
 
-def quoted(text: str) -> str:
+def quote_string(text: str) -> str:
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'

@@ -3,9 +3,9 @@
 import re
 from typing import Annotated, NamedTuple
 
-from sundog.monitor.parts.host import SystemName, output
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import Missing, NotServed
+from sundog.monitor.parts.host import SystemName, read_output
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, TargetMissing
 
 TITLE = "IPMP group"
 EXAMPLE = "{type: ipmp, interface: ipmp0}"
@@ -22,16 +22,16 @@ def is_per_host(params: Params) -> bool:
     return True
 
 
-def ask(p: Params, call: Call) -> str:
-    text = output(call, IPMPSTAT, "-g", "-P", "-o", "group,state,interfaces", inside=True)
+def ask(p: Params, call: CheckContext) -> str:
+    text = read_output(call, IPMPSTAT, "-g", "-P", "-o", "group,state,interfaces", inside=True)
     groups = {row[0]: row[1:] for row in (line.split(":") for line in text.splitlines()) if len(row) == 3}
     if p.interface not in groups:
-        raise Missing(f"there is no IPMP group {p.interface}", "ipmpstat -g lists them")
+        raise TargetMissing(f"there is no IPMP group {p.interface}", "ipmpstat -g lists them")
     state, members = groups[p.interface]
     unusable = " ".join(re.findall(r"\[(.*?)\]", members))
     summary = f"IPMP group {p.interface} is {state}" + (f"; unusable: {unusable}" if unusable else "")
     if state == "failed":
-        raise NotServed(summary)
+        raise CheckFailed(summary)
     if state != "ok":
         call.warn(summary)
     return summary

@@ -5,24 +5,30 @@ from typing import Annotated, NamedTuple, Optional
 from sundog.config.fields import Field
 from sundog.link.key import read_password
 from sundog.monitor.parts import ber
-from sundog.monitor.parts.talk import Call, Talk
-from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold, foreign, shown
-from sundog.monitor.parts.words import Certificate, Host, Port, Secret, Tls
+from sundog.monitor.parts.talk import CheckContext, ServerConnection
+from sundog.monitor.parts.verdicts import (
+    CheckFailed,
+    CheckInconclusive,
+    TargetMissing,
+    quote_output,
+    wrong_protocol_error,
+)
+from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
 
 TITLE = "directory (LDAP)"
 EXAMPLE = "{type: ldap, host: 10.0.0.100, entry: 'dc=example,dc=com'}"
 NEWER_KEYS = ("tls: starttls",)
 _BIND = 0x60
-_BOUND = 0x61
+_BIND_RESPONSE = 0x61
 _SEARCH = 0x63
-_FOUND = 0x65
+_SEARCH_DONE = 0x65
 _UNBIND = 0x42
 _EXTENDED = 0x77
 _EXTENDED_DONE = 0x78
 _START_TLS = b"1.3.6.1.4.1.1466.20037"
 #: Result codes of transient conditions, and of errors in the login or the monitor's configuration.
 _BUSY = {3: "time limit exceeded", 11: "administrative limit exceeded", 51: "busy"}
-_OURS = {
+_CONFIG_ERRORS = {
     32: "no such entry",
     34: "invalid DN syntax",
     48: "a password is required",
@@ -42,105 +48,105 @@ _WANTS_TLS = (8, 13)
 
 
 class Params(NamedTuple):
-    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Optional[Port], "the server's port", "389; 636 with `tls: direct`"] = None
-    tls: Annotated[Optional[Tls], "use TLS, from the start or through StartTLS", "no TLS"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
-        "any"
+    tls: Annotated[Optional[TlsMode], "use TLS, from the start or through StartTLS", "no TLS"] = None
+    certificate: Annotated[CertificatePolicy, "`trusted`: warn if clients would not trust the certificate"] = (
+        CertificatePolicy("any")
     )
     entry: Annotated[Optional[Field], "an entry that must exist", "the root DSE"] = None
     user: Annotated[Optional[Field], "the DN to bind as", "no login"] = None
-    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
+    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
 
 
-def ask(p: Params, call: Call) -> str:
+def ask(p: Params, call: CheckContext) -> str:
     with call.to(p.host, int(p.port or (636 if p.tls == "direct" else 389))) as conn:
         if p.tls == "starttls":
             request_tls(conn)
         if p.tls:
             conn.encrypt(p.certificate)
         password = read_password(p.password_file).encode() if p.password_file else b""
-        told(
+        require_success(
             conn,
             1,
-            ber.value(
+            ber.encode(
                 _BIND,
-                ber.value(ber.INTEGER, b"\3"),
-                ber.value(ber.TEXT, (p.user or "").encode()),
-                ber.value(0x80, password),
+                ber.encode(ber.INTEGER, b"\3"),
+                ber.encode(ber.OCTET_STRING, (p.user or "").encode()),
+                ber.encode(0x80, password),
             ),
-            _BOUND,
+            _BIND_RESPONSE,
         )
-        zero = ber.value(ber.INTEGER, b"\0")
-        told(
+        zero = ber.encode(ber.INTEGER, b"\0")
+        require_success(
             conn,
             2,
-            ber.value(
+            ber.encode(
                 _SEARCH,
-                ber.value(ber.TEXT, (p.entry or "").encode()),
-                ber.value(ber.ENUMERATED, b"\0"),
-                ber.value(ber.ENUMERATED, b"\0"),
+                ber.encode(ber.OCTET_STRING, (p.entry or "").encode()),
+                ber.encode(ber.ENUMERATED, b"\0"),
+                ber.encode(ber.ENUMERATED, b"\0"),
                 zero,
                 zero,
-                ber.value(0x01, b"\0"),
-                ber.value(0x87, b"objectClass"),
-                ber.value(ber.SEQUENCE, ber.value(ber.TEXT, b"1.1")),
+                ber.encode(0x01, b"\0"),
+                ber.encode(0x87, b"objectClass"),
+                ber.encode(ber.SEQUENCE, ber.encode(ber.OCTET_STRING, b"1.1")),
             ),
-            _FOUND,
+            _SEARCH_DONE,
         )
-        conn.send(message(3, ber.value(_UNBIND)))
-    return f"entry {shown(p.entry)} exists" if p.entry else "the server responds"
+        conn.send(build_message(3, ber.encode(_UNBIND)))
+    return f"entry {quote_output(p.entry)} exists" if p.entry else "the server responds"
 
 
-def request_tls(conn: Talk) -> None:
+def request_tls(conn: ServerConnection) -> None:
     """Send StartTLS (RFC 4511, 4.14). A server that refuses it may still be healthy."""
-    code, diagnostic = result_of(conn, 4, ber.value(_EXTENDED, ber.value(0x80, _START_TLS)), _EXTENDED_DONE)
+    code, diagnostic = send_request(conn, 4, ber.encode(_EXTENDED, ber.encode(0x80, _START_TLS)), _EXTENDED_DONE)
     if code:
-        raise NotTold(
-            f"the server refuses StartTLS with error {code}" + (f": {shown(diagnostic)}" if diagnostic else ""),
+        raise CheckInconclusive(
+            f"the server refuses StartTLS with error {code}" + (f": {quote_output(diagnostic)}" if diagnostic else ""),
             "give the server a certificate, or remove tls",
             tells=code not in _BUSY,
         )
 
 
-def message(number: int, operation: bytes) -> bytes:
-    return ber.value(ber.SEQUENCE, ber.value(ber.INTEGER, bytes((number,))), operation)
+def build_message(number: int, operation: bytes) -> bytes:
+    return ber.encode(ber.SEQUENCE, ber.encode(ber.INTEGER, bytes((number,))), operation)
 
 
-def result_of(conn: Talk, number: int, operation: bytes, answer: int) -> tuple[int, str]:
+def send_request(conn: ServerConnection, number: int, operation: bytes, answer: int) -> tuple[int, str]:
     """Send a request and wait for its final response. Return the result code and the server's message."""
-    conn.send(message(number, operation))
+    conn.send(build_message(number, operation))
     while True:
-        kind, parts = received(conn)
+        kind, parts = read_message(conn)
         if kind == answer:
             break
     return int.from_bytes(parts[0][1], "big"), parts[2][1].decode("utf-8", "replace")
 
 
-def told(conn: Talk, number: int, operation: bytes, answer: int) -> None:
-    """Send a request. Raises `NotServed` or `NotTold` for any result but success."""
-    code, diagnostic = result_of(conn, number, operation, answer)
-    if code in _BUSY or code in _OURS:
-        reason = (_BUSY.get(code) or _OURS[code]) + (f", {shown(diagnostic)}" if diagnostic else "")
-        if answer == _FOUND and code in _MISSING:
-            raise Missing(f"the server refuses: {reason}", "correct entry, or restore the directory's data")
+def require_success(conn: ServerConnection, number: int, operation: bytes, answer: int) -> None:
+    """Send a request. Raises `CheckFailed` or `CheckInconclusive` for any result but success."""
+    code, diagnostic = send_request(conn, number, operation, answer)
+    if code in _BUSY or code in _CONFIG_ERRORS:
+        reason = (_BUSY.get(code) or _CONFIG_ERRORS[code]) + (f", {quote_output(diagnostic)}" if diagnostic else "")
+        if answer == _SEARCH_DONE and code in _MISSING:
+            raise TargetMissing(f"the server refuses: {reason}", "correct entry, or restore the directory's data")
         remedy = "set tls to starttls or direct" if code in _WANTS_TLS else "correct entry, user and password_file"
-        raise NotTold(f"the server refuses: {reason}", remedy, tells=code in _OURS)
+        raise CheckInconclusive(f"the server refuses: {reason}", remedy, tells=code in _CONFIG_ERRORS)
     if code:
-        raise NotServed(f"the server returns error {code}" + (f": {shown(diagnostic)}" if diagnostic else ""))
+        raise CheckFailed(f"the server returns error {code}" + (f": {quote_output(diagnostic)}" if diagnostic else ""))
 
 
-def received(conn: Talk) -> tuple[int, list[tuple[int, bytes]]]:
+def read_message(conn: ServerConnection) -> tuple[int, list[tuple[int, bytes]]]:
     """Read the next message, and return its operation tag and its elements."""
     start = conn.exactly(2)
     if start[0] != ber.SEQUENCE:
-        raise foreign(start + conn.rest(), "LDAP")
+        raise wrong_protocol_error(start + conn.rest(), "LDAP")
     start += conn.exactly(start[1] & 0x7F) if start[1] & 0x80 else b""
     try:
-        _, (kind, content), *_rest = ber.parts(conn.exactly(ber.head_of(start)[1]))
-        parts = list(ber.parts(content))
-        if kind in (_BOUND, _FOUND, _EXTENDED_DONE) and len(parts) < 3:
+        _, (kind, content), *_rest = ber.iter_elements(conn.exactly(ber.parse_header(start)[1]))
+        parts = list(ber.iter_elements(content))
+        if kind in (_BIND_RESPONSE, _SEARCH_DONE, _EXTENDED_DONE) and len(parts) < 3:
             raise ValueError
     except (IndexError, ValueError):
-        raise foreign(start, "LDAP") from None
+        raise wrong_protocol_error(start, "LDAP") from None
     return kind, parts

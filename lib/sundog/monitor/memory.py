@@ -3,8 +3,8 @@
 import mmap
 from typing import Annotated, NamedTuple, Optional
 
-from sundog.monitor.parts.host import Percent, kstats, percent, rated
-from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.host import Percent, apply_thresholds, percent, read_kstats
+from sundog.monitor.parts.talk import CheckContext
 
 TITLE = "physical memory"
 EXAMPLE = "{type: memory, warn: 90%}"
@@ -18,11 +18,13 @@ class Params(NamedTuple):
     bad: Annotated[Optional[Percent], "bad when this much is in use", "never"] = None
 
 
-def ask(p: Params, call: Call) -> str:
-    total, free, lotsfree, cache, cache_floor = kstats(
+def ask(p: Params, call: CheckContext) -> str:
+    total, free, lotsfree, cache, cache_floor = read_kstats(
         call, f"{PAGES}:physmem", f"{PAGES}:freemem", f"{PAGES}:lotsfree", f"{ARC}:size", f"{ARC}:c_min"
     )
     if free < lotsfree:
         call.warn("free memory is below lotsfree, so the host is paging: prstat -s rss")
     used = percent(total - free - max(cache - cache_floor, 0) // mmap.PAGESIZE, total)
-    return rated(call, f"{used} % of {total * mmap.PAGESIZE >> 20} MiB of memory are in use", used, p.warn, p.bad)
+    return apply_thresholds(
+        call, f"{used} % of {total * mmap.PAGESIZE >> 20} MiB of memory are in use", used, p.warn, p.bad
+    )

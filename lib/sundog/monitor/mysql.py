@@ -6,21 +6,28 @@ from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field, quoted
 from sundog.errors import SundogError
-from sundog.monitor.parts.sql.direct import Direct
-from sundog.monitor.parts.sql.levels import Cause, Refused, Replica, Rows, ask_database, limit_s
+from sundog.monitor.parts.sql.direct import InProcessDatabase
+from sundog.monitor.parts.sql.levels import (
+    DatabaseError,
+    Replica,
+    Rows,
+    SqlErrorKind,
+    check_database,
+    statement_timeout_s,
+)
 from sundog.monitor.parts.sql.words import (
     ConnectionKey,
-    Keeping,
+    ConnectionPolicy,
     LagKey,
     LevelKey,
     ReplicasKey,
     SocketKey,
     TableKey,
-    socket_objection,
+    validate_socket,
 )
-from sundog.monitor.parts.talk import Call, Talk
-from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign
-from sundog.monitor.parts.words import Certificate, Host, Level, Port, Secret
+from sundog.monitor.parts.talk import CheckContext, ServerConnection
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, wrong_protocol_error
+from sundog.monitor.parts.words import CertificatePolicy, DatabaseLevel, PasswordFile, Port, ServerHost
 
 TITLE = "database (MySQL, MariaDB)"
 EXAMPLE = "{type: mysql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
@@ -28,14 +35,14 @@ NEEDS = ("pymysql",)
 NEWER_KEYS = ("socket",)
 #: Error numbers by cause. Any other error is a setup problem for an operator to correct.
 CAUSES = {
-    Cause.FULL: (1040, 1135, 1203, 1226),
-    Cause.PASSING: (1041, 1047, 1053, 1205, 1213, 1317, 1927, 1969, 3024),
-    Cause.NO_RIGHT: (1044, 1142, 1227),
-    Cause.READ_ONLY: (1290, 1792, 1836),
-    Cause.NO_TABLE: (1146,),
-    Cause.NO_DATABASE: (1049,),
+    SqlErrorKind.FULL: (1040, 1135, 1203, 1226),
+    SqlErrorKind.PASSING: (1041, 1047, 1053, 1205, 1213, 1317, 1927, 1969, 3024),
+    SqlErrorKind.NO_RIGHT: (1044, 1142, 1227),
+    SqlErrorKind.READ_ONLY: (1290, 1792, 1836),
+    SqlErrorKind.NO_TABLE: (1146,),
+    SqlErrorKind.NO_DATABASE: (1049,),
     # Lost, unreadable or corrupt table files; an internal error; a lost connection.
-    Cause.FAILURE: (
+    SqlErrorKind.FAILURE: (
         126,
         127,
         144,
@@ -62,54 +69,54 @@ CAUSES = {
 
 class Params(NamedTuple):
     user: Annotated[Field, "the user to log in as"]
-    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
-    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Port, "the server's port"] = Port("3306")
     database: Annotated[Optional[Field], "the database; `write` needs one", "none"] = None
-    level: LevelKey = Level("read")
-    certificate: Annotated[Optional[Certificate], "the TLS certificate to accept", "any, if it offers TLS"] = None
+    level: LevelKey = DatabaseLevel("read")
+    certificate: Annotated[Optional[CertificatePolicy], "the TLS certificate to accept", "any, if it offers TLS"] = None
     table: TableKey = None
-    connection: ConnectionKey = Keeping("keep")
+    connection: ConnectionKey = ConnectionPolicy("keep")
     lag: LagKey = Duration("1m")
     replicas: ReplicasKey = None
     socket: SocketKey = None
 
 
 def objection(params: Params, zone: str) -> str:
-    return socket_objection(params.socket, zone)
+    return validate_socket(params.socket, zone)
 
 
-def ask(p: Params, call: Call) -> str:
-    return ask_database(MySQL, p, call)
+def ask(p: Params, call: CheckContext) -> str:
+    return check_database(MySQL, p, call)
 
 
 class OfferedTlsFailed(SundogError):
     """The TLS handshake failed, but the monitor's configuration does not require TLS."""
 
 
-class Encrypts:
+class TlsWrapper:
     """Stands in for an SSLContext, so that the driver starts TLS on the monitor's connection."""
 
     def __init__(self, params: Params) -> None:
         self._certificate = params.certificate
 
-    def wrap_socket(self, transport: Talk, server_hostname: str = "") -> Talk:
+    def wrap_socket(self, transport: ServerConnection, server_hostname: str = "") -> ServerConnection:
         try:
             transport.encrypt(self._certificate or "any")
-        except (NotServed, NotTold) as error:
-            timed_out = isinstance(error, NotTold) and not error.tells
+        except (CheckFailed, CheckInconclusive) as error:
+            timed_out = isinstance(error, CheckInconclusive) and not error.tells
             if self._certificate is None and not timed_out:
                 raise OfferedTlsFailed(error.what) from None
             raise
         return transport
 
 
-class MySQL(Direct):
+class MySQL(InProcessDatabase):
     CREATE = "create table if not exists sundog_monitor (id int primary key, at datetime)"
     _columns: list[str]  # the column names of the last result
     _tries_tls = True
 
-    def login(self, call: Call, password: str) -> None:
+    def login(self, call: CheckContext, password: str) -> None:
         """Log in, with TLS if the server offers it.
 
         Without TLS, MySQL 8 accepts a login only if the password is cached.
@@ -121,13 +128,13 @@ class MySQL(Direct):
             self._tries_tls = False
             super().login(call, password)
 
-    def connect(self, talk: Talk, password: str) -> Any:
+    def connect(self, talk: ServerConnection, password: str) -> Any:
         from pymysql import Connection
         from pymysql.constants import CLIENT
 
         greeting = talk.until(lambda received: len(received) >= 5)
         if greeting[4] not in (0x0A, 0xFF):  # the protocol version, or an error packet
-            raise foreign(greeting, "MySQL")
+            raise wrong_protocol_error(greeting, "MySQL")
         # Pass the password as bytes, because the driver would encode a str as Latin-1.
         connection = Connection(
             user=self.params.user,
@@ -140,14 +147,14 @@ class MySQL(Direct):
         )
         if self._tries_tls:
             connection.ssl = True
-            connection.ctx = Encrypts(self.params)
+            connection.ctx = TlsWrapper(self.params)
         connection.connect(talk)
         if self.params.certificate is not None and not connection.server_capabilities & CLIENT.SSL:
             talk.call.warn("the server does not offer TLS, so the monitor logged in unencrypted")
         return connection
 
-    def execute(self, connection: Any, call: Call, statement: str) -> Rows:
-        within_s = limit_s(call)
+    def execute(self, connection: Any, call: CheckContext, statement: str) -> Rows:
+        within_s = statement_timeout_s(call)
         locks_s = max(1, int(within_s))
         # Versioned comments: MariaDB 10.1 and later runs only the first, MySQL 5.7.8 and later only the second.
         limits = (
@@ -161,39 +168,39 @@ class MySQL(Direct):
             self._columns = [column[0] for column in cursor.description or ()]
             return list(cursor.fetchall())
 
-    def read(self, call: Call) -> None:
+    def read(self, call: CheckContext) -> None:
         self.run(call, f"select 1 from {self.params.table or 'information_schema.schemata'} limit 1")
 
-    def write(self, call: Call) -> None:
+    def write(self, call: CheckContext) -> None:
         # A privileged user could write to a replica, which would break its replication.
         if self.run(call, "select @@read_only")[0][0] not in (0, "OFF"):
-            raise Refused(Cause.READ_ONLY, "", "read_only is set")
+            raise DatabaseError(SqlErrorKind.READ_ONLY, "", "read_only is set")
         self.run(call, "replace into sundog_monitor values (1, now())")
 
-    def replicas(self, call: Call) -> Iterator[Replica]:
+    def replicas(self, call: CheckContext) -> Iterator[Replica]:
         for row in self._show(call, "slave status", "replica status"):
             status = dict(zip(self._columns, row))
             yield Replica("", status.get("Seconds_Behind_Master", status.get("Seconds_Behind_Source")))
         if self.params.replicas is not None and int(self.params.replicas):
             yield from (Replica(str(row[0]), 0) for row in self._show(call, "slave hosts", "replicas"))
 
-    def _show(self, call: Call, old: str, new: str) -> Rows:
+    def _show(self, call: CheckContext, old: str, new: str) -> Rows:
         """Run SHOW with the old keywords, then with the new ones, which are the only ones that MySQL 8.4 accepts."""
         try:
             return self.run(call, f"show {old}")
-        except Refused as error:
-            if error.cause is not Cause.SETUP:
+        except DatabaseError as error:
+            if error.cause is not SqlErrorKind.SETUP:
                 raise
             return self.run(call, f"show {new}")
 
-    def meaning(self, error: Exception) -> SundogError:
+    def translate_error(self, error: Exception) -> SundogError:
         if len(error.args) != 2 or not isinstance(error.args[0], int):
             # Without TLS, caching_sha2_password needs `cryptography`, which the package cannot carry.
-            return NotTold(
+            return CheckInconclusive(
                 f"the driver cannot complete the login: {quoted(str(error))}",
                 "turn on TLS in the server, or give the monitor a user with mysql_native_password",
                 tells=True,
             )
         number, message = error.args
-        cause = next((cause for cause, numbers in CAUSES.items() if number in numbers), Cause.SETUP)
-        return Refused(cause, number, str(message))
+        cause = next((cause for cause, numbers in CAUSES.items() if number in numbers), SqlErrorKind.SETUP)
+        return DatabaseError(cause, number, str(message))

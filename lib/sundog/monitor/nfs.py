@@ -9,18 +9,18 @@ from typing import Annotated, Callable, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Field, Word
 from sundog.errors import SundogError
-from sundog.monitor.parts.rpc import Reply, called, opaque, packed
-from sundog.monitor.parts.talk import Call, Talk
-from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold, foreign
-from sundog.monitor.parts.words import FileLevel, Host, Port
+from sundog.monitor.parts.rpc import XdrReader, call_procedure, opaque, pack_words
+from sundog.monitor.parts.talk import CheckContext, ServerConnection
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing, wrong_protocol_error
+from sundog.monitor.parts.words import FileLevel, Port, ServerHost
 
 TITLE = "file server (NFS)"
 EXAMPLE = "{type: nfs, host: 10.0.0.100, share: /export/home}"
 NEWER_KEYS = ("lock_manager",)
 #: GETPORT of the port mapper and GETADDR of rpcbind have the same number.
-_FIND = 3
-_PORTS_AT = 111
-_OF_PORTS = 100000
+_GETPORT = 3
+_RPCBIND_PORT = 111
+_RPCBIND_PROGRAM = 100000
 _TCP = 6
 _NFS = 100003
 #: The daemons of NFSv3 other than nfsd, with program number and version.
@@ -42,19 +42,19 @@ _DIRECTORY4 = 2
 _FROM_START = bytes(16)
 _LISTED_BYTES = 4096
 #: The write test creates a directory, because that is on disk before the server replies and leaves no open state.
-_WRITTEN = opaque(b".sundog-monitor")
+_TEST_DIRECTORY = opaque(b".sundog-monitor")
 #: Status codes, which both versions and mountd share.
 _ABSENT = 2
 _DENIED = 13
 _EXISTS = 17
 _NOT_DIRECTORY = 20
-_FAILS = {5: "I/O error", 6: "no such device", 19: "no such device", 70: "stale file handle", 10006: "server fault"}
-_PASSES = {
+_FAILURES = {5: "I/O error", 6: "no such device", 19: "no such device", 70: "stale file handle", 10006: "server fault"}
+_TRANSIENT_ERRORS = {
     10008: "the server is busy",
     10013: "the server is in its grace period",
     10018: "the server is out of resources",
 }
-_REFUSES = {
+_CONFIG_ERRORS = {
     1: "not permitted",
     2: "no such share",
     13: "permission denied",
@@ -67,7 +67,7 @@ _REFUSES = {
 }
 
 
-class Version(Word):
+class NfsVersion(Word):
     """The NFS version that clients use."""
 
     allowed = ("3", "4")
@@ -92,9 +92,11 @@ class Uid(Field):
 
 
 class Params(NamedTuple):
-    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Port, "the server's port"] = Port("2049")
-    version: Annotated[Version, "the NFS version; `3` also checks rpcbind, mountd, lockd and statd"] = Version("4")
+    version: Annotated[NfsVersion, "the NFS version; `3` also checks rpcbind, mountd, lockd and statd"] = NfsVersion(
+        "4"
+    )
     share: Annotated[Optional[AbsPath], "a shared directory to list", "only null calls"] = None
     level: Annotated[FileLevel, "`write`: create and remove `.sundog-monitor` in the share"] = FileLevel("read")
     uid: Annotated[Uid, "the user ID for file operations"] = Uid("0")
@@ -109,16 +111,16 @@ def objection(params: Params, zone: str) -> str:
     return "level write needs 'share'" if params.level == "write" and params.share is None else ""
 
 
-def ask(p: Params, call: Call) -> str:
+def ask(p: Params, call: CheckContext) -> str:
     with call.to(p.host, int(p.port)) as conn:
-        called(conn, "nfsd", _NFS, int(p.version), 0)
+        call_procedure(conn, "nfsd", _NFS, int(p.version), 0)
     ports = check_daemons(p, call) if p.version == "3" else {}
     if p.share is None:
         return ", ".join(["nfsd", *ports]) + " answers"
-    return use_version3(p, call, p.share, ports["mountd"]) if ports else use_version4(p, call, p.share)
+    return check_share_v3(p, call, p.share, ports["mountd"]) if ports else check_share_v4(p, call, p.share)
 
 
-def check_daemons(params: Params, call: Call) -> dict[str, int]:
+def check_daemons(params: Params, call: CheckContext) -> dict[str, int]:
     """Make a null call to each daemon of version 3. Return the ports of those that run."""
     ports = {}
     for name in ["mountd"] if params.lock_manager == "unused" else _DAEMONS:
@@ -126,56 +128,60 @@ def check_daemons(params: Params, call: Call) -> dict[str, int]:
         if 0 < port < 65536:
             with call.to(params.host, port) as conn:
                 conn.where = f"{name} at {conn.where}"
-                called(conn, name, *_DAEMONS[name], 0)
+                call_procedure(conn, name, *_DAEMONS[name], 0)
             ports[name] = port
         elif name == "mountd" or params.lock_manager == "required":
-            raise NotServed(f"{name} is not registered with rpcbind")
+            raise CheckFailed(f"{name} is not registered with rpcbind")
         else:
             call.warn(f"{name} is not running, so clients cannot lock files; start it, or set 'lock_manager: unused'")
     return ports
 
 
-def registered_port(params: Params, call: Call, name: str) -> int:
+def registered_port(params: Params, call: CheckContext, name: str) -> int:
     """Return the daemon's TCP port; 0 if it has none. Version 2 of rpcbind knows only IPv4 (RFC 1833)."""
-    with call.to(params.host, _PORTS_AT) as conn:
+    with call.to(params.host, _RPCBIND_PORT) as conn:
         if not conn.is_ipv6:
-            return called(conn, "rpcbind", _OF_PORTS, 2, _FIND, packed(*_DAEMONS[name], _TCP, 0)).word()
-        service = packed(*_DAEMONS[name]) + opaque(b"tcp6") + opaque(b"") + opaque(b"")
-        address = called(conn, "rpcbind", _OF_PORTS, 3, _FIND, service).opaque()
+            return call_procedure(
+                conn, "rpcbind", _RPCBIND_PROGRAM, 2, _GETPORT, pack_words(*_DAEMONS[name], _TCP, 0)
+            ).word()
+        service = pack_words(*_DAEMONS[name]) + opaque(b"tcp6") + opaque(b"") + opaque(b"")
+        address = call_procedure(conn, "rpcbind", _RPCBIND_PROGRAM, 3, _GETPORT, service).opaque()
     if not address:
         return 0
     try:
         high, low = address.split(b".")[-2:]  # a universal address ends with the two bytes of the port
         return int(high) * 256 + int(low)
     except ValueError:
-        raise foreign(address, "rpcbind") from None
+        raise wrong_protocol_error(address, "rpcbind") from None
 
 
-def use_version3(params: Params, call: Call, share: str, mountd: int) -> str:
+def check_share_v3(params: Params, call: CheckContext, share: str, mountd: int) -> str:
     with call.to(params.host, mountd) as conn:
-        mounted = called(conn, "mountd", *_DAEMONS["mountd"], _MOUNT, opaque(share.encode()), 0)
+        mounted = call_procedure(conn, "mountd", *_DAEMONS["mountd"], _MOUNT, opaque(share.encode()), 0)
         result = mounted.word()
         # mountd denies a path that is not shared, as it denies a client that is not allowed.
         if result == _DENIED and not is_exported(conn, share):
             result = _ABSENT
-        check(result, f"{share} cannot be mounted")
+        raise_for_status(result, f"{share} cannot be mounted")
         handle = opaque(mounted.opaque())
         with suppress(SundogError):  # this only removes the entry that showmount lists
-            called(conn, "mountd", *_DAEMONS["mountd"], _UNMOUNT, opaque(share.encode()), 0)
+            call_procedure(conn, "mountd", *_DAEMONS["mountd"], _UNMOUNT, opaque(share.encode()), 0)
 
     def status(procedure: int, arguments: bytes) -> int:
-        return operate(params, call, procedure, handle + arguments).word()
+        return call_nfs(params, call, procedure, handle + arguments).word()
 
-    check(status(_READDIR3, _FROM_START + packed(_LISTED_BYTES)), f"{share} cannot be read")
-    only_mode = packed(1, 0o700, 0, 0, 0, 0, 0)
-    return write(params, call, lambda: status(_MKDIR3, _WRITTEN + only_mode), lambda: status(_RMDIR3, _WRITTEN))
+    raise_for_status(status(_READDIR3, _FROM_START + pack_words(_LISTED_BYTES)), f"{share} cannot be read")
+    only_mode = pack_words(1, 0o700, 0, 0, 0, 0, 0)
+    return check_write(
+        params, call, lambda: status(_MKDIR3, _TEST_DIRECTORY + only_mode), lambda: status(_RMDIR3, _TEST_DIRECTORY)
+    )
 
 
-def is_exported(conn: Talk, share: str) -> bool:
+def is_exported(conn: ServerConnection, share: str) -> bool:
     """Return whether mountd exports the directory. Also True if mountd returns no list."""
     wanted = share.rstrip("/").encode()
     try:
-        exports = called(conn, "mountd", *_DAEMONS["mountd"], _EXPORT, uid=0)
+        exports = call_procedure(conn, "mountd", *_DAEMONS["mountd"], _EXPORT, uid=0)
         while exports.word():
             if exports.opaque().rstrip(b"/") == wanted:
                 return True
@@ -186,58 +192,61 @@ def is_exported(conn: Talk, share: str) -> bool:
     return False
 
 
-def use_version4(params: Params, call: Call, share: str) -> str:
-    path = [packed(_PUTROOTFH4), *(packed(_LOOKUP4) + opaque(name.encode()) for name in share.split("/") if name)]
+def check_share_v4(params: Params, call: CheckContext, share: str) -> str:
+    path = [
+        pack_words(_PUTROOTFH4),
+        *(pack_words(_LOOKUP4) + opaque(name.encode()) for name in share.split("/") if name),
+    ]
 
     def status(operation: bytes) -> int:
-        return operate(
-            params, call, _COMPOUND, opaque(b"") + packed(0, len(path) + 1) + b"".join(path) + operation
+        return call_nfs(
+            params, call, _COMPOUND, opaque(b"") + pack_words(0, len(path) + 1) + b"".join(path) + operation
         ).word()
 
-    only_type = packed(1, 2)
-    only_mode = packed(2, 0, 2) + opaque(packed(0o700))
-    check(
-        status(packed(_READDIR4) + _FROM_START + packed(_LISTED_BYTES, _LISTED_BYTES) + only_type),
+    only_type = pack_words(1, 2)
+    only_mode = pack_words(2, 0, 2) + opaque(pack_words(0o700))
+    raise_for_status(
+        status(pack_words(_READDIR4) + _FROM_START + pack_words(_LISTED_BYTES, _LISTED_BYTES) + only_type),
         f"{share} cannot be read",
     )
-    return write(
+    return check_write(
         params,
         call,
-        lambda: status(packed(_CREATE4, _DIRECTORY4) + _WRITTEN + only_mode),
-        lambda: status(packed(_REMOVE4) + _WRITTEN),
+        lambda: status(pack_words(_CREATE4, _DIRECTORY4) + _TEST_DIRECTORY + only_mode),
+        lambda: status(pack_words(_REMOVE4) + _TEST_DIRECTORY),
     )
 
 
-def operate(params: Params, call: Call, procedure: int, arguments: bytes) -> Reply:
+def call_nfs(params: Params, call: CheckContext, procedure: int, arguments: bytes) -> XdrReader:
     """Run a file operation on a new connection, so that a timeout counts as silence even after a good null call."""
     with call.to(params.host, int(params.port)) as conn:
         conn.where = f"{params.share} at {conn.where}"
-        return called(conn, "nfsd", _NFS, int(params.version), procedure, arguments, int(params.uid))
+        return call_procedure(conn, "nfsd", _NFS, int(params.version), procedure, arguments, int(params.uid))
 
 
-def write(params: Params, call: Call, create: Callable[[], int], remove: Callable[[], int]) -> str:
+def check_write(params: Params, call: CheckContext, create: Callable[[], int], remove: Callable[[], int]) -> str:
     if params.level == "write":
         status = create()
         if status in (0, _EXISTS):
             status = remove()
         if status in (0, _ABSENT):  # another monitor may have removed it
             return f"read and write on {params.share} succeeded"
-        if status not in _REFUSES:
-            check(status, f"{params.share} cannot be written")
+        if status not in _CONFIG_ERRORS:
+            raise_for_status(status, f"{params.share} cannot be written")
         call.warn(
-            f"uid {params.uid} cannot write {params.share} ({_REFUSES[status]}), so the monitor falls back to "
+            f"uid {params.uid} cannot write {params.share} ({_CONFIG_ERRORS[status]}), so the monitor falls back to "
             "level read"
         )
     return f"read on {params.share} succeeded"
 
 
-def check(status: int, what: str) -> None:
-    if status in _FAILS:
-        raise NotServed(f"{what}: {_FAILS[status]}")
-    if status in _PASSES:
-        raise NotTold(f"{what}: {_PASSES[status]}")
+def raise_for_status(status: int, what: str) -> None:
+    if status in _FAILURES:
+        raise CheckFailed(f"{what}: {_FAILURES[status]}")
+    if status in _TRANSIENT_ERRORS:
+        raise CheckInconclusive(f"{what}: {_TRANSIENT_ERRORS[status]}")
     remedy = "correct share and uid, or share it with this host"
     if status in (_ABSENT, _NOT_DIRECTORY):
-        raise Missing(f"{what}: {_REFUSES[status]}", remedy)
+        raise TargetMissing(f"{what}: {_CONFIG_ERRORS[status]}", remedy)
     if status:
-        raise NotTold(f"{what}: {_REFUSES.get(status, f'status {status}')}", remedy, tells=True)
+        raise CheckInconclusive(f"{what}: {_CONFIG_ERRORS.get(status, f'status {status}')}", remedy, tells=True)

@@ -2,9 +2,9 @@
 
 from typing import Annotated, NamedTuple
 
-from sundog.monitor.parts.host import SystemName, finished, output, stdout_of
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold
+from sundog.monitor.parts.host import SystemName, read_output, require_stdout, run_command
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing
 
 TITLE = "network link"
 EXAMPLE = "{type: nic, link: net1}"
@@ -23,18 +23,20 @@ def is_per_host(params: Params) -> bool:
     return True
 
 
-def ask(p: Params, call: Call) -> str:
+def ask(p: Params, call: CheckContext) -> str:
     argv = DLADM, "show-link", "-p", "-o", "class,state", p.link
-    result = finished(call, *argv, inside=True)
+    result = run_command(call, *argv, inside=True)
     if result.rc and any(text in result.err for text in NO_LINK):
-        raise Missing(f"there is no link {p.link}", "dladm show-link lists them")
-    kind, _, state = stdout_of(argv, result).strip().partition(":")
+        raise TargetMissing(f"there is no link {p.link}", "dladm show-link lists them")
+    kind, _, state = require_stdout(argv, result).strip().partition(":")
     if state == "down":
-        raise NotServed(f"link {p.link} is down")
+        raise CheckFailed(f"link {p.link} is down")
     if state != "up":
-        raise NotTold(f"the state of link {p.link} is unknown", "a link reports it only while it is in use", tells=True)
+        raise CheckInconclusive(
+            f"the state of link {p.link} is unknown", "a link reports it only while it is in use", tells=True
+        )
     if kind == "aggr":
-        ports = output(call, DLADM, "show-aggr", "-x", "-p", "-o", "port,state", p.link, inside=True)
+        ports = read_output(call, DLADM, "show-aggr", "-x", "-p", "-o", "port,state", p.link, inside=True)
         for port, _, state in (line.partition(":") for line in ports.splitlines()):
             if port and state != "up":
                 call.warn(f"port {port} of {p.link} is {state}")

@@ -5,26 +5,28 @@ from contextlib import suppress
 from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field
-from sundog.monitor.parts.sql.isolated import Isolated
-from sundog.monitor.parts.sql.levels import Cause, Refused, Replica, Rows, ask_database
-from sundog.monitor.parts.sql.words import ConnectionKey, Keeping, LagKey, LevelKey, TableKey
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.words import Host, Level, Port, Secret
+from sundog.monitor.parts.sql.isolated import IsolatedDatabase
+from sundog.monitor.parts.sql.levels import DatabaseError, Replica, Rows, SqlErrorKind, check_database
+from sundog.monitor.parts.sql.words import ConnectionKey, ConnectionPolicy, LagKey, LevelKey, TableKey
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.words import DatabaseLevel, PasswordFile, Port, ServerHost
 
 TITLE = "database (ODBC: Db2, Sybase)"
 EXAMPLE = "{type: odbc, source: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"
 NEEDS = ("pyodbc",)
 #: Patterns for "SQLSTATE message"; the first match wins. Drivers report 08001 for nearly any failed login.
 CAUSES = {
-    Cause.FULL: r"too many (clients|connections)|connection slots|SQL(1040|1226)N|not enough 'user connections'",
-    Cause.PASSING: r"^(HYT0|HY008|40|57014|57033|55P03)|starting up|shutting down|not yet accepting|recovery mode"
+    SqlErrorKind.FULL: r"too many (clients|connections)|connection slots|SQL(1040|1226)N|not enough 'user connections'",
+    SqlErrorKind.PASSING: r"^(HYT0|HY008|40|57014|57033|55P03)|starting up|shutting down|not yet "
+    r"accepting|recovery mode"
     r"|not been recovered|lock wait timeout|max_statement_time",
-    Cause.NO_RIGHT: r"^4250[12]|(permission|command) denied",
-    Cause.READ_ONLY: r"^25006|read.only|SQL1773N",
-    Cause.NO_TABLE: r"^(42S02|42P01|42704|S0002)|\(208\)",
-    Cause.NO_DATABASE: r'^3D000|database "[^"]*" does not exist|unknown database|SQL30061N',
-    Cause.SETUP: r"SQL1031N",  # Db2's client has no catalogue of databases, yet the state is 58031
-    Cause.FAILURE: r"^(08S01|58|XX)|connection refused|closed the connection|can't connect to|server is unavailable"
+    SqlErrorKind.NO_RIGHT: r"^4250[12]|(permission|command) denied",
+    SqlErrorKind.READ_ONLY: r"^25006|read.only|SQL1773N",
+    SqlErrorKind.NO_TABLE: r"^(42S02|42P01|42704|S0002)|\(208\)",
+    SqlErrorKind.NO_DATABASE: r'^3D000|database "[^"]*" does not exist|unknown database|SQL30061N',
+    SqlErrorKind.SETUP: r"SQL1031N",  # Db2's client has no catalogue of databases, yet the state is 58031
+    SqlErrorKind.FAILURE: r"^(08S01|58|XX)|connection refused|closed the connection|can't connect to|server is "
+    r"unavailable"
     r"|SQL(1032|1224|30081)N|socket failed to connect",
 }
 
@@ -50,7 +52,7 @@ DIALECTS = {
 }
 
 
-class Source(Field):
+class OdbcSource(Field):
     """A name in odbc.ini, or a connection string."""
 
     kind = "an ODBC data source"
@@ -66,7 +68,7 @@ class Source(Field):
         return "it contains a password, which belongs in password_file" if has_password else super().objection(text)
 
 
-class Variable(Field):
+class DriverVariable(Field):
     """An environment variable for the driver."""
 
     kind = "a variable with its value"
@@ -78,15 +80,15 @@ class Variable(Field):
 
 
 class Params(NamedTuple):
-    source: Annotated[Source, "a name in odbc.ini, or a connection string"]
+    source: Annotated[OdbcSource, "a name in odbc.ini, or a connection string"]
     user: Annotated[Optional[Field], "the user to log in as", "as in the source"] = None
-    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
-    host: Annotated[Host, "replaces `@HOST@` in the source"] = Host("127.0.0.1")
+    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    host: Annotated[ServerHost, "replaces `@HOST@` in the source"] = ServerHost("127.0.0.1")
     port: Annotated[Optional[Port], "replaces `@PORT@`; `zone` needs both in the source", "none"] = None
-    environment: Annotated[tuple[Variable, ...], "variables for the driver", "none"] = ()
-    level: LevelKey = Level("read")
+    environment: Annotated[tuple[DriverVariable, ...], "variables for the driver", "none"] = ()
+    level: LevelKey = DatabaseLevel("read")
     table: TableKey = None
-    connection: ConnectionKey = Keeping("keep")
+    connection: ConnectionKey = ConnectionPolicy("keep")
     lag_query: Annotated[
         Optional[Field], "a query for the replica's lag in seconds; NULL means not connected", "none"
     ] = None
@@ -103,35 +105,35 @@ def objection(params: Params, zone: str) -> str:
     )
 
 
-def ask(p: Params, call: Call) -> str:
-    return ask_database(Odbc, p, call)
+def ask(p: Params, call: CheckContext) -> str:
+    return check_database(Odbc, p, call)
 
 
-def dialect_of(product: str) -> Dialect:
+def find_dialect(product: str) -> Dialect:
     return next(dialect for names, dialect in DIALECTS.items() if product.lower().startswith(names))
 
 
-class Odbc(Isolated):
+class Odbc(IsolatedDatabase):
     TYPE = "odbc"
     CREATE = "create table sundog_monitor (id int not null primary key)"
 
     def environment(self) -> dict[str, str]:
         return dict(variable.split("=", 1) for variable in self.params.environment)
 
-    def read(self, call: Call) -> None:
-        dialect = dialect_of(self.product)
+    def read(self, call: CheckContext) -> None:
+        dialect = find_dialect(self.product)
         self.run(call, dialect.first_row.format(self.params.table or dialect.catalogue))
 
-    def write(self, call: Call) -> None:
+    def write(self, call: CheckContext) -> None:
         self.run(call, "delete from sundog_monitor where id = 1")
         self.run(call, "insert into sundog_monitor (id) values (1)")
 
-    def replicas(self, call: Call) -> Iterator[Replica]:
+    def replicas(self, call: CheckContext) -> Iterator[Replica]:
         if self.params.lag_query is not None:
             try:
                 rows = self.run(call, self.params.lag_query)
                 yield Replica("", float(rows[0][0]) if rows and rows[0][0] is not None else None)
-            except Refused as error:
+            except DatabaseError as error:
                 call.warn(f"lag_query fails: {error.what}")
             except ValueError:
                 call.warn("lag_query does not return a number of seconds")
@@ -149,8 +151,10 @@ class Driver:
 
     def connect(self, host: str, port: int, password: str) -> Any:
         source = self._params.source.replace("@HOST@", host).replace("@PORT@", str(port)).rstrip("; ")
-        parts = [source if "=" in source else f"DSN={braced(source)}"]
-        parts += [f"{key}={braced(value)}" for key, value in (("UID", self._params.user), ("PWD", password)) if value]
+        parts = [source if "=" in source else f"DSN={quote_value(source)}"]
+        parts += [
+            f"{key}={quote_value(value)}" for key, value in (("UID", self._params.user), ("PWD", password)) if value
+        ]
         return self._pyodbc.connect(";".join(parts), autocommit=True)
 
     def product(self, connection: Any) -> str:
@@ -161,7 +165,7 @@ class Driver:
         with suppress(self._pyodbc.Error):  # not every driver has this limit
             connection.timeout = whole_s
         cursor = connection.cursor()
-        limits = dialect_of(self.product(connection)).limits
+        limits = find_dialect(self.product(connection)).limits
         if limits:
             cursor.execute(limits.format(s=whole_s, ms=int(within_s * 1000)))
         cursor.execute(statement)
@@ -170,15 +174,15 @@ class Driver:
         return rows
 
     @staticmethod
-    def explain(error: Exception) -> tuple[Cause, str, str]:
+    def explain(error: Exception) -> tuple[SqlErrorKind, str, str]:
         state, message = map(str, error.args if len(error.args) == 2 else ("", repr(error)))
         cause = next(
             (cause for cause, pattern in CAUSES.items() if re.search(pattern, f"{state} {message}", re.IGNORECASE)),
-            Cause.SETUP,
+            SqlErrorKind.SETUP,
         )
         return cause, state[:5], re.sub(r"^(\[[^]]*\] ?)+| \(SQL\w+\)", "", message)
 
 
-def braced(value: str) -> str:
+def quote_value(value: str) -> str:
     """Quote a value for a connection string, so that it cannot end its attribute or add another."""
     return value if re.fullmatch(r"[\w.@-]+", value) else "{" + value.replace("}", "}}") + "}"

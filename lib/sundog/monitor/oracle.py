@@ -4,12 +4,12 @@ import re
 from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field, Word, quoted, strangers
-from sundog.monitor.parts.sql.isolated import Isolated
-from sundog.monitor.parts.sql.levels import Cause, Replica, Rows, ask_database
-from sundog.monitor.parts.sql.words import ConnectionKey, Keeping, LagKey, LevelKey, ReplicasKey, TableKey
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotTold, foreign
-from sundog.monitor.parts.words import Host, Level, Port, Secret
+from sundog.monitor.parts.sql.isolated import IsolatedDatabase
+from sundog.monitor.parts.sql.levels import Replica, Rows, SqlErrorKind, check_database
+from sundog.monitor.parts.sql.words import ConnectionKey, ConnectionPolicy, LagKey, LevelKey, ReplicasKey, TableKey
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckInconclusive, wrong_protocol_error
+from sundog.monitor.parts.words import DatabaseLevel, PasswordFile, Port, ServerHost
 
 TITLE = "database (Oracle)"
 EXAMPLE = "{type: oracle, service: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"
@@ -18,26 +18,30 @@ NEEDS = ("oracledb",)
 START_WAIT_S = 120.0
 #: ORA numbers by cause. Any other error is a setup problem for an operator to correct.
 CAUSES = {
-    Cause.FULL: (18, 20, 2391, 12516, 12518, 12519, 12520),
-    Cause.PASSING: (54, 60, 1013, 1033, 1089, 1090, 1109, 1219, 3156, 4021, 12526, 12527, 12528, 30006),
-    Cause.NO_RIGHT: (1031, 1536, 1950, 41900),
-    Cause.READ_ONLY: (372, 16000),
-    Cause.NO_TABLE: (942,),
+    SqlErrorKind.FULL: (18, 20, 2391, 12516, 12518, 12519, 12520),
+    SqlErrorKind.PASSING: (54, 60, 1013, 1033, 1089, 1090, 1109, 1219, 3156, 4021, 12526, 12527, 12528, 30006),
+    SqlErrorKind.NO_RIGHT: (1031, 1536, 1950, 41900),
+    SqlErrorKind.READ_ONLY: (372, 16000),
+    SqlErrorKind.NO_TABLE: (942,),
     # A listener forgets the service of an instance that has ended (12505, 12514).
-    Cause.FAILURE: (376, 1034, 1092, 1114, 1115, 1578, 3113, 3114, 3135, 12505, 12514, 12541, 27101),
+    SqlErrorKind.FAILURE: (376, 1034, 1092, 1114, 1115, 1578, 3113, 3114, 3135, 12505, 12514, 12541, 27101),
 }
 #: The driver's own errors: a timeout, a connection closed by the server, and a refused connection.
-DRIVER_CAUSES = {"DPY-4024": Cause.PASSING, "DPY-4011": Cause.FAILURE, "Connection refused": Cause.FAILURE}
+DRIVER_CAUSES = {
+    "DPY-4024": SqlErrorKind.PASSING,
+    "DPY-4011": SqlErrorKind.FAILURE,
+    "Connection refused": SqlErrorKind.FAILURE,
+}
 #: On a standby, a lag that was computed from data more than five minutes old means that no redo arrives.
 OWN_LAG = """select case when to_date(datum_time, 'MM/DD/YYYY HH24:MI:SS') > sysdate - 5 / 1440
     then (sysdate + to_dsinterval(value) - sysdate) * 86400 end
     from v$dataguard_stats, v$database where v$dataguard_stats.name = 'apply lag' and database_role <> 'PRIMARY'"""
 STANDBYS = """select destination, case status when 'VALID' then 0 end from v$archive_dest
     where target = 'STANDBY' and status not in ('INACTIVE', 'ALTERNATE') order by 1"""
-MOST_ROWS = 100
+MAX_ROWS = 100
 
 
-class Service(Field):
+class OracleService(Field):
     """A service name, as `lsnrctl services` lists it."""
 
     kind = "the name of a database service"
@@ -48,51 +52,51 @@ class Service(Field):
         return strangers(text, "-_.$#") if text else "it is empty"
 
 
-class Role(Word):
+class OracleRole(Word):
     """An administrative privilege to log in with."""
 
     allowed = ("sysdba", "sysdg")
 
 
 class Params(NamedTuple):
-    service: Annotated[Service, "the service name at the listener"]
+    service: Annotated[OracleService, "the service name at the listener"]
     user: Annotated[Field, "the user to log in as"]
-    password_file: Annotated[Secret, "the password file, on each node"]
-    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    password_file: Annotated[PasswordFile, "the password file, on each node"]
+    host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Port, "the listener's port"] = Port("1521")
     role: Annotated[
-        Optional[Role], "an administrative privilege; required for a mounted standby", "an ordinary login"
+        Optional[OracleRole], "an administrative privilege; required for a mounted standby", "an ordinary login"
     ] = None
-    level: LevelKey = Level("read")
+    level: LevelKey = DatabaseLevel("read")
     table: TableKey = None
-    connection: ConnectionKey = Keeping("keep")
+    connection: ConnectionKey = ConnectionPolicy("keep")
     lag: LagKey = Duration("1m")
     replicas: ReplicasKey = None
 
 
-def ask(p: Params, call: Call) -> str:
-    return ask_database(Oracle, p, call)
+def ask(p: Params, call: CheckContext) -> str:
+    return check_database(Oracle, p, call)
 
 
-class Oracle(Isolated):
+class Oracle(IsolatedDatabase):
     TYPE = "oracle"
     CREATE = "create table sundog_monitor (id number(1) primary key, written date)"
 
     def environment(self) -> dict[str, str]:
         return {}
 
-    def read(self, call: Call) -> None:
+    def read(self, call: CheckContext) -> None:
         table = self.params.table or ("v$database" if self.params.role else "all_users")
         self.run(call, f"select 1 from {table} where rownum = 1")
 
-    def write(self, call: Call) -> None:
+    def write(self, call: CheckContext) -> None:
         self.run(
             call,
             "merge into sundog_monitor using dual on (id = 1) when matched then update set written = "
             "sysdate when not matched then insert (id, written) values (1, sysdate)",
         )
 
-    def replicas(self, call: Call) -> Iterator[Replica]:
+    def replicas(self, call: CheckContext) -> Iterator[Replica]:
         yield from (Replica("", lag_s) for (lag_s,) in self.run(call, OWN_LAG))
         yield from (Replica(quoted(str(name)), lag_s) for name, lag_s in self.run(call, STANDBYS))
 
@@ -124,7 +128,7 @@ class Driver:
             # A healthy server disconnects a client that sqlnet.ora forbids, whereas a lost instance gives an ORA
             # number.
             if "DPY-4011" in str(error) and "ORA-" not in str(error):
-                raise NotTold(
+                raise CheckInconclusive(
                     "the server closed the connection during the login (DPY-4011)",
                     "allow this host to connect without TLS and native network encryption (sqlnet.ora), or use "
                     "type odbc",
@@ -141,7 +145,7 @@ class Driver:
         A listener's first packet has the type accept, refuse, redirect or resend.
         """
         if first[4:5] not in (b"", b"\x02", b"\x04", b"\x05", b"\x0b"):
-            raise foreign(first, "Oracle Net")
+            raise wrong_protocol_error(first, "Oracle Net")
 
     def product(self, connection: Any) -> str:
         return "Oracle"
@@ -150,13 +154,13 @@ class Driver:
         connection.call_timeout = int(within_s * 1000)  # also ends a wait for a lock
         with connection.cursor() as cursor:
             cursor.execute(statement)
-            return list(cursor.fetchmany(MOST_ROWS)) if cursor.description else []
+            return list(cursor.fetchmany(MAX_ROWS)) if cursor.description else []
 
     @staticmethod
-    def explain(error: Exception) -> tuple[Cause, str, str]:
+    def explain(error: Exception) -> tuple[SqlErrorKind, str, str]:
         # Remove the connection ID, which would make every result look like a new one.
         message = re.sub(r"(?m)^Help: .*|^DPY-6005: .*\n| ?\(CONNECTION_ID=[^)]*\)", "", str(error)) or repr(error)
         numbers = {int(number) for number in re.findall(r"ORA-(\d{1,5})", message)}
         causes = [cause for cause, known in CAUSES.items() if numbers.intersection(known)]
         causes += [cause for text, cause in DRIVER_CAUSES.items() if text in message]
-        return causes[0] if causes else Cause.SETUP, "", message
+        return causes[0] if causes else SqlErrorKind.SETUP, "", message

@@ -4,9 +4,9 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Address
-from sundog.monitor.parts.host import finished
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.host import run_command
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
 from sundog.monitor.parts.words import Count
 from sundog.text import clean
 
@@ -22,22 +22,22 @@ class Params(NamedTuple):
     least: Annotated[Count, "bad when fewer answer"] = Count("1")
 
 
-def ask(p: Params, call: Call) -> str:
+def ask(p: Params, call: CheckContext) -> str:
     with ThreadPoolExecutor(len(p.targets)) as threads:
-        alive = list(threads.map(lambda target: _answers(call, target), p.targets))
+        alive = list(threads.map(lambda target: _is_reachable(call, target), p.targets))
     silent = "no answer from " + ", ".join(target for target, answers in zip(p.targets, alive) if not answers)
     if sum(alive) < int(p.least):
-        raise NotServed(silent)
+        raise CheckFailed(silent)
     if not all(alive):
         call.warn(silent)
     return f"{sum(alive)} of {len(alive)} targets answer"
 
 
-def _answers(call: Call, target: str) -> bool:
+def _is_reachable(call: CheckContext, target: str) -> bool:
     # ping(8) sends once a second until its timeout, which must expire well before the monitor's.
-    result = finished(call, PING, target, str(max(1, int(call.within_s / 2))), inside=True)
+    result = run_command(call, PING, target, str(max(1, int(call.within_s / 2))), inside=True)
     if result.rc not in (0, 1) or result.err.startswith("zlogin: "):
-        raise NotTold(f"ping cannot be run: {clean(result.last_line, 200)}", tells=True)
+        raise CheckInconclusive(f"ping cannot be run: {clean(result.last_line, 200)}", tells=True)
     return result.rc == 0
 
 

@@ -6,9 +6,17 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Duration
 from sundog.monitor.parts import forecast
-from sundog.monitor.parts.host import Percent, Pool, finished, output, percent, rated, unreadable
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed
+from sundog.monitor.parts.host import (
+    ImportedPoolName,
+    Percent,
+    apply_thresholds,
+    percent,
+    read_output,
+    run_command,
+    unparsable_output_error,
+)
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed
 
 TITLE = "health and usage of a pool"
 EXAMPLE = "{type: pool, pool: data, warn: 80%, forecast: 7d}"
@@ -24,37 +32,39 @@ SUSPENDED = re.compile(r"ZFS-8000-(?:HC|JQ|MM)\b")
 
 
 class Params(NamedTuple):
-    pool: Annotated[Pool, "the pool"]
+    pool: Annotated[ImportedPoolName, "the pool"]
     warn: Annotated[Percent, "warn when it is this full"] = Percent("80%")
     bad: Annotated[Optional[Percent], "bad when it is this full", "never"] = None
     forecast: Annotated[Duration, "warn when it will be full within this time"] = Duration("7d")
 
 
-def ask(p: Params, call: Call) -> str:
-    state = _health(p.pool, call)
-    text = output(call, ZFS, "get", "-H", "-p", "-o", "value", "used,available", p.pool)
+def ask(p: Params, call: CheckContext) -> str:
+    state = _check_health(p.pool, call)
+    text = read_output(call, ZFS, "get", "-H", "-p", "-o", "value", "used,available", p.pool)
     try:
         used, available = map(int, text.split())
     except ValueError:
-        raise unreadable("zfs get", text) from None
+        raise unparsable_output_error("zfs get", text) from None
     now = time.time()
     full = percent(used, used + available)
-    left_s = forecast.seconds_left(forecast.sampled(p.pool, now, used), available)
+    left_s = forecast.seconds_until_full(forecast.record_sample(p.pool, now, used), available)
     if left_s is not None and left_s <= p.forecast.seconds:
-        call.warn(f"pool {p.pool} will be full {forecast.day(now, now + left_s)} if it keeps growing at this rate")
-    return f"{rated(call, f'pool {p.pool} is {full} % full', full, p.warn, p.bad)}, {state}"
+        call.warn(
+            f"pool {p.pool} will be full {forecast.describe_day(now, now + left_s)} if it keeps growing at this rate"
+        )
+    return f"{apply_thresholds(call, f'pool {p.pool} is {full} % full', full, p.warn, p.bad)}, {state}"
 
 
-def _health(pool: str, call: Call) -> str:
-    result = finished(call, ZPOOL, "status", pool)
+def _check_health(pool: str, call: CheckContext) -> str:
+    result = run_command(call, ZPOOL, "status", pool)
     if "no such pool" in result.err:
-        raise NotServed(f"pool {pool} is not imported")
+        raise CheckFailed(f"pool {pool} is not imported")
     match = re.search(r"^ *state: (\w+)", result.out, re.MULTILINE)
     if match is None:
-        raise unreadable("zpool status", result.said)
+        raise unparsable_output_error("zpool status", result.said)
     state = "SUSPENDED" if SUSPENDED.search(result.out) else match[1]
     if state not in ("ONLINE", "DEGRADED"):
-        raise NotServed(f"pool {pool} is {state}")
+        raise CheckFailed(f"pool {pool} is {state}")
     problems = []
     for name, condition, *counts in DEVICE.findall(result.out):
         errors = [f"{count} {kind}" for count, kind in zip(counts, ("read", "write", "checksum")) if count != "0"]

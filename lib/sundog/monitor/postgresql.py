@@ -5,21 +5,28 @@ from typing import Annotated, Any, Iterable, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field, quoted
 from sundog.errors import SundogError
-from sundog.monitor.parts.sql.direct import Direct
-from sundog.monitor.parts.sql.levels import Cause, Refused, Replica, Rows, ask_database, limit_s
+from sundog.monitor.parts.sql.direct import InProcessDatabase
+from sundog.monitor.parts.sql.levels import (
+    DatabaseError,
+    Replica,
+    Rows,
+    SqlErrorKind,
+    check_database,
+    statement_timeout_s,
+)
 from sundog.monitor.parts.sql.words import (
     ConnectionKey,
-    Keeping,
+    ConnectionPolicy,
     LagKey,
     LevelKey,
     ReplicasKey,
     SocketKey,
     TableKey,
-    socket_objection,
+    validate_socket,
 )
-from sundog.monitor.parts.talk import Call, Talk
-from sundog.monitor.parts.verdicts import NotTold
-from sundog.monitor.parts.words import Certificate, Host, Level, Port, Secret
+from sundog.monitor.parts.talk import CheckContext, ServerConnection
+from sundog.monitor.parts.verdicts import CheckInconclusive
+from sundog.monitor.parts.words import CertificatePolicy, DatabaseLevel, PasswordFile, Port, ServerHost
 
 TITLE = "database (PostgreSQL)"
 EXAMPLE = "{type: postgresql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
@@ -27,22 +34,22 @@ NEEDS = ("pg8000",)
 NEWER_KEYS = ("socket",)
 #: SQLSTATEs or their classes, by cause. The first match wins, and any other error is a failure.
 CAUSES = {
-    Cause.FULL: ("53300",),
-    Cause.PASSING: ("57P03", "57P01", "57P05", "57014", "55P03", "53200", "40"),
-    Cause.NO_RIGHT: ("42501", "3F000"),
-    Cause.READ_ONLY: ("25006",),
-    Cause.NO_TABLE: ("42P01",),
-    Cause.NO_DATABASE: ("3D",),
+    SqlErrorKind.FULL: ("53300",),
+    SqlErrorKind.PASSING: ("57P03", "57P01", "57P05", "57014", "55P03", "53200", "40"),
+    SqlErrorKind.NO_RIGHT: ("42501", "3F000"),
+    SqlErrorKind.READ_ONLY: ("25006",),
+    SqlErrorKind.NO_TABLE: ("42P01",),
+    SqlErrorKind.NO_DATABASE: ("3D",),
     # PgBouncer refuses a user with 08P01. A full disk (53100) would be full on the next host too.
-    Cause.SETUP: ("28", "42", "25", "53100", "0A", "22", "08P01", "55", "23", "P0"),
+    SqlErrorKind.SETUP: ("28", "42", "25", "53100", "0A", "22", "08P01", "55", "23", "P0"),
 }
 #: PgBouncer gives all its errors the state 08P01, and does not translate their texts.
 POOLER_CAUSES = {
-    Cause.FULL: r"no more connections allowed|too many|query_wait_timeout",
-    Cause.PASSING: r"query.timeout|shutting down|starting up",
-    Cause.NO_DATABASE: r'database "[^"]*" does not exist',
-    Cause.SETUP: r"password|authentication|does not exist|pg_hba",
-    Cause.FAILURE: r"cannot connect to server|server login has been failing|server down|server conn",
+    SqlErrorKind.FULL: r"no more connections allowed|too many|query_wait_timeout",
+    SqlErrorKind.PASSING: r"query.timeout|shutting down|starting up",
+    SqlErrorKind.NO_DATABASE: r'database "[^"]*" does not exist',
+    SqlErrorKind.SETUP: r"password|authentication|does not exist|pg_hba",
+    SqlErrorKind.FAILURE: r"cannot connect to server|server login has been failing|server down|server conn",
 }
 #: A standby that has replayed all it received has no lag, however old the last transaction is.
 REPLICAS = """select '', case when not exists (select from pg_stat_wal_receiver) then null
@@ -64,28 +71,28 @@ SYNCHRONOUS = """select current_setting('synchronous_standby_names'),
 
 class Params(NamedTuple):
     user: Annotated[Field, "the user to log in as"]
-    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
-    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Port, "the server's port"] = Port("5432")
     database: Annotated[Optional[Field], "the database", "the user's name"] = None
-    level: LevelKey = Level("read")
-    certificate: Annotated[Optional[Certificate], "use TLS, with this certificate check", "no TLS"] = None
+    level: LevelKey = DatabaseLevel("read")
+    certificate: Annotated[Optional[CertificatePolicy], "use TLS, with this certificate check", "no TLS"] = None
     table: TableKey = None
-    connection: ConnectionKey = Keeping("keep")
+    connection: ConnectionKey = ConnectionPolicy("keep")
     lag: LagKey = Duration("1m")
     replicas: ReplicasKey = None
     socket: SocketKey = None
 
 
 def objection(params: Params, zone: str) -> str:
-    return socket_objection(params.socket, zone)
+    return validate_socket(params.socket, zone)
 
 
-def ask(p: Params, call: Call) -> str:
-    return ask_database(PostgreSQL, p, call)
+def ask(p: Params, call: CheckContext) -> str:
+    return check_database(PostgreSQL, p, call)
 
 
-def synchronous_standbys(setting: str, connected: Iterable[str]) -> tuple[int, int]:
+def count_synchronous_standbys(setting: str, connected: Iterable[str]) -> tuple[int, int]:
     """Count the connected standbys that synchronous_standby_names lists, and how many a commit waits for."""
     counted = re.fullmatch(r"(?is)\s*(?:first|any)?\s*(\d+)\s*\((.*)\)\s*", setting)
     tokens = re.findall(r'"((?:[^"]|"")*)"|([^\s,"]+)', counted[2] if counted else setting)
@@ -94,18 +101,18 @@ def synchronous_standbys(setting: str, connected: Iterable[str]) -> tuple[int, i
     return sum("*" in names or name.lower() in names for name in connected), required
 
 
-class PostgreSQL(Direct):
+class PostgreSQL(InProcessDatabase):
     CREATE = "create table if not exists sundog_monitor (id int primary key, at timestamptz) with (fillfactor = 50)"
 
-    def connect(self, talk: Talk, password: str) -> Any:
+    def connect(self, talk: ServerConnection, password: str) -> Any:
         from sundog.monitor.parts.sql import pg_connection
 
         if self.params.certificate is not None and self.params.socket is None:
             pg_connection.start_tls(talk, self.params.certificate)
         return pg_connection.log_in(talk, self.params.user, password, self.params.database)
 
-    def execute(self, connection: Any, call: Call, statement: str) -> Rows:
-        limit_ms = int(limit_s(call) * 1000)
+    def execute(self, connection: Any, call: CheckContext, statement: str) -> Rows:
+        limit_ms = int(statement_timeout_s(call) * 1000)
         # One message is one transaction, which a pooler allows in every mode. The settings are local, because a pooler
         # would pass session settings on to other clients. The commit waits for the disk, but not for a standby.
         return (
@@ -116,27 +123,27 @@ class PostgreSQL(Direct):
             or []
         )
 
-    def read(self, call: Call) -> None:
+    def read(self, call: CheckContext) -> None:
         self.run(call, f"select 1 from {self.params.table or 'pg_class'} limit 1")
 
-    def write(self, call: Call) -> None:
+    def write(self, call: CheckContext) -> None:
         self.run(call, "insert into sundog_monitor values (1, now()) on conflict (id) do update set at = now()")
 
-    def replicas(self, call: Call) -> Iterator[Replica]:
+    def replicas(self, call: CheckContext) -> Iterator[Replica]:
         for name, lag_s in self.run(call, REPLICAS):
             yield Replica(name and quoted(name), lag_s)
         for setting, senders in self.run(call, SYNCHRONOUS):
-            connected, required = synchronous_standbys(setting, senders)
+            connected, required = count_synchronous_standbys(setting, senders)
             if connected < required:
                 call.warn(
                     f"clients' commits wait: {connected} of {required} synchronous standbys are connected; start "
                     "a standby, or clear synchronous_standby_names"
                 )
 
-    def meaning(self, error: Exception) -> SundogError:
+    def translate_error(self, error: Exception) -> SundogError:
         fields = error.args[0] if error.args else None
         if not isinstance(fields, dict) or "C" not in fields:
-            return NotTold(
+            return CheckInconclusive(
                 f"the PostgreSQL driver fails: {quoted(str(error))}",
                 "try the same login with psql, or use type odbc",
                 tells=True,
@@ -145,4 +152,4 @@ class PostgreSQL(Direct):
         message = fields.get("M", "")
         causes = [cause for cause, pattern in POOLER_CAUSES.items() if state == "08P01" and re.search(pattern, message)]
         causes += [cause for cause, states in CAUSES.items() if state.startswith(states)]
-        return Refused(causes[0] if causes else Cause.FAILURE, state, message)
+        return DatabaseError(causes[0] if causes else SqlErrorKind.FAILURE, state, message)

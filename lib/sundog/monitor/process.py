@@ -2,9 +2,9 @@
 
 from typing import Annotated, NamedTuple
 
-from sundog.monitor.parts.host import Program, pids
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed
+from sundog.monitor.parts.host import ProgramName, list_pids
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed
 from sundog.monitor.parts.words import Count
 
 TITLE = "process count"
@@ -12,15 +12,15 @@ EXAMPLE = "{type: process, name: httpd, least: 2, most: 500}"
 
 
 class Params(NamedTuple):
-    name: Annotated[Program, "the program's exact name"]
+    name: Annotated[ProgramName, "the program's exact name"]
     least: Annotated[Count, "bad when fewer are running"] = Count("1")
     most: Annotated[Count, "bad when more are running"] = Count("100000")
 
 
-def ask(p: Params, call: Call) -> str:
-    count = len(pids(call, p.name))
+def ask(p: Params, call: CheckContext) -> str:
+    count = len(list_pids(call, p.name))
     if not int(p.least) <= count <= int(p.most):
-        raise NotServed(
+        raise CheckFailed(
             f"{count} {p.name} processes are running, expected {p.least} to {p.most}"
             if int(p.most) < 100000
             else f"{count} {p.name} processes are running, expected at least {p.least}"

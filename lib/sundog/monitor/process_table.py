@@ -2,8 +2,8 @@
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog.monitor.parts.host import Percent, kstats, percent, rated, tightest
-from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.host import Percent, apply_thresholds, percent, read_kstats, tightest_limit
+from sundog.monitor.parts.talk import CheckContext
 
 TITLE = "process table"
 EXAMPLE = "{type: process-table, warn: 80%}"
@@ -15,6 +15,6 @@ class Params(NamedTuple):
     bad: Annotated[Optional[Percent], "bad when it is this full", "never"] = None
 
 
-def ask(p: Params, call: Call) -> str:
-    used, size = tightest(call, "nprocs", *kstats(call, "unix:0:system_misc:nproc", "unix:0:var:v_proc"))
-    return rated(call, f"{used} of at most {size} processes are running", percent(used, size), p.warn, p.bad)
+def ask(p: Params, call: CheckContext) -> str:
+    used, size = tightest_limit(call, "nprocs", *read_kstats(call, "unix:0:system_misc:nproc", "unix:0:var:v_proc"))
+    return apply_thresholds(call, f"{used} of at most {size} processes are running", percent(used, size), p.warn, p.bad)

@@ -6,9 +6,17 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Duration
 from sundog.monitor.parts import diskio
-from sundog.monitor.parts.host import Percent, Pool, finished, output, percent, rated, unreadable
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.host import (
+    ImportedPoolName,
+    Percent,
+    apply_thresholds,
+    percent,
+    read_output,
+    run_command,
+    unparsable_output_error,
+)
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
 
 TITLE = "root disk"
 EXAMPLE = "{type: root-disk, slow: 2s}"
@@ -19,27 +27,30 @@ ZFS = "/usr/sbin/zfs"
 ZPOOL = "/usr/sbin/zpool"
 DF = "/usr/bin/df"
 #: Only root can write to this directory, and every zone has it.
-WRITTEN = "/var"
+TEST_DIRECTORY = "/var"
 DISK = re.compile(r"^\t +(?:/dev/r?dsk/)?(c\d+(?:t[0-9A-Fa-f]+)?d\d+)([sp]\d+)?\s", re.MULTILINE)
 
 
 class Params(NamedTuple):
-    pool: Annotated[Optional[Pool], "the pool whose disks are read", "the one that holds `/`"] = None
+    pool: Annotated[Optional[ImportedPoolName], "the pool whose disks are read", "the one that holds `/`"] = None
     slow: Annotated[Duration, "warn when a read or write takes longer"] = Duration("1s")
     warn: Annotated[Percent, "warn when `/var` is this full"] = Percent("90%")
 
 
-def ask(p: Params, call: Call) -> str:
-    full = _full(call)
-    summaries = [rated(call, f"{WRITTEN} is {full} % full", full, p.warn, None), diskio.write(call, WRITTEN, p.slow)]
-    disks = [] if call.zone else _disks(p, call)
+def ask(p: Params, call: CheckContext) -> str:
+    full = _percent_full(call)
+    summaries = [
+        apply_thresholds(call, f"{TEST_DIRECTORY} is {full} % full", full, p.warn, None),
+        diskio.write(call, TEST_DIRECTORY, p.slow),
+    ]
+    disks = [] if call.zone else _list_disks(p, call)
     failed = []
     for disk in disks:
         # A hung half of a mirror must leave time for the other half.
-        disk_call = Call(call.within_s / (len(disks) + 1))
+        disk_call = CheckContext(call.within_s / (len(disks) + 1))
         try:
             summaries.append(diskio.read(disk_call, disk, p.slow))
-        except (NotServed, NotTold) as error:
+        except (CheckFailed, CheckInconclusive) as error:
             failed.append(error)
             disk_call.warn(error.what)
         if disk_call.warning:
@@ -49,16 +60,16 @@ def ask(p: Params, call: Call) -> str:
     return "; ".join(summaries)
 
 
-def _full(call: Call) -> int:
-    text = output(call, DF, "-k", WRITTEN, inside=True)
+def _percent_full(call: CheckContext) -> int:
+    text = read_output(call, DF, "-k", TEST_DIRECTORY, inside=True)
     match = re.search(r"(\d+)\s+(\d+)\s+\d+%", text)
     if match is None:
-        raise unreadable("df", text)
+        raise unparsable_output_error("df", text)
     return percent(int(match[1]), int(match[1]) + int(match[2]))
 
 
-def _disks(params: Params, call: Call) -> list[str]:
+def _list_disks(params: Params, call: CheckContext) -> list[str]:
     """Return the raw devices of the root pool. The list is empty if the root file system is not ZFS."""
-    pool = params.pool or finished(call, ZFS, "list", "-H", "-o", "name", "/").out.strip().partition("/")[0]
-    status = output(call, ZPOOL, "status", pool) if pool else ""
+    pool = params.pool or run_command(call, ZFS, "list", "-H", "-o", "name", "/").out.strip().partition("/")[0]
+    status = read_output(call, ZPOOL, "status", pool) if pool else ""
     return [os.path.join("/dev/rdsk", disk + (part or "s0")) for disk, part in DISK.findall(status)]

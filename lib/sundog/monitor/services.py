@@ -7,8 +7,8 @@ import re
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
 
 TITLE = "SMF services"
 EXAMPLE = "{type: services, zone: web1}"
@@ -23,12 +23,12 @@ class Params(NamedTuple):
     ignore: Annotated[Optional[tuple[Field, ...]], "names of services to ignore", "none"] = None
 
 
-def ask(p: Params, call: Call) -> str:
+def ask(p: Params, call: CheckContext) -> str:
     result = call.run([SVCS, "-x"])
     blocks = BLOCK.findall(result.out)
     # On Solaris, svcs may exit with a non-zero status just because it has something to explain.
     if result.timed_out or result.rc and not blocks:
-        raise NotTold(f"svcs -x failed: {result.last_line or 'no answer'}")
+        raise CheckInconclusive(f"svcs -x failed: {result.last_line or 'no answer'}")
     failed = []
     changing = []
     for fmri, explanation in blocks:
@@ -41,7 +41,7 @@ def ask(p: Params, call: Call) -> str:
         else:
             failed.append(fmri)
     if failed:
-        raise NotServed(f"{failed[0]} is not online" + (f", nor {len(failed) - 1} others" if len(failed) > 1 else ""))
+        raise CheckFailed(f"{failed[0]} is not online" + (f", nor {len(failed) - 1} others" if len(failed) > 1 else ""))
     if changing:
-        raise NotTold(f"{changing[0]} is starting or stopping")
+        raise CheckInconclusive(f"{changing[0]} is starting or stopping")
     return "all enabled services are online"

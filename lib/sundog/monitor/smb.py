@@ -5,33 +5,33 @@ from typing import Annotated, Any, NamedTuple, Optional, Sequence
 
 from sundog.config.fields import Field
 from sundog.link.key import read_password
-from sundog.monitor.parts.smb_status import HungUpOnLogin, LibraryError
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign, shown
-from sundog.monitor.parts.words import FileLevel, Host, Port, Secret
+from sundog.monitor.parts.smb_status import ClosedDuringLogin, LibraryError
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output, wrong_protocol_error
+from sundog.monitor.parts.words import FileLevel, PasswordFile, Port, ServerHost
 
 TITLE = "file server (SMB)"
 EXAMPLE = "{type: smb, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/smb-password, share: files}"
-_MARK = b"\xfeSMB"
+_SMB2_MARK = b"\xfeSMB"
 _DIALECTS = {0x0202: "2.0.2", 0x0210: "2.1", 0x0300: "3.0", 0x0302: "3.0.2"}
 #: No dialect in common: STATUS_NOT_SUPPORTED (MS-SMB2, 3.3.5.4); STATUS_INVALID_PARAMETER from illumos.
-_OTHERS = (0xC00000BB, 0xC000000D)
+_NO_COMMON_DIALECT = (0xC00000BB, 0xC000000D)
 #: The only dialect of SMB 2 that pysmb speaks.
 _PYSMB_DIALECT = 0x0202
 _SMB1_MARK = b"\xffSMB"
 
 
-class HungUpOnSmb2(NotServed):
+class ClosedOnSmb2Request(CheckFailed):
     """The server accepted the connection and closed it without a reply."""
 
 
 class Params(NamedTuple):
-    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Port, "the server's port"] = Port("445")
     user: Annotated[
         Optional[Field], "the user to log in as; also `DOMAIN\\user`", "only the protocol is negotiated"
     ] = None
-    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
+    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
     share: Annotated[Optional[Field], "a share to open; needs `user`", "the login is enough"] = None
     level: Annotated[FileLevel, "`write`: write and delete `sundog-monitor.tmp` in the share"] = FileLevel("read")
 
@@ -42,58 +42,61 @@ def objection(params: Params, zone: str) -> str:
     return "level write needs 'share'" if params.level == "write" and params.share is None else ""
 
 
-def ask(p: Params, call: Call) -> str:
-    dialect = first_negotiation(p, call)
+def ask(p: Params, call: CheckContext) -> str:
+    dialect = negotiate_any_dialect(p, call)
     speaks = f"the server speaks SMB {dialect}" if dialect else "the server speaks only SMB dialects newer than 3.0.2"
     if p.user is None:
         return speaks
     try:
-        return use_session(p, call, p.user, smb3_session())
+        return check_session(p, call, p.user, load_smb3_session())
     except LibraryError as error:
         failure = error
-    if allows_pysmb(p, call):
-        return use_session(p, call, p.user, pysmb_session())
-    if isinstance(failure, HungUpOnLogin):
+    if is_pysmb_dialect_allowed(p, call):
+        return check_session(p, call, p.user, load_pysmb_session())
+    if isinstance(failure, ClosedDuringLogin):
         what = f"the monitor cannot log in: {failure}"
         remedy = "see the server's log"
         if call.verified and p.share is not None:
-            raise NotServed(what)
+            raise CheckFailed(what)
     else:
-        what = f"the monitor cannot log in: the server refuses SMB 2.0.2, and smbprotocol fails: {shown(str(failure))}"
+        what = (
+            "the monitor cannot log in: the server refuses SMB 2.0.2, and smbprotocol fails: "
+            f"{quote_output(str(failure))}"
+        )
         remedy = "install the Python package cryptography for the Python that runs Sundog, or allow SMB 2.0.2"
     if p.share is not None:
-        raise NotTold(what, remedy, tells=True)
+        raise CheckInconclusive(what, remedy, tells=True)
     call.warn(f"{what}; {remedy}")
     return speaks
 
 
-def first_negotiation(params: Params, call: Call) -> str:
+def negotiate_any_dialect(params: Params, call: CheckContext) -> str:
     """Negotiate with all dialects. A healthy server that supports only SMB 1 closes the connection on this request."""
     try:
         return negotiate(params, call, list(_DIALECTS))
-    except HungUpOnSmb2 as error:
-        if call.verified and not speaks_smb1(params, call):
+    except ClosedOnSmb2Request as error:
+        if call.verified and not is_smb1_supported(params, call):
             raise
-        raise NotTold(
+        raise CheckInconclusive(
             f"{error.what}, which suggests that it supports only SMB 1",
             "allow SMB 2 there, or use a monitor of type tcp",
             tells=True,
         ) from None
 
 
-def speaks_smb1(params: Params, call: Call) -> bool:
+def is_smb1_supported(params: Params, call: CheckContext) -> bool:
     """Return whether the server answers SMB_COM_NEGOTIATE (MS-CIFS, 2.2.4.52)."""
     dialects = b"\2NT LM 0.12\0"
-    request = _SMB1_MARK + b"\x72" + bytes(28) + numbers(len(dialects)) + dialects
+    request = _SMB1_MARK + b"\x72" + bytes(28) + pack_uint16(len(dialects)) + dialects
     try:
         with call.to(params.host, int(params.port)) as conn:
             conn.send(len(request).to_bytes(4, "big") + request)
             return conn.exactly(8)[4:] == _SMB1_MARK
-    except NotServed:
+    except CheckFailed:
         return False
 
 
-def smb3_session() -> Any:
+def load_smb3_session() -> Any:
     """Import and return the session class that uses smbprotocol. Raises `LibraryError`."""
     try:
         from sundog.monitor.parts.smb3_session import Smb3Session
@@ -102,24 +105,24 @@ def smb3_session() -> Any:
     return Smb3Session
 
 
-def pysmb_session() -> Any:
+def load_pysmb_session() -> Any:
     try:
-        from sundog.monitor.parts.smb_session import Session
+        from sundog.monitor.parts.smb_session import Smb2Session
     except ImportError:
-        raise NotTold(
+        raise CheckInconclusive(
             "a login needs the Python package smbprotocol or pysmb", "python3 -m pip install smbprotocol", tells=True
         ) from None
-    return Session
+    return Smb2Session
 
 
-def allows_pysmb(params: Params, call: Call) -> bool:
+def is_pysmb_dialect_allowed(params: Params, call: CheckContext) -> bool:
     try:
         return bool(negotiate(params, call, [_PYSMB_DIALECT]))
-    except NotServed:  # some servers disconnect on a dialect that they do not allow
+    except CheckFailed:  # some servers disconnect on a dialect that they do not allow
         return False
 
 
-def use_session(params: Params, call: Call, user: str, session_class: Any) -> str:
+def check_session(params: Params, call: CheckContext, user: str, session_class: Any) -> str:
     password = read_password(params.password_file) if params.password_file else ""
     with call.to(params.host, int(params.port)) as conn:
         session = session_class(conn, user, password)
@@ -131,36 +134,36 @@ def use_session(params: Params, call: Call, user: str, session_class: Any) -> st
             try:
                 session.write_share(params.share)
                 return f"read and write on {params.share} succeeded"
-            except NotTold as error:
+            except CheckInconclusive as error:
                 if not error.tells:
                     raise
                 call.warn(f"{error.what}, so the monitor falls back to level read")
     return f"read on {params.share} succeeded"
 
 
-def negotiate(params: Params, call: Call, dialects: Sequence[int]) -> str:
+def negotiate(params: Params, call: CheckContext, dialects: Sequence[int]) -> str:
     """Return the dialect that the server chooses (MS-SMB2, 2.2.3), or "" if it supports none of them."""
-    header = _MARK + numbers(64, 0) + bytes(6) + numbers(1) + bytes(48)
-    request = numbers(36, len(dialects), 1, 0) + bytes(4) + os.urandom(16) + bytes(8) + numbers(*dialects)
+    header = _SMB2_MARK + pack_uint16(64, 0) + bytes(6) + pack_uint16(1) + bytes(48)
+    request = pack_uint16(36, len(dialects), 1, 0) + bytes(4) + os.urandom(16) + bytes(8) + pack_uint16(*dialects)
     with call.to(params.host, int(params.port)) as conn:
         try:
             conn.send((len(header) + len(request)).to_bytes(4, "big") + header + request)
             head = conn.exactly(4)
-        except NotServed:
-            raise HungUpOnSmb2(f"{conn.where} closed the connection on an SMB 2 request") from None
+        except CheckFailed:
+            raise ClosedOnSmb2Request(f"{conn.where} closed the connection on an SMB 2 request") from None
         if head[0]:
-            raise foreign(head + conn.rest(), "SMB")
+            raise wrong_protocol_error(head + conn.rest(), "SMB")
         reply = conn.exactly(int.from_bytes(head, "big"))
-    if reply[:4] != _MARK or len(reply) < 70:
-        raise foreign(reply, "SMB 2")
+    if reply[:4] != _SMB2_MARK or len(reply) < 70:
+        raise wrong_protocol_error(reply, "SMB 2")
     status = int.from_bytes(reply[8:12], "little")
     dialect = int.from_bytes(reply[68:70], "little")
-    if status in _OTHERS:
+    if status in _NO_COMMON_DIALECT:
         return ""
     if status:
-        raise NotServed(f"the server returns status 0x{status:08x}")
+        raise CheckFailed(f"the server returns status 0x{status:08x}")
     return _DIALECTS.get(dialect, hex(dialect))
 
 
-def numbers(*words: int) -> bytes:
+def pack_uint16(*words: int) -> bytes:
     return b"".join(word.to_bytes(2, "little") for word in words)

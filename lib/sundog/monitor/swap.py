@@ -6,8 +6,15 @@ At 100 %, fork(2) and malloc(3C) fail regardless of free memory.
 import re
 from typing import Annotated, NamedTuple, Optional
 
-from sundog.monitor.parts.host import Percent, output, percent, rated, tightest, unreadable
-from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.host import (
+    Percent,
+    apply_thresholds,
+    percent,
+    read_output,
+    tightest_limit,
+    unparsable_output_error,
+)
+from sundog.monitor.parts.talk import CheckContext
 
 TITLE = "virtual swap"
 EXAMPLE = "{type: swap, warn: 80%, bad: 98%}"
@@ -20,11 +27,11 @@ class Params(NamedTuple):
     bad: Annotated[Optional[Percent], "bad when this much is reserved", "never"] = None
 
 
-def ask(p: Params, call: Call) -> str:
-    text = output(call, SWAP, "-s")
+def ask(p: Params, call: CheckContext) -> str:
+    text = read_output(call, SWAP, "-s")
     match = re.search(r"(\d+)k used, (\d+)k available", text)
     if match is None:
-        raise unreadable("swap -s", text)
-    used, size = tightest(call, "swapresv", int(match[1]) << 10, int(match[1]) + int(match[2]) << 10)
+        raise unparsable_output_error("swap -s", text)
+    used, size = tightest_limit(call, "swapresv", int(match[1]) << 10, int(match[1]) + int(match[2]) << 10)
     full = percent(used, size)
-    return rated(call, f"{full} % of {size >> 20} MiB of swap are reserved", full, p.warn, p.bad)
+    return apply_thresholds(call, f"{full} % of {size >> 20} MiB of swap are reserved", full, p.warn, p.bad)

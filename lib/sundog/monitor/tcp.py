@@ -6,9 +6,9 @@ Without `expect`, a hung server goes unnoticed, because the kernel accepts conne
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold, shown
-from sundog.monitor.parts.words import Certificate, Host, Pattern, Port
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output
+from sundog.monitor.parts.words import CertificatePolicy, Port, ServerHost, TextPattern
 
 TITLE = "any TCP server"
 EXAMPLE = "{type: tcp, port: 6379, say: PING, expect: PONG}"
@@ -16,15 +16,15 @@ EXAMPLE = "{type: tcp, port: 6379, say: PING, expect: PONG}"
 
 class Params(NamedTuple):
     port: Annotated[Port, "the server's port"]
-    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     say: Annotated[Optional[Field], "a line to send first", "nothing"] = None
     expect: Annotated[
-        Optional[Pattern], "text that the reply must contain; `*` matches anything", "a connection is enough"
+        Optional[TextPattern], "text that the reply must contain; `*` matches anything", "a connection is enough"
     ] = None
-    certificate: Annotated[Optional[Certificate], "use TLS, with this certificate check", "no TLS"] = None
+    certificate: Annotated[Optional[CertificatePolicy], "use TLS, with this certificate check", "no TLS"] = None
 
 
-def ask(p: Params, call: Call) -> str:
+def ask(p: Params, call: CheckContext) -> str:
     with call.to(p.host, int(p.port)) as conn:
         if p.certificate is not None:
             conn.encrypt(p.certificate)
@@ -33,10 +33,10 @@ def ask(p: Params, call: Call) -> str:
         if p.expect is None:
             return "the server accepts connections"
         try:
-            return f"the server sent {shown(conn.until(p.expect.fits))}"
-        except NotServed as error:
-            raise NotServed(f"{error.what}, without '{p.expect}'") from None
-        except NotTold as error:
+            return f"the server sent {quote_output(conn.until(p.expect.fits))}"
+        except CheckFailed as error:
+            raise CheckFailed(f"{error.what}, without '{p.expect}'") from None
+        except CheckInconclusive as error:
             if conn.rest():  # most servers keep the connection open after an unexpected reply
-                error.what += f": it sent {shown(conn.rest())}, without '{p.expect}'"
+                error.what += f": it sent {quote_output(conn.rest())}, without '{p.expect}'"
             raise

@@ -3,10 +3,10 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.pages import status_page
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import Missing, NotServed, shown
-from sundog.monitor.parts.words import Certificate, Secret, Url
+from sundog.monitor.parts.pages import get_status_page
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, TargetMissing, quote_output
+from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Url
 
 TITLE = "application server (Tomcat)"
 EXAMPLE = "{type: tomcat, user: monitor, password_file: /etc/sundog/app-password, application: /shop}"
@@ -16,17 +16,17 @@ REMEDY = "deploy the manager application, and give the user the role manager-scr
 class Params(NamedTuple):
     url: Annotated[Url, "the server"] = Url("http://127.0.0.1:8080")
     user: Annotated[Optional[Field], "a user with the role `manager-script`", "no login"] = None
-    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
+    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
     application: Annotated[Optional[Field], "a context path that must be running", "a stopped one is a warning"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
-        "any"
+    certificate: Annotated[CertificatePolicy, "`trusted`: warn if clients would not trust the certificate"] = (
+        CertificatePolicy("any")
     )
 
 
-def ask(p: Params, call: Call) -> str:
-    page = status_page(call, p, "/manager/text/list", REMEDY)
+def ask(p: Params, call: CheckContext) -> str:
+    page = get_status_page(call, p, "/manager/text/list", REMEDY)
     if page.status != 200:
-        raise NotServed(f"the server returns {page.said}")
+        raise CheckFailed(f"the server returns {page.status_text}")
     if not page.body.startswith(b"OK"):
         raise page.unexpected("Tomcat")
     # A line is path:state:sessions:name. A path has a line for each deployed version.
@@ -35,11 +35,11 @@ def ask(p: Params, call: Call) -> str:
     stopped = {row[0] for row in rows} - running
     if p.application is None:
         for path in sorted(stopped)[:5]:
-            call.warn(f"application {shown(path)} is stopped")
+            call.warn(f"application {quote_output(path)} is stopped")
         return f"applications running: {len(running)}"
     path = "/" + p.application.strip("/")
     if path in stopped:
-        raise NotServed(f"application {path} is stopped")
+        raise CheckFailed(f"application {path} is stopped")
     if path not in running:
-        raise Missing(f"the server has no application {path}", "deploy it, or correct application")
+        raise TargetMissing(f"the server has no application {path}", "deploy it, or correct application")
     return f"application {path} is running"

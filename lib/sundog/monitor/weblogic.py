@@ -3,10 +3,10 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.pages import status_page
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold, shown
-from sundog.monitor.parts.words import Certificate, Secret, Url
+from sundog.monitor.parts.pages import get_status_page
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output
+from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Url
 
 TITLE = "application server (WebLogic)"
 EXAMPLE = "{type: weblogic, user: monitor, password_file: /etc/sundog/app-password}"
@@ -17,18 +17,18 @@ REMEDY = "enable RESTful Management Services, and put the user in the group Moni
 class Params(NamedTuple):
     url: Annotated[Url, "the server"] = Url("http://127.0.0.1:7001")
     user: Annotated[Optional[Field], "a user in the group Monitors", "no login"] = None
-    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
-        "any"
+    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
+    certificate: Annotated[CertificatePolicy, "`trusted`: warn if clients would not trust the certificate"] = (
+        CertificatePolicy("any")
     )
 
 
-def ask(p: Params, call: Call) -> str:
-    page = status_page(call, p, PATH, REMEDY)
+def ask(p: Params, call: CheckContext) -> str:
+    page = get_status_page(call, p, PATH, REMEDY)
     if page.status == 503:
-        raise NotTold(f"the server is starting or overloaded: {page.said}")
+        raise CheckInconclusive(f"the server is starting or overloaded: {page.status_text}")
     if page.status != 200:
-        raise NotServed(f"the server returns {page.said}")
+        raise CheckFailed(f"the server returns {page.status_text}")
     runtime = page.json()
     try:
         state = runtime["state"].upper()
@@ -38,12 +38,14 @@ def ask(p: Params, call: Call) -> str:
     except (TypeError, KeyError, AttributeError):
         raise page.unexpected("WebLogic") from None
     if state.startswith("FAILED") or health == "failed":
-        raise NotServed(f"the server's state is {shown(state)}, its health {shown(health)}")
+        raise CheckFailed(f"the server's state is {quote_output(state)}, its health {quote_output(health)}")
     if state != "RUNNING":
         # A server stays in these two states until an operator acts.
-        raise NotTold(f"the server's state is {shown(state)}", "resume it", tells=state in ("ADMIN", "STANDBY"))
+        raise CheckInconclusive(
+            f"the server's state is {quote_output(state)}", "resume it", tells=state in ("ADMIN", "STANDBY")
+        )
     if health != "ok":
-        call.warn(f"the server's health is {shown(health)}")
+        call.warn(f"the server's health is {quote_output(health)}")
     elif overall != "ok":
-        call.warn(f"the health of a subsystem is {shown(overall)}")
+        call.warn(f"the health of a subsystem is {quote_output(overall)}")
     return "the server is running"

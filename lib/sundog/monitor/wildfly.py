@@ -3,10 +3,10 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.pages import status_page
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold
-from sundog.monitor.parts.words import Certificate, Secret, Url
+from sundog.monitor.parts.pages import get_status_page
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing
+from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Url
 
 TITLE = "application server (WildFly, JBoss EAP)"
 EXAMPLE = "{type: wildfly, user: monitor, password_file: /etc/sundog/app-password, application: shop.war}"
@@ -20,36 +20,38 @@ ABSENT = (b"WFLYCTL0216", b"JBAS014807")
 class Params(NamedTuple):
     url: Annotated[Url, "the management interface"] = Url("http://127.0.0.1:9990")
     user: Annotated[Optional[Field], "a management user", "no login"] = None
-    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
+    password_file: Annotated[Optional[PasswordFile], "the password file, on each node", "no password"] = None
     application: Annotated[Optional[Field], "a deployment that must be running", "the server is enough"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
-        "any"
+    certificate: Annotated[CertificatePolicy, "`trusted`: warn if clients would not trust the certificate"] = (
+        CertificatePolicy("any")
     )
 
 
-def ask(p: Params, call: Call) -> str:
-    page = status_page(call, p, "/management?operation=attribute&name=server-state", REMEDY, basic=False)
+def ask(p: Params, call: CheckContext) -> str:
+    page = get_status_page(call, p, "/management?operation=attribute&name=server-state", REMEDY, basic=False)
     state = page.json()
     if page.status == 503 or state in ("starting", "stopping") or any(code in page.body for code in BOOTING):
-        raise NotTold("the server is starting or stopping")
+        raise CheckInconclusive("the server is starting or stopping")
     if state in ("reload-required", "restart-required"):
         call.warn(f"the server's state is {state}")
     elif state != "running":
         raise page.unexpected("WildFly")
-    return "the server is running" if p.application is None else deployment(p, call, p.application)
+    return "the server is running" if p.application is None else check_deployment(p, call, p.application)
 
 
-def deployment(params: Params, call: Call, name: str) -> str:
+def check_deployment(params: Params, call: CheckContext, name: str) -> str:
     from urllib.parse import quote
 
     path = f"/management/deployment/{quote(name, safe='')}?operation=attribute&name=status"
     remedy = "deploy it, or correct application"
-    page = status_page(call, params, path, remedy, basic=False)
+    page = get_status_page(call, params, path, remedy, basic=False)
     if any(code in page.body for code in ABSENT):
-        raise Missing(f"the server has no deployment {name}", remedy)
+        raise TargetMissing(f"the server has no deployment {name}", remedy)
     status = page.json()
     if status in ("FAILED", "STOPPED"):
-        raise NotServed(f"deployment {name} is {status}")
+        raise CheckFailed(f"deployment {name} is {status}")
     if status != "OK":
-        raise NotTold(f"the server reports no status for deployment {name}: {page.said}", remedy, tells=True)
+        raise CheckInconclusive(
+            f"the server reports no status for deployment {name}: {page.status_text}", remedy, tells=True
+        )
     return f"deployment {name} is running"

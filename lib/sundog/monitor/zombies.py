@@ -3,8 +3,8 @@
 from collections import Counter
 from typing import Annotated, NamedTuple, Optional
 
-from sundog.monitor.parts.host import output, pids, rated
-from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.host import apply_thresholds, list_pids, read_output
+from sundog.monitor.parts.talk import CheckContext
 from sundog.monitor.parts.words import Count
 
 TITLE = "zombie processes"
@@ -19,15 +19,15 @@ class Params(NamedTuple):
     bad: Annotated[Optional[Count], "bad at this many or more", "never"] = None
 
 
-def ask(p: Params, call: Call) -> str:
-    rows = map(str.split, output(call, PS, "-e", "-o", "s=", "-o", "ppid=").splitlines())
+def ask(p: Params, call: CheckContext) -> str:
+    rows = map(str.split, read_output(call, PS, "-e", "-o", "s=", "-o", "ppid=").splitlines())
     parents = [row[1] for row in rows if len(row) == 2 and row[0] == "Z"]
     if call.zone:
-        zone_pids = set(pids(call))
+        zone_pids = set(list_pids(call))
         parents = [pid for pid in parents if pid in zone_pids]
     if not parents:
         return "no zombies"
     parent, count = Counter(parents).most_common(1)[0]
-    return rated(
+    return apply_thresholds(
         call, f"{len(parents)} zombies, {count} of them children of process {parent}", len(parents), p.warn, p.bad
     )

@@ -12,7 +12,7 @@ from sundog import fmris
 from sundog.errors import SundogError
 from sundog.kinds import MONITORS, Condition
 from sundog.monitor import ask
-from sundog.monitor.parts.reserve import Reserve
+from sundog.monitor.parts.reserve import ConnectionPool
 from sundog.monitord.answers import Answers
 from sundog.monitord.judge import BAD, GOOD, SECOND, UNSURE, Look
 from sundog.monitord.watch import Order
@@ -82,7 +82,7 @@ class Beheld(Host):
         return super().run_as(user, argv, timeout_s=self._within_s)
 
 
-def look(answers: Answers, order: Order, reserve: Optional[Reserve] = None) -> Looked:
+def look(answers: Answers, order: Order, reserve: Optional[ConnectionPool] = None) -> Looked:
     """Run a check and return its outcome. An error in the check itself makes the result unknown."""
     if order.spec.is_monitor:
         return Looked(_answer(order, reserve), order.at, None)
@@ -121,7 +121,7 @@ def look(answers: Answers, order: Order, reserve: Optional[Reserve] = None) -> L
     return Looked(result, host.newest, resource_identity)
 
 
-def _answer(order: Order, reserve: Optional[Reserve]) -> Look:
+def _answer(order: Order, reserve: Optional[ConnectionPool]) -> Look:
     """Run a monitor's check, and return its result."""
     spec = order.spec
     try:

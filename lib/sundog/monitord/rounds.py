@@ -11,7 +11,7 @@ from typing import Any, Callable
 
 from sundog import version
 from sundog.control.client import CONTROL
-from sundog.monitor.parts.reserve import Reserves
+from sundog.monitor.parts.reserve import GroupConnectionPools
 from sundog.monitord import addresses, coordinator, history
 from sundog.monitord.alerts import Alerts
 from sundog.monitord.answers import Answers
@@ -71,7 +71,7 @@ class Rounds:
         self._is_old = False
         self._hurry_at = float("inf")
         self._hurried_at = float("-inf")
-        self._reserves = Reserves()
+        self._reserves = GroupConnectionPools()
         self._keeping = Keeping()
 
     def go_on(self) -> None:

@@ -7,7 +7,7 @@ from sundog.config.model import Monitor
 from sundog.json_types import Plain
 from sundog.kinds import Condition
 from sundog.monitor import ask
-from sundog.monitor.parts.combined import combined
+from sundog.monitor.parts.combined import combine_results
 from sundog.monitord.judge import cleaned
 
 STATES = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: "unknown"}
@@ -28,7 +28,9 @@ def outcome(monitor: Monitor, results: Mapping[str, Plain]) -> Plain:
     """Return a monitor's result. `results` holds, by name, its own result or those of its members."""
     if not monitor.members:
         return results[monitor.name]
-    state, text = combined(monitor, {name: (result["state"], result["said"]) for name, result in results.items()})
+    state, text = combine_results(
+        monitor, {name: (result["state"], result["said"]) for name, result in results.items()}
+    )
     return {
         "state": state,
         "said": text,

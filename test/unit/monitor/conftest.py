@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from sundog.monitor.parts import inside
-from sundog.monitor.parts.reserve import Reserve
-from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.reserve import ConnectionPool
+from sundog.monitor.parts.talk import CheckContext
 from unit.monitor.real_servers import running, zlogin
 
 
@@ -36,12 +36,12 @@ def entered_zone(tmp_path, monkeypatch):
 
 @pytest.fixture
 def reserve():
-    kept = Reserve()
+    kept = ConnectionPool()
     yield kept
     kept.release()
 
 
-class CallFromFirstAnswer(Call):
+class CallFromFirstAnswer(CheckContext):
     """Waits long for the first bytes. After them, only silence counts against the timeout."""
 
     def __init__(self, within_s, zone=""):
@@ -59,4 +59,4 @@ class CallFromFirstAnswer(Call):
 @pytest.fixture
 def timed_from_first_answer(monkeypatch):
     """Keep a short timeout from expiring before a server or zlogin on a loaded machine has sent anything."""
-    monkeypatch.setattr("sundog.monitor.Call", CallFromFirstAnswer)
+    monkeypatch.setattr("sundog.monitor.CheckContext", CallFromFirstAnswer)

@@ -63,7 +63,7 @@ def prints(monkeypatch, tmp_path):
         return Done(tuple(argv), int(text is None), text or "", "", False, 0.0)
 
     monkeypatch.setattr(host, "run", run)
-    monkeypatch.setattr(forecast, "FOLDER", str(tmp_path))
+    monkeypatch.setattr(forecast, "SAMPLES_DIRECTORY", str(tmp_path))
     return outputs
 
 
@@ -123,7 +123,7 @@ def test_a_pool_that_grows_is_told_the_day_on_which_it_is_full(prints, monkeypat
 
 @pytest.mark.parametrize("used", [[10] * 3 + [60] * 3, [10] * 36 + [60] * 36, list(range(24)) * 3, range(9, 0, -1)])
 def test_one_large_copy_or_a_daily_cycle_is_no_trend(used):
-    assert forecast.seconds_left([(hour * 3600, size) for hour, size in enumerate(used)], 10) is None
+    assert forecast.seconds_until_full([(hour * 3600, size) for hour, size in enumerate(used)], 10) is None
 
 
 def test_a_disk_is_really_written_and_read_and_a_wrong_path_is_no_failure(tmp_path):
@@ -149,7 +149,7 @@ def test_real_zombies_and_open_files_are_counted(monkeypatch):
     with subprocess.Popen(["true"]) as child:
         os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOWAIT)
         assert look("zombies", within_s=60, bad="1").condition is BAD
-    monkeypatch.setattr("sundog.monitor.descriptors.pids", lambda *_: [str(os.getpid()), str(child.pid)])
+    monkeypatch.setattr("sundog.monitor.descriptors.list_pids", lambda *_: [str(os.getpid()), str(child.pid)])
     assert f"process {os.getpid()} has" in look("descriptors", warn="3").warning
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from sundog.kinds import Condition, State
 from sundog.monitor import ask, http
-from sundog.monitor.parts.talk import MOST_BYTES
+from sundog.monitor.parts.talk import MAX_REPLY_BYTES
 from sundog.words import build_params
 from unit.talkers import answers, page, server
 
@@ -53,7 +53,7 @@ def test_a_page_that_ends_before_its_length_is_not_good() -> None:
 
 
 def test_a_page_longer_than_what_is_read_is_not_cut() -> None:
-    assert look(page(b"Welcome" + b"." * MOST_BYTES), expect="Welcome").condition is GOOD
+    assert look(page(b"Welcome" + b"." * MAX_REPLY_BYTES), expect="Welcome").condition is GOOD
 
 
 def test_a_refused_login_makes_nothing_ill_though_its_page_is_cut() -> None:

@@ -13,9 +13,9 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.kinds import Condition
-from sundog.monitor.parts.reserve import Reserves
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.postgresql import PostgreSQL, synchronous_standbys
+from sundog.monitor.parts.reserve import GroupConnectionPools
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.postgresql import PostgreSQL, count_synchronous_standbys
 from unit.monitor.real_servers import POSTGRES, SECRET, SERVERS, as_user, expired_certificate, running
 from unit.ports import free_port
 from unit.two_nodes import TWO
@@ -93,7 +93,7 @@ def test_a_mistake_in_the_monitor_is_named_and_never_bad(look, changed, named):
 
 def test_the_reserved_connection_serves_when_none_is_free_until_its_group_stops(look, sql, driver, entered_zone):
     user = f"only_{driver}"
-    reserves = Reserves()
+    reserves = GroupConnectionPools()
     sql(f"create user {user} password '{SECRET}' connection limit 1")
     asked = {"user": user, "level": "read", "zone": entered_zone}
     reserves.follow({"db": {"epoch": 1}})
@@ -133,7 +133,7 @@ def test_a_locked_table_is_no_failure_and_no_statement_keeps_waiting(server, loo
 def test_the_limits_of_a_statement_end_with_it_as_a_pooler_may_share_the_connection(server):
     show = "select current_setting('statement_timeout'), current_setting('lock_timeout')"
     with connected(server) as connection:
-        assert PostgreSQL(None).execute(connection, Call(50.0, clock=lambda: 0.0), show) == [["45s", "45s"]]
+        assert PostgreSQL(None).execute(connection, CheckContext(50.0, clock=lambda: 0.0), show) == [["45s", "45s"]]
         assert connection.run(show) == [["0", "0"]]
 
 
@@ -301,7 +301,7 @@ def test_a_missing_synchronous_standby_is_a_warning(server, sql, setting):
     ],
 )
 def test_synchronous_standbys_are_counted_as_the_server_does(names, connected, counts):
-    assert synchronous_standbys(names, connected) == counts
+    assert count_synchronous_standbys(names, connected) == counts
 
 
 def test_a_logical_reader_is_no_replica(start):

@@ -12,7 +12,7 @@ import pytest
 from sundog.kinds import MONITORS, Condition, State
 from sundog.link.tcp.certificate import create_certificate
 from sundog.monitor import ask
-from sundog.monitor.parts.certificate import end_of
+from sundog.monitor.parts.certificate import read_expiry
 from sundog.words import build_params
 from unit.ports import free_port
 from unit.talkers import Act, goes_on_for_ever, hangs_up, keeps_silent, says, server
@@ -319,4 +319,4 @@ def test_a_question_that_is_lost_is_asked_again_and_silence_is_no_answer() -> No
 
 @pytest.mark.parametrize("der", [b"", b"\x30", b"\x30\x02\x30\x00", b"\x30\x84\xff\xff\xff\xff", b"x" * 50])
 def test_what_is_no_certificate_has_no_end(der: bytes) -> None:
-    assert end_of(der) is None
+    assert read_expiry(der) is None

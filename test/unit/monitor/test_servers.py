@@ -15,11 +15,11 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition
 from sundog.link.tcp.certificate import create_certificate
 from sundog.monitor import ask
-from sundog.monitor.odbc import Driver, Source
-from sundog.monitor.parts.rpc import packed
-from sundog.monitor.parts.sql.levels import Cause
-from sundog.monitor.parts.sql.words import Table
-from sundog.monitor.parts.talk import Call
+from sundog.monitor.odbc import Driver, OdbcSource
+from sundog.monitor.parts.rpc import pack_words
+from sundog.monitor.parts.sql.levels import SqlErrorKind
+from sundog.monitor.parts.sql.words import TableName
+from sundog.monitor.parts.talk import CheckContext
 from sundog.resource import parameters
 from sundog.words import build_params
 from unit.ports import free_port
@@ -116,7 +116,7 @@ def test_oracle_that_hangs_up_on_a_client_it_forbids_is_a_warning(look):
 
 
 def test_a_db2_client_without_a_catalogue_is_no_failure_of_the_server():
-    assert Driver.explain(Exception("58031", "[IBM][CLI Driver] SQL1031N"))[0] is Cause.SETUP
+    assert Driver.explain(Exception("58031", "[IBM][CLI Driver] SQL1031N"))[0] is SqlErrorKind.SETUP
 
 
 def mysql_8(line: socket.socket, tls_works: bool = True) -> None:
@@ -257,8 +257,8 @@ def test_another_protocol_or_an_endless_reply_is_named_and_never_bad(look, name,
 def test_an_nfs_file_operation_that_hangs_alone_is_bad(look):
     def only_null_calls(line):
         request = line.recv(4096)
-        if request[24:28] == packed(0):
-            line.sendall(packed(0x80000018) + request[4:8] + packed(1, 0, 0, 0, 0))
+        if request[24:28] == pack_words(0):
+            line.sendall(pack_words(0x80000018) + request[4:8] + pack_words(1, 0, 0, 0, 0))
         keeps_silent(line)
 
     with server(only_null_calls) as port:
@@ -269,7 +269,7 @@ def test_an_nfs_file_operation_that_hangs_alone_is_bad(look):
 
 def test_a_server_whose_first_answers_took_most_of_the_time_is_slow_and_not_silent():
     now = [0.0]
-    call = Call(30.0, clock=lambda: now[0])
+    call = CheckContext(30.0, clock=lambda: now[0])
     for now[0], silent in ((1.0, True), (20.0, False)):
         call.progress()
         assert call.late("mountd", heard=False).silent is silent
@@ -277,7 +277,12 @@ def test_a_server_whose_first_answers_took_most_of_the_time_is_slow_and_not_sile
 
 @pytest.mark.parametrize(
     ("kind", "text"),
-    [(Table, "orders; drop table orders"), (Table, "orders\n"), (Table, ""), (Source, "DSN=shop; Pwd = secret")],
+    [
+        (TableName, "orders; drop table orders"),
+        (TableName, "orders\n"),
+        (TableName, ""),
+        (OdbcSource, "DSN=shop; Pwd = secret"),
+    ],
 )
 def test_sql_in_a_table_name_and_a_password_in_a_source_are_refused(kind, text):
     with pytest.raises(SundogError) as refused:

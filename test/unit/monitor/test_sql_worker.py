@@ -2,15 +2,15 @@
 
 from types import SimpleNamespace
 
-from sundog.monitor.parts.sql.worker import LONGEST_MESSAGE, Worker
+from sundog.monitor.parts.sql.worker import MAX_MESSAGE_LENGTH, DriverWorker
 
 
 def test_a_long_error_is_cut_between_words(monkeypatch):
     def refuse(request):
         raise OSError("refused " * 200)
 
-    worker = Worker()
+    worker = DriverWorker()
     monkeypatch.setattr(worker, "_result", refuse)
     worker._driver = SimpleNamespace(explain=lambda error: (SimpleNamespace(name="OTHER"), "", f"error: {error}"))
     _, _, message = worker.reply({})["refused"]
-    assert len(message) <= LONGEST_MESSAGE and message.endswith(" refused...")
+    assert len(message) <= MAX_MESSAGE_LENGTH and message.endswith(" refused...")

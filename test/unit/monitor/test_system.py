@@ -192,7 +192,7 @@ def test_a_command_runs_as_its_user_in_the_zone_as_it_stands(monkeypatch: pytest
 
 
 def test_a_command_that_the_zone_ends_first_has_run_out_of_time_too() -> None:
-    assert inside.outcome(Done(("zlogin",), 0, "", "", False, 5.1), 5.0).timed_out
+    assert inside.decode_result(Done(("zlogin",), 0, "", "", False, 5.1), 5.0).timed_out
 
 
 @pytest.mark.parametrize("err", ["zlogin: login allowed only to running zones.\n", "su: Unknown id: app\n"])

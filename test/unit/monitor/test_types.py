@@ -144,6 +144,6 @@ def test_a_name_that_nobody_knows_makes_nothing_ill() -> None:
 
 def test_another_answer_on_a_connection_that_stays_open_is_quoted(monkeypatch: pytest.MonkeyPatch) -> None:
     line = Mock(recv=Mock(side_effect=[b"-NOAUTH\r\n", socket.timeout()]))
-    monkeypatch.setattr("sundog.monitor.parts.talk.Talk._connected", lambda *_: line)
+    monkeypatch.setattr("sundog.monitor.parts.talk.ServerConnection._connect", lambda *_: line)
     found = look("tcp", 6379, again=True, say="PING", expect="PONG")
     assert found.condition == UNKNOWN and "it sent '-NOAUTH', without 'PONG'" in found.detail

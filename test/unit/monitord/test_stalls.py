@@ -6,8 +6,8 @@ import pytest
 
 from sundog.link.tcp.certificate import create_certificate
 from sundog.monitor import postgresql
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import Stalled
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import ResponseStalled
 from sundog.monitord.answers import Answers
 from sundog.monitord.judge import BAD, SECOND, UNSURE, Look
 from sundog.monitord.look import look
@@ -55,17 +55,17 @@ def test_a_server_that_cancels_a_statement_in_time_begins_the_count_anew() -> No
 @pytest.mark.parametrize(("heard_at", "stalled"), [(1.0, True), (20.0, False)])
 def test_a_server_that_still_sends_has_not_stalled(heard_at: float, stalled: bool) -> None:
     now = [0.0]
-    call = Call(30.0, clock=lambda: now[0])
+    call = CheckContext(30.0, clock=lambda: now[0])
     now[0] = heard_at
     call.progress()
-    assert isinstance(call.unanswered("db", True), Stalled) == stalled
+    assert isinstance(call.unanswered("db", True), ResponseStalled) == stalled
 
 
 @pytest.mark.parametrize(("is_overdue", "answer"), [(False, UNSURE), (True, BAD)])
 def test_a_hang_behind_tls_or_in_a_command_is_bad_when_overdue(
     is_overdue: bool, answer: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(Call, "left_s", lambda _call, _where, heard: 0.02 if heard else 60.0)
+    monkeypatch.setattr(CheckContext, "left_s", lambda _call, _where, heard: 0.02 if heard else 60.0)
     with server(keeps_silent, create_certificate().context) as port:
         for kind, params in ("http", {"url": f"https://127.0.0.1:{port}/"}), ("command", {"run": "/bin/sleep 60"}):
             spec = Spec(kind, params, 10.0, 60.0, (), start_wait_s=0.0)
@@ -92,12 +92,12 @@ def test_a_driver_that_says_goodbye_too_late_does_not_hide_the_stall() -> None:
         line.sendall(b"R\0\0\0\x08\0\0\0\0")  # AuthenticationOk
         keeps_silent(line)
 
-    class Hurried(Call):
+    class Hurried(CheckContext):
         def progress(self) -> None:
             instants.append(60.0)
 
     instants = [0.0]
-    with server(lets_in) as port, pytest.raises(Stalled):
+    with server(lets_in) as port, pytest.raises(ResponseStalled):
         postgresql.ask(
             build_params(postgresql.Params, {"user": "shop", "port": str(port)}),
             Hurried(60.0, clock=lambda: instants[-1]),

@@ -6,7 +6,7 @@ from sundog.config.model import Monitor
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.check_result import BAD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
-from sundog.monitor.parts.combined import combined
+from sundog.monitor.parts.combined import combine_results
 from sundog.words import encode_value, format_param
 
 #: States that only the status shows, besides those of a CheckResult.
@@ -61,7 +61,7 @@ def combined_results(
         return (UNKNOWN, "") if one is None or (name in suspended and one.state == BAD) else (one.state, one.message)
 
     return {
-        one.name: CheckResult(*combined(one, {name: member(name) for name in one.members}))
+        one.name: CheckResult(*combine_results(one, {name: member(name) for name in one.members}))
         for one in monitors
         if one.members
     }

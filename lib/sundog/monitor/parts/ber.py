@@ -3,12 +3,12 @@
 from typing import Iterator
 
 INTEGER = 0x02
-TEXT = 0x04
+OCTET_STRING = 0x04
 ENUMERATED = 0x0A
 SEQUENCE = 0x30
 
 
-def value(tag: int, *contents: bytes) -> bytes:
+def encode(tag: int, *contents: bytes) -> bytes:
     body = b"".join(contents)
     if len(body) < 0x80:
         return bytes((tag, len(body))) + body
@@ -16,7 +16,7 @@ def value(tag: int, *contents: bytes) -> bytes:
     return bytes((tag, 0x80 | len(length))) + length + body
 
 
-def head_of(data: bytes) -> tuple[int, int]:
+def parse_header(data: bytes) -> tuple[int, int]:
     """Return the lengths of the header and of the contents. Raises IndexError if the header is incomplete."""
     length = data[1]
     head = 2
@@ -28,10 +28,10 @@ def head_of(data: bytes) -> tuple[int, int]:
     return head, length
 
 
-def parts(data: bytes) -> Iterator[tuple[int, bytes]]:
+def iter_elements(data: bytes) -> Iterator[tuple[int, bytes]]:
     """Yield the tag and the contents of each consecutive element. Raises IndexError or ValueError."""
     while data:
-        head, length = head_of(data)
+        head, length = parse_header(data)
         if len(data) < head + length:
             raise ValueError("the element is truncated")
         yield data[0], data[head : head + length]

@@ -5,7 +5,7 @@ from typing import Optional
 from asn1crypto import x509
 
 
-def end_of(der: bytes) -> Optional[float]:
+def read_expiry(der: bytes) -> Optional[float]:
     """Return the expiry time in seconds since 1970, or None if `der` is not a certificate."""
     try:
         not_after = x509.Certificate.load(der, strict=True).not_valid_after

@@ -5,10 +5,10 @@ from typing import Mapping
 from sundog.config.model import Monitor
 from sundog.kinds import MONITORS
 
-Verdict = tuple[str, str]  # state and summary
+MemberResult = tuple[str, str]  # state and summary
 
 
-def combined(monitor: Monitor, members: Mapping[str, Verdict]) -> Verdict:
+def combine_results(monitor: Monitor, members: Mapping[str, MemberResult]) -> MemberResult:
     """Return the combined result. It is bad only if too few members would be good even with all unknown ones good."""
     needed = MONITORS.module(monitor.type).needed(monitor.params)
     bad = [f"{name}: {summary}" for name, (state, summary) in members.items() if state == "bad"]

@@ -8,8 +8,8 @@ import os
 import sys
 
 from sundog.config.fields import Duration
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing
 from sundog.text import clean
 
 DD = "/usr/bin/dd"
@@ -46,28 +46,32 @@ FAILURES = ("I/O error", *map(os.strerror, (errno.EIO, errno.ENXIO, errno.ENODEV
 _NOT_EXECUTED = 126
 
 
-def read(call: Call, device: str, slow: Duration) -> str:
-    return _timed(call, f"a read of {device}", slow, "read", device)
+def read(call: CheckContext, device: str, slow: Duration) -> str:
+    return _run_timed(call, f"a read of {device}", slow, "read", device)
 
 
-def write(call: Call, directory: str, slow: Duration) -> str:
+def write(call: CheckContext, directory: str, slow: Duration) -> str:
     path = os.path.join(directory, f"{FILE}-{os.urandom(4).hex()}")
-    return _timed(call, f"a write in {directory}", slow, "write", path)
+    return _run_timed(call, f"a write in {directory}", slow, "write", path)
 
 
-def _timed(call: Call, description: str, slow: Duration, operation: str, path: str) -> str:
+def _run_timed(call: CheckContext, description: str, slow: Duration, operation: str, path: str) -> str:
     result = (
         call.run(["/bin/bash", "-c", IN_ZONE[operation], "bash", path])
         if call.zone
         else call.here([sys.executable, "-IS", "-c", PROGRAM, operation, path])
     )
     if result.timed_out:
-        raise NotTold(f"{description} did not finish within {call.within_s:g} s", silent=True)
+        raise CheckInconclusive(f"{description} did not finish within {call.within_s:g} s", silent=True)
     if result.rc:
         summary = f"{description} failed: {clean((result.said.splitlines() or [f'status {result.rc}'])[0], 200)}"
         if os.strerror(errno.ENOENT) in result.err and result.rc < _NOT_EXECUTED:
-            raise Missing(summary)
-        raise NotServed(summary) if any(failure in result.err for failure in FAILURES) else NotTold(summary, tells=True)
+            raise TargetMissing(summary)
+        raise (
+            CheckFailed(summary)
+            if any(failure in result.err for failure in FAILURES)
+            else CheckInconclusive(summary, tells=True)
+        )
     took_s = result.took_s if call.zone else float(result.out)
     summary = f"{description} took {took_s * 1000:.0f} ms"
     if took_s >= slow.seconds:

@@ -4,12 +4,12 @@ import io
 from contextlib import suppress
 from typing import Any
 
-from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
 
-MOST_IN_ALL = 4 << 20
+MAX_TOTAL_BYTES = 4 << 20
 
 
-class Raw(io.RawIOBase):
+class RawReader(io.RawIOBase):
     def __init__(self, conn: Any) -> None:
         self._conn = conn
 
@@ -22,7 +22,7 @@ class Raw(io.RawIOBase):
         return len(data)
 
 
-class File:
+class DriverFile:
     """A file for a database driver. It limits reads, because a driver may trust any length that the server sends."""
 
     def __init__(self, conn: Any) -> None:
@@ -30,9 +30,9 @@ class File:
         self._out = b""
 
     def read(self, count: int) -> bytes:
-        if count > MOST_IN_ALL:
-            raise NotTold(f"{self._conn.where} announces {count >> 20} MiB in one answer", tells=True)
-        data: bytes = self._conn.exactly(count, MOST_IN_ALL)
+        if count > MAX_TOTAL_BYTES:
+            raise CheckInconclusive(f"{self._conn.where} announces {count >> 20} MiB in one answer", tells=True)
+        data: bytes = self._conn.exactly(count, MAX_TOTAL_BYTES)
         return data
 
     def write(self, data: bytes) -> None:
@@ -41,7 +41,7 @@ class File:
     def flush(self) -> None:
         data = self._out
         self._out = b""
-        with suppress(NotServed):  # if the server closed the connection, its last message gives the reason
+        with suppress(CheckFailed):  # if the server closed the connection, its last message gives the reason
             self._conn.send(data)
 
     def close(self) -> None:

@@ -9,42 +9,42 @@ from typing import Optional, Sequence
 
 from sundog.config.install import write_atomically
 
-FOLDER = "/var/sundog/filling"
+SAMPLES_DIRECTORY = "/var/sundog/filling"
 HOUR_S = 3600
 DAY_S = 86400
 #: Three days of samples outweigh a nightly dump that is deleted in the morning.
-KEPT = 72
-FEWEST = 6
+MAX_SAMPLES = 72
+MIN_SAMPLES = 6
 WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
 
 Sample = tuple[int, int]  # time, bytes in use
 
 
-def sampled(pool: str, now: float, used: int) -> list[Sample]:
+def record_sample(pool: str, now: float, used: int) -> list[Sample]:
     """Store a new sample if an hour has passed, and return the pool's samples. A corrupt file restarts the series."""
-    path = os.path.join(FOLDER, pool)
+    path = os.path.join(SAMPLES_DIRECTORY, pool)
     samples: list[Sample] = []
     with contextlib.suppress(OSError, ValueError, TypeError), open(path, encoding="ascii") as file:
-        samples = [(int(at), int(size)) for at, size in json.load(file) if now - KEPT * HOUR_S < at <= now]
+        samples = [(int(at), int(size)) for at, size in json.load(file) if now - MAX_SAMPLES * HOUR_S < at <= now]
     if not samples or now >= samples[-1][0] + HOUR_S:
         samples.append((int(now), used))
         with contextlib.suppress(OSError):  # a full root pool must still be reported
-            os.makedirs(FOLDER, 0o700, exist_ok=True)
+            os.makedirs(SAMPLES_DIRECTORY, 0o700, exist_ok=True)
             write_atomically(path, json.dumps(samples).encode())
     return samples
 
 
-def seconds_left(samples: Sequence[Sample], available: int) -> Optional[float]:
+def seconds_until_full(samples: Sequence[Sample], available: int) -> Optional[float]:
     """Return the seconds until the pool is full; None if it does not grow steadily or there are too few samples."""
     slopes = sorted((b[1] - a[1]) / (b[0] - a[0]) for a, b in combinations(samples, 2) if b[0] > a[0])
-    if len(samples) < FEWEST or not slopes:
+    if len(samples) < MIN_SAMPLES or not slopes:
         return None
     # One large copy affects at most 60 % of all pairs, so it does not change the slope at the lower third.
     rate = slopes[len(slopes) // 3]
     return available / rate if rate > 0 else None
 
 
-def day(now: float, then: float) -> str:
+def describe_day(now: float, then: float) -> str:
     """Describe the time `then` as "today", "on Thursday" or a date, in this host's time zone."""
     today = time.localtime(now)
     other = time.localtime(then)

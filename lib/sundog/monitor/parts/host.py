@@ -3,8 +3,8 @@
 from typing import Optional, Sequence
 
 from sundog.config.fields import DIGITS, Field, strangers
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold, shown
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output
 from sundog.solaris.run import Done, run
 from sundog.text import clean
 
@@ -39,14 +39,14 @@ class SystemName(Field):
         return strangers(text, "-_.:") or ("" if text[:1].isalpha() else "it does not begin with a letter")
 
 
-class Pool(SystemName):
+class ImportedPoolName(SystemName):
     """The name of any imported pool, including the root pool."""
 
     kind = "a pool's name"
     example = "data"
 
 
-class Program(Field):
+class ProgramName(Field):
     """A program name, as `ps -o fname` shows it."""
 
     kind = "the name of a program"
@@ -59,49 +59,53 @@ class Program(Field):
         return strangers(text, "-_.") or ("it begins with '-'" if text[0] == "-" else "")
 
 
-def finished(call: Call, *argv: str, inside: bool = False) -> Done:
-    """Run a system command in the global zone, or `inside` the monitor's zone. Raises `NotTold` on a timeout."""
-    # `Call.here` would truncate the output, and listings of the whole host are long.
+def run_command(call: CheckContext, *argv: str, inside: bool = False) -> Done:
+    """Run a system command in the global zone, or `inside` the monitor's zone. Raises `CheckInconclusive` on a
+    timeout.
+    """
+    # `CheckContext.here` would truncate the output, and listings of the whole host are long.
     result = call.run(argv) if inside and call.zone else run(argv, timeout_s=call.left_s(argv[0], True))
     if result.timed_out:
-        raise NotTold(f"{argv[0]} did not finish within {call.within_s:g} s")
+        raise CheckInconclusive(f"{argv[0]} did not finish within {call.within_s:g} s")
     return result
 
 
-def output(call: Call, *argv: str, inside: bool = False) -> str:
-    """Run a system command and return its output. Raises `NotTold` if it fails."""
-    return stdout_of(argv, finished(call, *argv, inside=inside))
+def read_output(call: CheckContext, *argv: str, inside: bool = False) -> str:
+    """Run a system command and return its output. Raises `CheckInconclusive` if it fails."""
+    return require_stdout(argv, run_command(call, *argv, inside=inside))
 
 
-def stdout_of(argv: Sequence[str], result: Done) -> str:
-    """Return the output of a command that has succeeded. Raises NotTold."""
+def require_stdout(argv: Sequence[str], result: Done) -> str:
+    """Return the output of a command that has succeeded. Raises CheckInconclusive."""
     if result.rc:
-        raise NotTold(f"'{' '.join(argv)}' failed: {clean(result.last_line, 200) or f'status {result.rc}'}", tells=True)
+        raise CheckInconclusive(
+            f"'{' '.join(argv)}' failed: {clean(result.last_line, 200) or f'status {result.rc}'}", tells=True
+        )
     return result.out
 
 
-def unreadable(command: str, text: str) -> NotTold:
-    return NotTold(f"the output of {command} cannot be parsed: {shown(text.strip())}", tells=True)
+def unparsable_output_error(command: str, text: str) -> CheckInconclusive:
+    return CheckInconclusive(f"the output of {command} cannot be parsed: {quote_output(text.strip())}", tells=True)
 
 
-def _statistics(text: str) -> dict[str, str]:
+def _parse_kstats(text: str) -> dict[str, str]:
     return {name: value.strip() for name, _, value in (line.partition("\t") for line in text.splitlines())}
 
 
-def kstats(call: Call, *names: str) -> list[int]:
-    """Return the values of these statistics (kstat(8): module:instance:name:statistic). Raises `NotTold`."""
-    text = output(call, KSTAT, "-p", *names)
-    statistics = _statistics(text)
+def read_kstats(call: CheckContext, *names: str) -> list[int]:
+    """Return the values of these statistics (kstat(8): module:instance:name:statistic). Raises `CheckInconclusive`."""
+    text = read_output(call, KSTAT, "-p", *names)
+    statistics = _parse_kstats(text)
     if not all(statistics.get(name, "").isdecimal() for name in names):
-        raise unreadable("kstat", text)
+        raise unparsable_output_error("kstat", text)
     return [int(statistics[name]) for name in names]
 
 
-def tightest(call: Call, control: str, used: int, size: int) -> tuple[int, int]:
+def tightest_limit(call: CheckContext, control: str, used: int, size: int) -> tuple[int, int]:
     """Return the usage and limit of the host, or of the zone's resource control if that is closer to its limit."""
     if not call.zone:
         return used, size
-    statistics = _statistics(finished(call, KSTAT, "-p", f"caps::{control}_zone_*").out)
+    statistics = _parse_kstats(run_command(call, KSTAT, "-p", f"caps::{control}_zone_*").out)
     for name, value in statistics.items():
         if name.endswith(":zonename") and value == call.zone:
             usage, cap = (int(statistics.get(name.replace(":zonename", key), 0)) for key in (":usage", ":value"))
@@ -110,22 +114,24 @@ def tightest(call: Call, control: str, used: int, size: int) -> tuple[int, int]:
     return used, size
 
 
-def pids(call: Call, name: Optional[str] = None) -> list[str]:
-    """Return the pids in the monitor's zone or the global zone, optionally by program name. Raises `NotTold`."""
+def list_pids(call: CheckContext, name: Optional[str] = None) -> list[str]:
+    """Return the pids in the monitor's zone or the global zone, optionally by program name. Raises
+    `CheckInconclusive`.
+    """
     zone = ("-z", call.zone or "global")
-    result = finished(call, PGREP, *(("-x", *zone, name.replace(".", "[.]")) if name else zone))
+    result = run_command(call, PGREP, *(("-x", *zone, name.replace(".", "[.]")) if name else zone))
     if result.rc not in (0, 1):
-        raise NotTold(f"the processes cannot be counted: {result.last_line or 'no answer'}")
+        raise CheckInconclusive(f"the processes cannot be counted: {result.last_line or 'no answer'}")
     return result.out.split()
 
 
-def rated(call: Call, summary: str, value: int, warn: str, bad: Optional[str]) -> str:
+def apply_thresholds(call: CheckContext, summary: str, value: int, warn: str, bad: Optional[str]) -> str:
     """Return the summary, and also warn with it if `value` reaches `warn`.
 
-    Raises `NotServed` if `value` reaches `bad`.
+    Raises `CheckFailed` if `value` reaches `bad`.
     """
     if bad is not None and value >= int(bad):
-        raise NotServed(summary)
+        raise CheckFailed(summary)
     if value >= int(warn):
         call.warn(summary)
     return summary

@@ -18,7 +18,7 @@ from sundog.solaris.run import Done, spawn
 ZLOGIN = "/usr/sbin/zlogin"
 SHELL = "/bin/bash"
 PLAIN_SHELL = "/bin/sh"
-OPEN = b"+"
+CONNECTED_MARK = b"+"
 #: When either end closes, both directions end, even during the connect. The bash of a Solaris 10 zone lacks `wait -n`.
 SCRIPT = (
     "exec 4<&0; {{ read <&4; kill -9 $$; }} & exec 3<>/dev/{kind}/{host}/{port}; failed=$?; "
@@ -26,9 +26,9 @@ SCRIPT = (
     "(trap 'kill -9 $!; exit' TERM; cat -u <&4 >&3 & wait $!; kill -9 $a) & "
     "wait $a; kill $!; }} 2>/dev/null; exit\n"
 )
-ENDS_WITHIN_S = 1.0
+EXIT_TIMEOUT_S = 1.0
 #: Replaces exit status 0, which from zlogin means that a signal killed the command.
-_WELL = 250
+_SUCCESS_STATUS = 250
 #: The operands are the timeout in seconds and the command. The script is one line with a space after each `!`, because
 #: the user's login shell may be csh.
 _WRAPPER = (
@@ -37,14 +37,14 @@ _WRAPPER = (
     '{ read timer; "$@" </dev/null 2>&3 3>&-; s=$?; kill -9 $timer; '
     # ksh93 reports signals from 256 up, and exiting with such a status would raise the signal again.
     '[ $s -lt 256 ] || s="$((s % 128 + 128))"; '
-    f"case $s in 0) s={_WELL};; {_WELL}) s={_WELL + 1};; esac; exit $s; }}"
+    f"case $s in 0) s={_SUCCESS_STATUS};; {_SUCCESS_STATUS}) s={_SUCCESS_STATUS + 1};; esac; exit $s; }}"
 )
 
 
-def command(zone: str, user: str, argv: Sequence[str], within_s: float) -> list[str]:
+def build_command(zone: str, user: str, argv: Sequence[str], within_s: float) -> list[str]:
     """Return a command line that runs `argv` in the zone, and kills its process group after `within_s` seconds.
 
-    Pass its result to `outcome`.
+    Pass its result to `decode_result`.
     """
     import shlex
 
@@ -53,9 +53,9 @@ def command(zone: str, user: str, argv: Sequence[str], within_s: float) -> list[
     return [ZLOGIN, *(["-l", user] if user else []), zone, line]
 
 
-def outcome(result: Done, within_s: float) -> Done:
+def decode_result(result: Done, within_s: float) -> Done:
     """Convert the result of zlogin into the result of the command that it ran."""
-    if result.rc == _WELL:
+    if result.rc == _SUCCESS_STATUS:
         return result._replace(rc=0)
     if result.rc == 0:
         # On a busy host, the timer in the zone may expire first.
@@ -64,9 +64,9 @@ def outcome(result: Done, within_s: float) -> Done:
 
 
 def connect(zone: str, kind: str, host: str, port: int) -> tuple[socket.socket, int]:
-    """Connect from inside the zone. Return a socket, and the pid to pass to `end`. Raises OSError.
+    """Connect from inside the zone. Return a socket, and the pid to pass to `reap`. Raises OSError.
 
-    The first data on the socket is `OPEN`, or the shell's error message.
+    The first data on the socket is `CONNECTED_MARK`, or the shell's error message.
     """
     ours, theirs = socket.socketpair()
     with theirs:
@@ -81,9 +81,9 @@ def connect(zone: str, kind: str, host: str, port: int) -> tuple[socket.socket, 
     return ours, pid
 
 
-def end(pid: int) -> None:
+def reap(pid: int) -> None:
     """Wait for a process whose socket has been closed, and kill it if it does not exit."""
-    if process.wait(pid, ENDS_WITHIN_S) is None:
+    if process.wait(pid, EXIT_TIMEOUT_S) is None:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(pid, signal.SIGKILL)
         process.wait(pid)

@@ -6,8 +6,14 @@ from contextlib import suppress
 from typing import Any, NamedTuple
 
 from sundog.link.key import read_password
-from sundog.monitor.parts.talk import MOST_BYTES, Call, Talk
-from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold, foreign, shown
+from sundog.monitor.parts.talk import MAX_REPLY_BYTES, CheckContext, ServerConnection
+from sundog.monitor.parts.verdicts import (
+    CheckFailed,
+    CheckInconclusive,
+    TargetMissing,
+    quote_output,
+    wrong_protocol_error,
+)
 from sundog.text import clean
 
 REFUSALS = (401, 403, 407, 429)
@@ -19,7 +25,7 @@ _OTHER_COMPRESSIONS = ("br", "zstd", "compress")
 #: The number of bytes at the start of a page that are searched for a declared character set.
 HEAD_BYTES = 4096
 #: Browsers map these names to supersets (WHATWG Encoding), because pages use Windows extensions without declaring them.
-AS_BROWSERS = {
+CHARSET_ALIASES = {
     "shift_jis": "cp932",
     "shift-jis": "cp932",
     "windows-31j": "cp932",
@@ -29,13 +35,13 @@ AS_BROWSERS = {
     "iso-8859-1": "cp1252",
 }
 #: Python codecs that are not character sets of pages. punycode would take quadratic time.
-NO_CHARSETS = ("punycode", "idna", "unicode-escape", "raw-unicode-escape")
+IGNORED_CODECS = ("punycode", "idna", "unicode-escape", "raw-unicode-escape")
 
 
-class Page(NamedTuple):
+class HttpPage(NamedTuple):
     """An HTTP response.
 
-    * `body`: at most the first `MOST_BYTES` of the page.
+    * `body`: at most the first `MAX_REPLY_BYTES` of the page.
     * `challenge`: the server's Digest challenge.
     * `charset`: the character set in the Content-Type header.
     * `is_cut`: whether the page is longer than `body`.
@@ -51,7 +57,7 @@ class Page(NamedTuple):
     encoding: str = ""
 
     @property
-    def said(self) -> str:
+    def status_text(self) -> str:
         return f"status {self.status} {clean(self.reason, 60)}".strip()
 
     def in_utf8(self) -> bytes:
@@ -63,8 +69,8 @@ class Page(NamedTuple):
         )
         name = self.charset or (declared[1].decode().lower() if declared else "utf-8")
         try:
-            name = codecs.lookup(AS_BROWSERS.get(name, name)).name
-            return self.body if name in NO_CHARSETS else self.body.decode(name, "replace").encode(errors="replace")
+            name = codecs.lookup(CHARSET_ALIASES.get(name, name)).name
+            return self.body if name in IGNORED_CODECS else self.body.decode(name, "replace").encode(errors="replace")
         except (LookupError, ValueError):
             return self.body
 
@@ -77,15 +83,21 @@ class Page(NamedTuple):
         except (ValueError, RecursionError):
             return None
 
-    def unexpected(self, product: str) -> NotTold:
-        return NotTold(
-            f"the response is not a {product} status page: {shown(self.body)}", "correct the url", tells=True
+    def unexpected(self, product: str) -> CheckInconclusive:
+        return CheckInconclusive(
+            f"the response is not a {product} status page: {quote_output(self.body)}", "correct the url", tells=True
         )
 
 
-def get(
-    call: Call, params: Any, url: str, name: str = "", reads: bool = True, accept: str = "*/*", basic: bool = True
-) -> Page:
+def get_page(
+    call: CheckContext,
+    params: Any,
+    url: str,
+    name: str = "",
+    reads: bool = True,
+    accept: str = "*/*",
+    basic: bool = True,
+) -> HttpPage:
     """Fetch a page, with the `user`, `password_file` and `certificate` of the monitor's parameters.
 
     `name` is the Host header, with or without a port. `basic` sends Basic credentials before the server asks for them.
@@ -106,11 +118,11 @@ def get(
         name,
         reads,
         accept,
-        _digest(page.challenge, url, params.user, password) if page.challenge else login,
+        _digest_header(page.challenge, url, params.user, password) if page.challenge else login,
     )
 
 
-def refuses_logins_with_401(call: Call, params: Any, url: str, name: str = "") -> bool:
+def refuses_logins_with_401(call: CheckContext, params: Any, url: str, name: str = "") -> bool:
     """Return whether an unknown user gets status 401. If so, a 403 for the monitor's user is not a wrong password."""
     from base64 import b64encode
 
@@ -118,23 +130,23 @@ def refuses_logins_with_401(call: Call, params: Any, url: str, name: str = "") -
     return _get(call, params, url, name, False, "*/*", login).status == 401
 
 
-def status_page(call: Call, params: Any, path: str, remedy: str, basic: bool = True) -> Page:
+def get_status_page(call: CheckContext, params: Any, path: str, remedy: str, basic: bool = True) -> HttpPage:
     """Fetch an application server's status page below the configured URL. The returned page has status 200 or 5xx.
 
     `remedy` tells the operator how to enable the page.
     """
-    page = get(call, params, params.url.rstrip("/") + path, accept="application/json, */*", basic=basic)
+    page = get_page(call, params, params.url.rstrip("/") + path, accept="application/json, */*", basic=basic)
     if page.status in REFUSALS:
-        raise NotTold(
-            f"the server refuses the login: {page.said}", f"correct user and password_file; {remedy}", tells=True
+        raise CheckInconclusive(
+            f"the server refuses the login: {page.status_text}", f"correct user and password_file; {remedy}", tells=True
         )
     if page.status != 200 and page.status < 500:
-        what = f"the server has no page {path.partition('?')[0]}: {page.said}"
-        raise Missing(what, remedy) if page.status in NOT_FOUND else NotTold(what, remedy, tells=True)
+        what = f"the server has no page {path.partition('?')[0]}: {page.status_text}"
+        raise TargetMissing(what, remedy) if page.status in NOT_FOUND else CheckInconclusive(what, remedy, tells=True)
     return page
 
 
-def _get(call: Call, params: Any, address: str, name: str, reads: bool, accept: str, login: str) -> Page:
+def _get(call: CheckContext, params: Any, address: str, name: str, reads: bool, accept: str, login: str) -> HttpPage:
     from http.client import HTTPException, HTTPResponse
     from urllib.parse import urlsplit
 
@@ -155,25 +167,25 @@ def _get(call: Call, params: Any, address: str, name: str, reads: bool, accept: 
         conn.send("\r\n".join([*lines, "", ""]).encode())
         response = HTTPResponse(conn)  # type: ignore[arg-type]
         try:
-            body = _read(response, reads)
+            body = _read_body(response, reads)
         except HTTPException as error:
-            raise _no_http(conn, error) from None
+            raise _translate_http_error(conn, error) from None
     offers = response.headers.get_all("WWW-Authenticate") or []
     challenge = next((offer[len("digest ") :] for offer in offers if offer.lower().startswith("digest ")), "")
-    page = Page(
+    page = HttpPage(
         response.status,
         response.reason,
         body,
         " ".join(challenge.splitlines()),
         response.headers.get_content_charset(""),
-        len(body) >= MOST_BYTES,
+        len(body) >= MAX_REPLY_BYTES,
     )
     encoding = response.headers.get("Content-Encoding", "").strip().lower()
-    return _decompressed(page, encoding) if reads and body and encoding not in ("", "identity") else page
+    return _decompress(page, encoding) if reads and body and encoding not in ("", "identity") else page
 
 
-def _decompressed(page: Page, encoding: str) -> Page:
-    """Decompress at most `MOST_BYTES` of the body. Some servers compress regardless of Accept-Encoding."""
+def _decompress(page: HttpPage, encoding: str) -> HttpPage:
+    """Decompress at most `MAX_REPLY_BYTES` of the body. Some servers compress regardless of Accept-Encoding."""
     import zlib
 
     if encoding not in _COMPRESSIONS:
@@ -184,16 +196,16 @@ def _decompressed(page: Page, encoding: str) -> Page:
         body = b""
         rest = page.body
         with suppress(zlib.error):
-            while rest and len(body) < MOST_BYTES:  # gzip allows several members in a row
+            while rest and len(body) < MAX_REPLY_BYTES:  # gzip allows several members in a row
                 stream = zlib.decompressobj(window_bits)
-                body += stream.decompress(rest, MOST_BYTES - len(body))
+                body += stream.decompress(rest, MAX_REPLY_BYTES - len(body))
                 rest = stream.unused_data
-        if body and (window_bits > 0 or stream.eof or len(body) >= MOST_BYTES):
-            return page._replace(body=body, is_cut=page.is_cut or len(body) >= MOST_BYTES)
+        if body and (window_bits > 0 or stream.eof or len(body) >= MAX_REPLY_BYTES):
+            return page._replace(body=body, is_cut=page.is_cut or len(body) >= MAX_REPLY_BYTES)
     return page._replace(encoding=encoding)
 
 
-def _read(response: Any, wanted: bool) -> bytes:
+def _read_body(response: Any, wanted: bool) -> bytes:
     """Return the body of the final response. Raises HTTPException.
 
     If the body is not `wanted`, only a short one is read, to check that it is complete.
@@ -206,15 +218,15 @@ def _read(response: Any, wanted: bool) -> bytes:
         response.begin()
     # For an error, the status matters more than a complete body.
     promised = response.length if response.status < 400 and response.length else 0
-    if not wanted and not 0 < promised <= MOST_BYTES:
+    if not wanted and not 0 < promised <= MAX_REPLY_BYTES:
         return b""
-    body: bytes = response.read(MOST_BYTES)
-    if len(body) < min(promised, MOST_BYTES):
+    body: bytes = response.read(MAX_REPLY_BYTES)
+    if len(body) < min(promised, MAX_REPLY_BYTES):
         raise IncompleteRead(body)
     return body
 
 
-def _digest(challenge: str, url: str, user: str, password: str) -> str:
+def _digest_header(challenge: str, url: str, user: str, password: str) -> str:
     from urllib import request
 
     handler = request.HTTPDigestAuthHandler(passwords := request.HTTPPasswordMgrWithDefaultRealm())
@@ -223,17 +235,17 @@ def _digest(challenge: str, url: str, user: str, password: str) -> str:
         offered = request.parse_keqv_list(request.parse_http_list(challenge))
         return f"Digest {handler.get_authorization(request.Request(url), offered)}"
     except (ValueError, IndexError, OSError):
-        raise NotTold(
+        raise CheckInconclusive(
             "the server's Digest challenge is not supported", "offer Digest with MD5, or Basic", tells=True
         ) from None
 
 
-def _no_http(conn: Talk, error: Exception) -> Exception:
+def _translate_http_error(conn: ServerConnection, error: Exception) -> Exception:
     """Return the check error for a response that http.client cannot parse."""
     from http.client import IncompleteRead, RemoteDisconnected
 
     if isinstance(error, RemoteDisconnected):
-        return NotServed(f"{conn.where} closed the connection without a response")
+        return CheckFailed(f"{conn.where} closed the connection without a response")
     if isinstance(error, IncompleteRead):
-        return NotServed(f"{conn.where} closed the connection in the middle of the page")
-    return foreign(str(error).encode(), "HTTP")
+        return CheckFailed(f"{conn.where} closed the connection in the middle of the page")
+    return wrong_protocol_error(str(error).encode(), "HTTP")

@@ -3,8 +3,8 @@
 import os
 from typing import Optional
 
-from sundog.monitor.parts.talk import MOST_BYTES, Talk
-from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign
+from sundog.monitor.parts.talk import MAX_REPLY_BYTES, ServerConnection
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, wrong_protocol_error
 
 _LAST_FRAGMENT = 0x80000000
 _AUTH_SYS = 1
@@ -14,16 +14,16 @@ _PROG_MISMATCH = 2
 _SYSTEM_ERR = 5
 
 
-def packed(*words: int) -> bytes:
+def pack_words(*words: int) -> bytes:
     return b"".join(word.to_bytes(4, "big") for word in words)
 
 
 def opaque(data: bytes) -> bytes:
-    return packed(len(data)) + data + bytes(-len(data) % 4)
+    return pack_words(len(data)) + data + bytes(-len(data) % 4)
 
 
-class Reply:
-    """Reads XDR values in order. Raises `NotTold` if the data is too short."""
+class XdrReader:
+    """Reads XDR values in order. Raises `CheckInconclusive` if the data is too short."""
 
     def __init__(self, data: bytes) -> None:
         self._data = data
@@ -38,64 +38,74 @@ class Reply:
     def take(self, count: int) -> bytes:
         data = self._data[self._at : self._at + count]
         if len(data) < count:
-            raise foreign(self._data, "RPC")
+            raise wrong_protocol_error(self._data, "RPC")
         self._at += count + -count % 4
         return data
 
 
-def called(
-    conn: Talk, name: str, program: int, version: int, procedure: int, arguments: bytes = b"", uid: Optional[int] = None
-) -> Reply:
+def call_procedure(
+    conn: ServerConnection,
+    name: str,
+    program: int,
+    version: int,
+    procedure: int,
+    arguments: bytes = b"",
+    uid: Optional[int] = None,
+) -> XdrReader:
     """Call a procedure and return a reader for its results. `uid` is used as both the user ID and the group ID."""
     xid = os.urandom(4)
     user = (
-        packed(0, 0) if uid is None else packed(_AUTH_SYS) + opaque(packed(0) + opaque(b"sundog") + packed(uid, uid, 0))
+        pack_words(0, 0)
+        if uid is None
+        else pack_words(_AUTH_SYS) + opaque(pack_words(0) + opaque(b"sundog") + pack_words(uid, uid, 0))
     )
-    message = xid + packed(0, 2, program, version, procedure) + user + packed(0, 0) + arguments
-    conn.send(packed(_LAST_FRAGMENT | len(message)) + message)
-    record = _record(conn)
-    reply = Reply(record)
-    if reply.take(8) != xid + packed(1):
-        raise foreign(record, "RPC")
+    message = xid + pack_words(0, 2, program, version, procedure) + user + pack_words(0, 0) + arguments
+    conn.send(pack_words(_LAST_FRAGMENT | len(message)) + message)
+    record = _read_record(conn)
+    reply = XdrReader(record)
+    if reply.take(8) != xid + pack_words(1):
+        raise wrong_protocol_error(record, "RPC")
     if reply.word():
         if reply.word() == _RPC_MISMATCH:
-            raise NotTold(f"{name} does not support RPC version 2", "correct the monitor's port", tells=True)
-        raise NotTold(f"{name} refuses the monitor's credentials", "allow sec=sys from unprivileged ports", tells=True)
+            raise CheckInconclusive(f"{name} does not support RPC version 2", "correct the monitor's port", tells=True)
+        raise CheckInconclusive(
+            f"{name} refuses the monitor's credentials", "allow sec=sys from unprivileged ports", tells=True
+        )
     reply.word()
     reply.opaque()  # the verifier
     _check_accepted(reply, name, version)
     return reply
 
 
-def _check_accepted(reply: Reply, name: str, version: int) -> None:
+def _check_accepted(reply: XdrReader, name: str, version: int) -> None:
     """Raise unless the call succeeded. A server that rejects the call itself is alive, and a restart would not help."""
     status = reply.word()
     if status == _PROG_UNAVAIL:
-        raise NotServed(f"{name} is not served at its port")
+        raise CheckFailed(f"{name} is not served at its port")
     if status == _SYSTEM_ERR:
-        raise NotServed(f"{name} answers with a system error")
+        raise CheckFailed(f"{name} answers with a system error")
     if status == _PROG_MISMATCH:
         lowest = reply.word()
         highest = reply.word()
         served = f"version {lowest}" if lowest == highest else f"versions {lowest} to {highest}"
-        raise NotTold(
+        raise CheckInconclusive(
             f"{name} serves {served}, not {version}",
             "set the monitor's 'version' to the NFS version that clients use",
             tells=True,
         )
     if status:
-        raise NotTold(
+        raise CheckInconclusive(
             f"{name} does not understand the call (status {status})", "correct the monitor's port", tells=True
         )
 
 
-def _record(conn: Talk) -> bytes:
+def _read_record(conn: ServerConnection) -> bytes:
     record = b""
     last = 0
     while not last:
         head = conn.exactly(4)
         last, length = divmod(int.from_bytes(head, "big"), _LAST_FRAGMENT)
-        if not 0 < length <= MOST_BYTES - len(record):
-            raise foreign(head + conn.rest(), "RPC")
+        if not 0 < length <= MAX_REPLY_BYTES - len(record):
+            raise wrong_protocol_error(head + conn.rest(), "RPC")
         record += conn.exactly(length)
     return record

@@ -1,7 +1,7 @@
 """An SMB session through smbprotocol: dialects 2.0.2 to 3.1.1, signed or encrypted. It requires `cryptography`.
 
-The library normally has its own socket and reader thread. Here it uses a `Talk` in the caller's thread, so that it
-keeps to the monitor's time and size limits and can connect from inside a zone.
+The library normally has its own socket and reader thread. Here it uses a `ServerConnection` in the caller's thread, so
+that it keeps to the monitor's time and size limits and can connect from inside a zone.
 """
 
 import uuid
@@ -29,25 +29,25 @@ from sundog.errors import SundogError
 from sundog.monitor.parts.smb_status import (
     LOGIN_REFUSED,
     LOGIN_REMEDY,
-    PASSES,
-    WRITTEN,
-    HungUpOnLogin,
+    TEST_FILE,
+    TRANSIENT_ERRORS,
+    ClosedDuringLogin,
     LibraryError,
     describe_status,
     error_for_status,
 )
-from sundog.monitor.parts.talk import MOST_BYTES, Talk
-from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold, foreign
+from sundog.monitor.parts.talk import MAX_REPLY_BYTES, ServerConnection
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing, wrong_protocol_error
 
 _SHARED_WITH_ALL = ShareAccess.FILE_SHARE_READ | ShareAccess.FILE_SHARE_WRITE | ShareAccess.FILE_SHARE_DELETE
 
 
-class TalkTransport:
+class MonitorTransport:
     """Replaces smbprotocol's Tcp class. `recv` returns the message that `fetch` has read, and then end of file."""
 
     connected = True
 
-    def __init__(self, conn: Talk) -> None:
+    def __init__(self, conn: ServerConnection) -> None:
         self._conn = conn
         self._message = b""
 
@@ -65,8 +65,8 @@ class TalkTransport:
         self._conn.heard = False  # a file operation may hang though the login was answered
         head = self._conn.exactly(4)
         length = int.from_bytes(head, "big")
-        if not 0 < length <= MOST_BYTES:
-            raise foreign(head + self._conn.rest(), "SMB")
+        if not 0 < length <= MAX_REPLY_BYTES:
+            raise wrong_protocol_error(head + self._conn.rest(), "SMB")
         self._message = self._conn.exactly(length)
 
     def recv(self, timeout: float) -> bytes:
@@ -75,15 +75,15 @@ class TalkTransport:
         return message
 
 
-class TalkConnection(Connection):  # type: ignore[misc]
+class MonitorSmbConnection(Connection):  # type: ignore[misc]
     """A connection with one outstanding request at a time, whose reply is read in `receive`."""
 
-    def __init__(self, conn: Talk) -> None:
-        self._transport = TalkTransport(conn)
+    def __init__(self, conn: ServerConnection) -> None:
+        self._transport = MonitorTransport(conn)
         super().__init__(uuid.uuid4(), str(conn.host), require_signing=False)
 
     @property
-    def transport(self) -> TalkTransport:
+    def transport(self) -> MonitorTransport:
         return self._transport
 
     @transport.setter
@@ -102,10 +102,10 @@ class TalkConnection(Connection):  # type: ignore[misc]
 
 
 class Smb3Session:
-    """A session whose methods raise `NotServed`, `NotTold` or `LibraryError`."""
+    """A session whose methods raise `CheckFailed`, `CheckInconclusive` or `LibraryError`."""
 
-    def __init__(self, conn: Talk, user: str, password: str) -> None:
-        self._connection = TalkConnection(conn)
+    def __init__(self, conn: ServerConnection, user: str, password: str) -> None:
+        self._connection = MonitorSmbConnection(conn)
         self._user = user
         self._password = password
 
@@ -118,11 +118,13 @@ class Smb3Session:
                 self._session = login.Session(self._connection, credential, require_encryption=False)
                 self._session.connect()
             except SMBResponseException as error:
-                raise NotTold(
-                    f"{LOGIN_REFUSED}: {describe_status(error.status)}", LOGIN_REMEDY, tells=error.status not in PASSES
+                raise CheckInconclusive(
+                    f"{LOGIN_REFUSED}: {describe_status(error.status)}",
+                    LOGIN_REMEDY,
+                    tells=error.status not in TRANSIENT_ERRORS,
                 ) from None
-            except NotServed as error:
-                raise HungUpOnLogin(error.what) from None
+            except CheckFailed as error:
+                raise ClosedDuringLogin(error.what) from None
         # SMB 3.1.1 requires a signed tree connect even if signing is optional. A guest has no signing key.
         self._session.signing_required = bool(self._session.signing_key) and not self._session.encrypt_data
 
@@ -137,16 +139,16 @@ class Smb3Session:
                     CreateDisposition.FILE_OPEN,
                     CreateOptions.FILE_DIRECTORY_FILE,
                 ).close()
-        except Missing as error:
+        except TargetMissing as error:
             if self._password and not self._session.signing_key:
                 # A server may map a wrong password to the guest account, which lacks the user's own shares.
-                raise NotTold(f"{error.what} for a guest", LOGIN_REMEDY, tells=True) from None
+                raise CheckInconclusive(f"{error.what} for a guest", LOGIN_REMEDY, tells=True) from None
             raise
 
     def write_share(self, share: str) -> None:
         with _file_errors(f"share {share} cannot be written"):
             file = self._open(
-                WRITTEN,
+                TEST_FILE,
                 FilePipePrinterAccessMask.FILE_WRITE_DATA | FilePipePrinterAccessMask.DELETE,
                 CreateDisposition.FILE_OVERWRITE_IF,
                 CreateOptions.FILE_NON_DIRECTORY_FILE | CreateOptions.FILE_DELETE_ON_CLOSE,

@@ -1,4 +1,6 @@
-"""An SMB 2.0.2 session through pysmb, for hosts without `cryptography`. It uses a `Talk`, and keeps to its limits."""
+"""An SMB 2.0.2 session through pysmb, for hosts without `cryptography`. It uses a `ServerConnection`, and keeps to its
+limits.
+"""
 
 import io
 from contextlib import contextmanager
@@ -8,13 +10,13 @@ from smb.smb_structs import OperationFailure, ProtocolError
 from smb.SMBConnection import SMBConnection
 
 from sundog.errors import SundogError
-from sundog.monitor.parts.smb_status import LOGIN_REFUSED, LOGIN_REMEDY, WRITTEN, error_for_status
-from sundog.monitor.parts.talk import Talk
-from sundog.monitor.parts.verdicts import NotTold, foreign
+from sundog.monitor.parts.smb_status import LOGIN_REFUSED, LOGIN_REMEDY, TEST_FILE, error_for_status
+from sundog.monitor.parts.talk import ServerConnection
+from sundog.monitor.parts.verdicts import CheckInconclusive, wrong_protocol_error
 
 
-class Session(SMBConnection):  # type: ignore[misc]
-    def __init__(self, conn: Talk, user: str, password: str) -> None:
+class Smb2Session(SMBConnection):  # type: ignore[misc]
+    def __init__(self, conn: ServerConnection, user: str, password: str) -> None:
         domain, _, name = user.rpartition("\\")
         super().__init__(name, password, "sundog", str(conn.host), domain, is_direct_tcp=True)
         self.sock = conn
@@ -26,29 +28,29 @@ class Session(SMBConnection):  # type: ignore[misc]
         self.sock.heard = False  # a file operation may hang though the login was answered
         head = self.sock.exactly(4)
         if head[0] or head[1] > 1:
-            raise foreign(head + self.sock.rest(), "SMB")
+            raise wrong_protocol_error(head + self.sock.rest(), "SMB")
         self.feedData(head + self.sock.exactly(int.from_bytes(head, "big")))
 
     def login(self) -> None:
-        with _errors(LOGIN_REFUSED):
+        with _translate_errors(LOGIN_REFUSED):
             self.onNMBSessionOK()
             while self.auth_result is None:
                 self._pollForNetBIOSPacket(0)
         if not self.auth_result:
-            raise NotTold(LOGIN_REFUSED, LOGIN_REMEDY, tells=True)
+            raise CheckInconclusive(LOGIN_REFUSED, LOGIN_REMEDY, tells=True)
 
     def read_share(self, share: str) -> None:
-        with _errors(f"share {share} cannot be read"):
+        with _translate_errors(f"share {share} cannot be read"):
             self.getAttributes(share, "/")
 
     def write_share(self, share: str) -> None:
-        with _errors(f"share {share} cannot be written"):
-            self.storeFile(share, f"/{WRITTEN}", io.BytesIO(b"sundog\n"))
-            self.deleteFiles(share, f"/{WRITTEN}")
+        with _translate_errors(f"share {share} cannot be written"):
+            self.storeFile(share, f"/{TEST_FILE}", io.BytesIO(b"sundog\n"))
+            self.deleteFiles(share, f"/{TEST_FILE}")
 
 
 @contextmanager
-def _errors(what: str) -> Iterator[None]:
+def _translate_errors(what: str) -> Iterator[None]:
     try:
         yield
     except SundogError:
@@ -60,4 +62,4 @@ def _errors(what: str) -> Iterator[None]:
         remedy = "correct share and user; an encrypted share needs the Python package cryptography"
         raise error_for_status(status, what, remedy) from None
     except Exception as error:  # noqa: BLE001 (pysmb may raise any error on another protocol's data)
-        raise foreign(repr(error).encode(), "SMB") from None
+        raise wrong_protocol_error(repr(error).encode(), "SMB") from None

@@ -1,16 +1,16 @@
 """Maps the status of an SMB reply to a check result (NTSTATUS: MS-ERREF, 2.3.1)."""
 
 from sundog.errors import SundogError
-from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing
 
-WRITTEN = "sundog-monitor.tmp"
-FAILS = {
+TEST_FILE = "sundog-monitor.tmp"
+FAILURES = {
     0xC0000185: "I/O error",
     0xC00000E9: "I/O error",
     0xC0000032: "the disk is corrupt",
     0xC000026E: "the volume is not mounted",
 }
-PASSES = {
+TRANSIENT_ERRORS = {
     0xC000009A: "no free connection",
     0xC00000D0: "no free connection",
     0xC0000043: "the file is in use",
@@ -23,7 +23,7 @@ MISSING = {
     0xC000003A: "its directory does not exist",
 }
 #: These errors, and any that are not listed, are for an operator to correct.
-REFUSES = {
+CONFIG_ERRORS = {
     0xC0000022: "access denied",
     0xC000007F: "no space left",
     0xC00000A2: "read-only",
@@ -42,12 +42,12 @@ class LibraryError(Exception):
     """An SMB library has failed for a reason of its own, so another library may succeed."""
 
 
-class HungUpOnLogin(LibraryError):
+class ClosedDuringLogin(LibraryError):
     """The server closed the connection during the login. It may only be rejecting this library's options."""
 
 
 def describe_status(status: int) -> str:
-    return {**FAILS, **PASSES, **MISSING, **REFUSES}.get(status, f"status 0x{status:08x}")
+    return {**FAILURES, **TRANSIENT_ERRORS, **MISSING, **CONFIG_ERRORS}.get(status, f"status 0x{status:08x}")
 
 
 def error_for_status(status: int, what: str, remedy: str) -> SundogError:
@@ -56,10 +56,10 @@ def error_for_status(status: int, what: str, remedy: str) -> SundogError:
     `what` describes the operation, and `remedy` applies to a refusal.
     """
     text = f"{what}: {describe_status(status)}"
-    if status in FAILS:
-        return NotServed(text)
+    if status in FAILURES:
+        return CheckFailed(text)
     if status in MISSING:
-        return Missing(text, "correct share, or share the directory again")
-    if status in PASSES:
-        return NotTold(text)
-    return NotTold(text, remedy, tells=True)
+        return TargetMissing(text, "correct share, or share the directory again")
+    if status in TRANSIENT_ERRORS:
+        return CheckInconclusive(text)
+    return CheckInconclusive(text, remedy, tells=True)

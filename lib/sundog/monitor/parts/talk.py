@@ -12,15 +12,22 @@ from functools import lru_cache
 from typing import Any, Callable, Optional, Sequence
 
 from sundog.monitor.parts import inside
-from sundog.monitor.parts.files import MOST_IN_ALL, File, Raw
-from sundog.monitor.parts.reserve import Reserve
-from sundog.monitor.parts.verdicts import NotServed, NotTold, Stalled, Untrusted, foreign, shown
+from sundog.monitor.parts.files import MAX_TOTAL_BYTES, DriverFile, RawReader
+from sundog.monitor.parts.reserve import ConnectionPool
+from sundog.monitor.parts.verdicts import (
+    CertificateUntrusted,
+    CheckFailed,
+    CheckInconclusive,
+    ResponseStalled,
+    quote_output,
+    wrong_protocol_error,
+)
 from sundog.solaris.run import Done, run
 
-LONGEST_LINE = 8192
-MOST_BYTES = 256 * 1024
-AGAIN_S = 1.0
-ENDS_SOON_S = 14 * 86400.0
+MAX_LINE_BYTES = 8192
+MAX_REPLY_BYTES = 256 * 1024
+UDP_RESEND_S = 1.0
+EXPIRY_WARNING_S = 14 * 86400.0
 #: OpenSSL's error reasons for a server that has no TLS at all, and for one that may require a known server name.
 _NO_TLS = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE", "PACKET_LENGTH_TOO_LONG", "UNKNOWN_PROTOCOL")
 _UNKNOWN_NAME = "TLSV1_UNRECOGNIZED_NAME"
@@ -28,7 +35,7 @@ _WANTS_NAME = (_UNKNOWN_NAME, "TLSV1_ALERT_INTERNAL_ERROR", "SSLV3_ALERT_HANDSHA
 _SNI_REMEDY = "it may need the site's name (SNI): set 'name' of an http monitor, else use the name in 'host' or 'url'"
 
 
-class Call:
+class CheckContext:
     """The deadline and the warnings of one check. `zone` is the zone from which the check runs, or ""."""
 
     def __init__(self, within_s: float, zone: str = "", clock: Callable[[], float] = time.monotonic) -> None:
@@ -36,11 +43,11 @@ class Call:
         self.zone = zone
         self.trusts = False
         self._clock = clock
-        self._until = clock() + within_s
+        self._deadline = clock() + within_s
         self._warnings: list[str] = []
-        self.reserve: Optional[Reserve] = None
+        self.reserve: Optional[ConnectionPool] = None
         self.verified = False  # whether the same check has been good before
-        self._heard_at = clock()
+        self._last_reply_at = clock()
 
     @property
     def warning(self) -> str:
@@ -50,63 +57,63 @@ class Call:
         self._warnings.append(text)
 
     def left_s(self, where: str, heard: bool) -> float:
-        """Return the remaining time. Raises `NotTold` if none is left."""
-        left_s = self._until - self._clock()
+        """Return the remaining time. Raises `CheckInconclusive` if none is left."""
+        left_s = self._deadline - self._clock()
         if left_s <= 0:
             raise self.late(where, heard)
         return left_s
 
     def progress(self) -> None:
         """Record that data has arrived, on any connection."""
-        self._heard_at = self._clock()
+        self._last_reply_at = self._clock()
 
-    def late(self, where: str, heard: bool) -> NotTold:
+    def late(self, where: str, heard: bool) -> CheckInconclusive:
         """Return the error for a timeout. `heard` is True if this connection has received data."""
         # A server whose earlier replies used up most of the time is slow, not silent.
-        heard = heard or self._heard_lately()
+        heard = heard or self._has_recent_reply()
         problem = "did not finish its response" if heard else "did not respond"
-        return NotTold(f"{where} {problem} within {self.within_s:g} s", silent=not heard)
+        return CheckInconclusive(f"{where} {problem} within {self.within_s:g} s", silent=not heard)
 
-    def unanswered(self, where: str, heard: bool) -> NotTold:
+    def unanswered(self, where: str, heard: bool) -> CheckInconclusive:
         """Return the error for a timeout while waiting for the server itself.
 
-        It is `Stalled` if a reply broke off early.
+        It is `ResponseStalled` if a reply broke off early.
         """
         error = self.late(where, heard)
-        return error if error.silent or self._heard_lately() else Stalled(error.what)
+        return error if error.silent or self._has_recent_reply() else ResponseStalled(error.what)
 
-    def _heard_lately(self) -> bool:
-        return self._until - self._heard_at < self.within_s / 2
+    def _has_recent_reply(self) -> bool:
+        return self._deadline - self._last_reply_at < self.within_s / 2
 
-    def to(self, host: str, port: int) -> "Talk":
+    def to(self, host: str, port: int) -> "ServerConnection":
         """Open a TCP connection, or a Unix socket if `host` is a path."""
-        return Talk(self, host, port)
+        return ServerConnection(self, host, port)
 
     def run(self, argv: Sequence[str], user: str = "") -> Done:
         """Run a command for at most the remaining time, inside the zone if there is one. Raises SundogError."""
         if self.zone:
             left_s = self.left_s(argv[0], True)
-            result = run(inside.command(self.zone, user, argv, left_s), timeout_s=left_s, most=MOST_IN_ALL)
-            return inside.outcome(result, left_s)
+            result = run(inside.build_command(self.zone, user, argv, left_s), timeout_s=left_s, most=MAX_TOTAL_BYTES)
+            return inside.decode_result(result, left_s)
         from sundog.solaris.user import run_as
 
-        return run_as(_account(user), argv, timeout_s=self.left_s(argv[0], True))
+        return run_as(_find_account(user), argv, timeout_s=self.left_s(argv[0], True))
 
     def here(self, argv: Sequence[str]) -> Done:
         """Run a system command in the global zone. Raises SundogError."""
-        return run(argv, timeout_s=self.left_s(argv[0], True), most=MOST_IN_ALL)
+        return run(argv, timeout_s=self.left_s(argv[0], True), most=MAX_TOTAL_BYTES)
 
     def datagram(self, host: str, port: int, data: bytes, fits: Callable[[bytes], bool]) -> bytes:
         """Send a UDP request and return the first reply that `fits` accepts. The request is resent every second."""
         if self.zone:
-            with Talk(self, host, port, "udp") as conn:
+            with ServerConnection(self, host, port, "udp") as conn:
                 conn.send(data)
                 return conn.until(fits)
-        family, _, _, _, address = _places(host, port)[0]
-        where = named(host, port)
+        family, _, _, _, address = _resolve(host, port)[0]
+        where = format_endpoint(host, port)
         with socket.socket(family, socket.SOCK_DGRAM) as sock:
             while True:
-                sock.settimeout(min(AGAIN_S, self.left_s(where, False)))
+                sock.settimeout(min(UDP_RESEND_S, self.left_s(where, False)))
                 try:
                     sock.connect(address)
                     sock.send(data)
@@ -114,63 +121,67 @@ class Call:
                         answer = sock.recv(65536)
                         if fits(answer):
                             return answer
-                        sock.settimeout(min(AGAIN_S, self.left_s(where, False)))
+                        sock.settimeout(min(UDP_RESEND_S, self.left_s(where, False)))
                 except socket.timeout:
                     continue
                 except ConnectionRefusedError:
-                    raise NotServed(f"nothing is listening at {where}") from None
+                    raise CheckFailed(f"nothing is listening at {where}") from None
                 except OSError as error:
-                    raise NotTold(f"{where} cannot be reached: {error.strerror}") from None
+                    raise CheckInconclusive(f"{where} cannot be reached: {error.strerror}") from None
 
 
-def _account(user: str) -> Any:
+def _find_account(user: str) -> Any:
     import pwd
 
     try:
         return pwd.getpwnam(user) if user else None
     except KeyError:
-        raise NotTold(
+        raise CheckInconclusive(
             f"there is no user {user} on this host", f"useradd {user}, or correct the name", tells=True
         ) from None
 
 
-def named(host: str, port: int) -> str:
+def format_endpoint(host: str, port: int) -> str:
     if host.startswith("/"):
         return host
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
-def _places(host: str, port: int) -> list[Any]:
-    """Resolve a host into getaddrinfo entries. A host that begins with a slash is a Unix socket. Raises `NotTold`."""
+def _resolve(host: str, port: int) -> list[Any]:
+    """Resolve a host into getaddrinfo entries. A host that begins with a slash is a Unix socket. Raises
+    `CheckInconclusive`.
+    """
     if host.startswith("/"):
         return [(socket.AF_UNIX, socket.SOCK_STREAM, 0, "", host)]
     try:
         return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
-        raise NotTold(
+        raise CheckInconclusive(
             f"{host} cannot be resolved: {getattr(error, 'strerror', None) or error}",
             "use an IP address, so that the check does not depend on DNS",
             tells=True,
         ) from None
 
 
-class Talk:
-    """A connection to a server. Methods raise `NotServed` if the server closes it, and `NotTold` on a timeout."""
+class ServerConnection:
+    """A connection to a server. Methods raise `CheckFailed` if the server closes it, and `CheckInconclusive` on a
+    timeout.
+    """
 
-    def __init__(self, call: Call, host: str, port: int, kind: str = "tcp") -> None:
+    def __init__(self, call: CheckContext, host: str, port: int, kind: str = "tcp") -> None:
         self.call = call
         self.host = host
-        self.where = named(host, port) + (f" in zone {call.zone}" if call.zone else "")
+        self.where = format_endpoint(host, port) + (f" in zone {call.zone}" if call.zone else "")
         self.heard = False
-        self._carrier = 0  # the zlogin process, for a connection inside a zone
-        self._read = b""
+        self._zlogin_pid = 0  # the zlogin process, for a connection inside a zone
+        self._buffer = b""
         self._received = 0
         if call.zone:
-            self._enter(kind, host, port)
+            self._connect_in_zone(kind, host, port)
         else:
-            self._line = self._connected(host, port)
+            self._line = self._connect(host, port)
 
-    def __enter__(self) -> "Talk":
+    def __enter__(self) -> "ServerConnection":
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -178,31 +189,31 @@ class Talk:
 
     def close(self) -> None:
         self._line.close()
-        if self._carrier:
-            inside.end(self._carrier)
-            self._carrier = 0
+        if self._zlogin_pid:
+            inside.reap(self._zlogin_pid)
+            self._zlogin_pid = 0
 
     @property
     def is_ipv6(self) -> bool:
         return ":" in self.host or self._line.family == socket.AF_INET6
 
-    def resume(self, call: Call) -> None:
+    def resume(self, call: CheckContext) -> None:
         """Continue under the limits of a later check."""
         if call is not self.call:
             self.call = call
             self._received = 0
 
-    def _enter(self, kind: str, host: str, port: int) -> None:
+    def _connect_in_zone(self, kind: str, host: str, port: int) -> None:
         try:
-            self._line, self._carrier = inside.connect(self.call.zone, kind, host, port)
+            self._line, self._zlogin_pid = inside.connect(self.call.zone, kind, host, port)
         except OSError as error:
-            raise NotTold(f"zone {self.call.zone} cannot be entered: {error.strerror}") from None
+            raise CheckInconclusive(f"zone {self.call.zone} cannot be entered: {error.strerror}") from None
         shell_output = b""
         try:
-            while not shell_output.endswith(inside.OPEN + b"\n") and len(shell_output) < LONGEST_LINE:
+            while not shell_output.endswith(inside.CONNECTED_MARK + b"\n") and len(shell_output) < MAX_LINE_BYTES:
                 more = b""
                 for _ in range(2):  # if the shell left input unread, one reset precedes its output
-                    with suppress(NotServed):
+                    with suppress(CheckFailed):
                         more = self.receive(1)
                         break
                 if not more:
@@ -212,16 +223,16 @@ class Talk:
             self.close()
             raise
         self.heard = False  # the server itself has sent nothing yet
-        if not shell_output.endswith(inside.OPEN + b"\n"):
+        if not shell_output.endswith(inside.CONNECTED_MARK + b"\n"):
             self.close()
             if b"refused" in shell_output:
-                raise NotServed(f"nothing is listening at {self.where}")
-            raise NotTold(f"{self.where} cannot be reached: {shown(shell_output)}")
+                raise CheckFailed(f"nothing is listening at {self.where}")
+            raise CheckInconclusive(f"{self.where} cannot be reached: {quote_output(shell_output)}")
 
-    def _connected(self, host: str, port: int) -> socket.socket:
+    def _connect(self, host: str, port: int) -> socket.socket:
         refused = False
         reason = ""
-        for family, kind, protocol, _, address in _places(host, port):
+        for family, kind, protocol, _, address in _resolve(host, port):
             sock = socket.socket(family, kind, protocol)
             try:
                 sock.settimeout(self.call.left_s(self.where, False))
@@ -237,95 +248,99 @@ class Talk:
                 sock.close()
                 raise
         if refused:
-            raise NotServed(f"nothing is listening at {self.where}")
-        raise NotTold(f"{self.where} cannot be reached: {reason}")
+            raise CheckFailed(f"nothing is listening at {self.where}")
+        raise CheckInconclusive(f"{self.where} cannot be reached: {reason}")
 
     # ---- sending
 
     def say(self, text: str) -> None:
         """Send one line. The text may be a password, so it never appears in a message."""
         if "\n" in text or "\r" in text or "\0" in text:
-            raise NotTold("the text to send contains a line break", "check the end of the password file", tells=True)
+            raise CheckInconclusive(
+                "the text to send contains a line break", "check the end of the password file", tells=True
+            )
         self.send(text.encode() + b"\r\n")
 
     def send(self, data: bytes) -> None:
-        self._timed(lambda: self._line.sendall(data))
+        self._run_with_timeout(lambda: self._line.sendall(data))
 
     # ---- receiving
 
     def line(self, language: str = "lines of text") -> bytes:
         """Return the next line without its line ending."""
-        while b"\n" not in self._read:
-            if len(self._read) > LONGEST_LINE:
-                raise foreign(self._read, language)
-            self._more(f"a partial line: {shown(self._read)}" if self._read else "")
-        line, _, self._read = self._read.partition(b"\n")
+        while b"\n" not in self._buffer:
+            if len(self._buffer) > MAX_LINE_BYTES:
+                raise wrong_protocol_error(self._buffer, language)
+            self._fill_buffer(f"a partial line: {quote_output(self._buffer)}" if self._buffer else "")
+        line, _, self._buffer = self._buffer.partition(b"\n")
         return line.rstrip(b"\r")
 
-    def exactly(self, count: int, most: int = MOST_BYTES) -> bytes:
+    def exactly(self, count: int, most: int = MAX_REPLY_BYTES) -> bytes:
         """Return the next `count` bytes, waiting for at most `most` of them."""
-        while len(self._read) < min(count, most):
-            self._more("a partial response")
-        data = self._read[:count]
-        self._read = self._read[count:]
+        while len(self._buffer) < min(count, most):
+            self._fill_buffer("a partial response")
+        data = self._buffer[:count]
+        self._buffer = self._buffer[count:]
         return data
 
     def rest(self) -> bytes:
         """Return the buffered data that has not been consumed."""
-        return self._read
+        return self._buffer
 
     def until(self, fits: Callable[[bytes], bool]) -> bytes:
         """Read until `fits` accepts the buffered data, and return that data."""
-        while not fits(self._read):
-            if len(self._read) > MOST_BYTES:
-                raise NotTold(f"the expected text is not in the first {MOST_BYTES >> 10} KiB", tells=True)
-            self._more(f"only {shown(self._read)}" if self._read else "")
-        return self._read
+        while not fits(self._buffer):
+            if len(self._buffer) > MAX_REPLY_BYTES:
+                raise CheckInconclusive(
+                    f"the expected text is not in the first {MAX_REPLY_BYTES >> 10} KiB", tells=True
+                )
+            self._fill_buffer(f"only {quote_output(self._buffer)}" if self._buffer else "")
+        return self._buffer
 
-    def _more(self, so_far: str) -> None:
+    def _fill_buffer(self, so_far: str) -> None:
         data = self.receive(65536)
         if not data:
-            raise NotServed(f"{self.where} closed the connection after {so_far or 'sending nothing'}")
-        self._read += data
+            raise CheckFailed(f"{self.where} closed the connection after {so_far or 'sending nothing'}")
+        self._buffer += data
 
     def some(self, most: int) -> bytes:
         """Return buffered data if there is any, else the next data from the socket."""
-        if not self._read:
+        if not self._buffer:
             return self.receive(most)
-        data = self._read[:most]
-        self._read = self._read[most:]
+        data = self._buffer[:most]
+        self._buffer = self._buffer[most:]
         return data
 
     def receive(self, most: int) -> bytes:
         """Return the next data from the socket, or b"" if the server has closed the connection."""
-        data: bytes = self._timed(lambda: self._line.recv(most))
+        data: bytes = self._run_with_timeout(lambda: self._line.recv(most))
         self.heard = self.heard or bool(data)
         self._received += len(data)
         self.call.progress()
-        if self._received > MOST_IN_ALL:
-            raise NotTold(
-                f"{self.where} sent more than {MOST_IN_ALL >> 20} MiB without ending its response", tells=True
+        if self._received > MAX_TOTAL_BYTES:
+            raise CheckInconclusive(
+                f"{self.where} sent more than {MAX_TOTAL_BYTES >> 20} MiB without ending its response", tells=True
             )
         return data
 
-    def _timed(self, act: Callable[[], Optional[bytes]]) -> bytes:
+    def _run_with_timeout(self, act: Callable[[], Optional[bytes]]) -> bytes:
         try:
             self._line.settimeout(self.call.left_s(self.where, self.heard))
             return act() or b""
-        except (socket.timeout, NotTold):  # a driver's logout after a timeout must give the same result
+        except (socket.timeout, CheckInconclusive):  # a driver's logout after a timeout must give the same result
             raise self.call.unanswered(self.where, self.heard) from None
         except OSError as error:
             # TLS 1.3 refuses a client only after the handshake.
             if "CERTIFICATE" in str(getattr(error, "reason", "")):
-                raise NotTold(
+                raise CheckInconclusive(
                     f"{self.where} requires a client certificate", "check a port that requires none", tells=True
                 ) from None
-            raise NotServed(f"{self.where} aborted the connection: {error.strerror or error}") from None
+            raise CheckFailed(f"{self.where} aborted the connection: {error.strerror or error}") from None
 
     # ---- the socket interface, for drivers and http.client
 
     def makefile(self, mode: str = "rb", **_: object) -> Any:
-        return File(self) if "w" in mode else io.BufferedReader(Raw(self))
+        return DriverFile(self) if "w" in mode else io.BufferedReader(RawReader(self))
 
     def fileno(self) -> int:
         return self._line.fileno()
@@ -339,44 +354,48 @@ class Talk:
     # ---- TLS
 
     def encrypt(self, certificate: str, name: str = "") -> None:
-        """Switch to TLS. Raises `Untrusted`.
+        """Switch to TLS. Raises `CertificateUntrusted`.
 
         `certificate` is "any", or "trusted" to verify the certificate for `name` as this host's clients do.
         """
         import ssl
 
-        context = _context(certificate == "trusted" and not self.call.trusts)
+        context = _tls_context(certificate == "trusted" and not self.call.trusts)
         self._line.settimeout(self.call.left_s(self.where, self.heard))
         try:
             sock = context.wrap_socket(self._line, server_hostname=name or self.host)
         except socket.timeout:
             raise self.call.unanswered(self.where, self.heard) from None
         except ssl.SSLCertVerificationError as error:
-            raise Untrusted(f"the certificate of {self.where} is not trusted: {error.verify_message}") from None
+            raise CertificateUntrusted(
+                f"the certificate of {self.where} is not trusted: {error.verify_message}"
+            ) from None
         except ssl.SSLError as error:
             # Some Pythons pass OpenSSL 3's unexpected end on as a plain SSLError.
             if (
                 isinstance(error, (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError))
                 or error.reason == "UNEXPECTED_EOF_WHILE_READING"
             ):
-                raise NotServed(f"{self.where} closed the connection during the TLS handshake") from None
+                raise CheckFailed(f"{self.where} closed the connection during the TLS handshake") from None
             reason = (error.reason or str(error)).replace("_", " ").lower()
             if context.verify_mode != ssl.CERT_NONE and error.reason not in (*_NO_TLS, _UNKNOWN_NAME):
-                raise Untrusted(f"{self.where} offers no TLS that current clients accept: {reason}") from None
+                raise CertificateUntrusted(
+                    f"{self.where} offers no TLS that current clients accept: {reason}"
+                ) from None
             remedy = _SNI_REMEDY if error.reason in _WANTS_NAME else "check that this is the TLS port"
-            raise NotTold(f"TLS handshake with {self.where} failed: {reason}", remedy, tells=True) from None
+            raise CheckInconclusive(f"TLS handshake with {self.where} failed: {reason}", remedy, tells=True) from None
         except OSError as error:
-            raise NotServed(
+            raise CheckFailed(
                 f"{self.where} closed the connection during the TLS handshake: {error.strerror or error}"
             ) from None
         # Discard data that arrived before the handshake, because it is not authenticated.
         self._line = sock
         self.heard = True
-        self._read = b""
-        from sundog.monitor.parts.certificate import end_of
+        self._buffer = b""
+        from sundog.monitor.parts.certificate import read_expiry
 
-        expires_at = end_of(sock.getpeercert(True) or b"")
-        if expires_at is not None and expires_at - time.time() < ENDS_SOON_S:
+        expires_at = read_expiry(sock.getpeercert(True) or b"")
+        if expires_at is not None and expires_at - time.time() < EXPIRY_WARNING_S:
             date = time.strftime("%Y-%m-%d", time.gmtime(expires_at))
             self.call.warn(
                 f"the certificate of {self.where} {'expired' if expires_at < time.time() else 'expires'} on {date}"
@@ -384,7 +403,7 @@ class Talk:
 
 
 @lru_cache(maxsize=None)
-def _context(checks: bool) -> Any:
+def _tls_context(checks: bool) -> Any:
     """Return the TLS context. It is cached, because creating it loads all certificates that this host trusts."""
     import ssl
 

@@ -3,7 +3,7 @@
 from sundog.config.fields import DIGITS, LETTERS, AbsPath, Field, Word, strangers
 
 
-class Host(Field):
+class ServerHost(Field):
     """The server to check. With an IP address, the check does not depend on DNS."""
 
     kind = "an address or a host name"
@@ -35,7 +35,7 @@ class Port(Field):
         return "" if text and set(text) <= DIGITS and len(text) < 6 and 0 < int(text) < 65536 else "it is out of range"
 
 
-class Status(Field):
+class HttpStatus(Field):
     """An HTTP status code."""
 
     kind = "an HTTP status"
@@ -50,7 +50,7 @@ class Status(Field):
         )
 
 
-class Pattern(Field):
+class TextPattern(Field):
     """Text to search for, in which `*` matches anything. A regular expression could take unbounded time."""
 
     kind = "a text pattern"
@@ -87,22 +87,22 @@ class Url(Field):
             return "it contains a user name: use the keys user and password_file"
         if port == 0 or not text.isascii() or any(c <= " " for c in text):
             return "it has a space, a non-ASCII character, or port 0: use percent-encoding, such as %20"
-        return Host.objection(parts.hostname)
+        return ServerHost.objection(parts.hostname)
 
 
-class Certificate(Word):
+class CertificatePolicy(Word):
     """The requirement on a server's certificate. A certificate that fails it causes only a warning."""
 
     allowed = ("any", "trusted")
 
 
-class Tls(Word):
+class TlsMode(Word):
     """When a connection switches to TLS."""
 
     allowed = ("direct", "starttls")
 
 
-class Level(Word):
+class DatabaseLevel(Word):
     """The depth of a database check."""
 
     allowed = ("connect", "read", "write")
@@ -114,7 +114,7 @@ class FileLevel(Word):
     allowed = ("read", "write")
 
 
-class Secret(AbsPath):
+class PasswordFile(AbsPath):
     """The path of a password file, which only its owner may read."""
 
     kind = "the path of a password file"

@@ -7,8 +7,8 @@ from typing import Any, Iterator, Mapping
 from urllib.parse import urlsplit
 
 from sundog.config.fields import Address, Field, PoolName, Word, ZoneName
-from sundog.monitor.parts.host import Pool
-from sundog.monitor.parts.words import Host, Url
+from sundog.monitor.parts.host import ImportedPoolName
+from sundog.monitor.parts.words import ServerHost, Url
 
 Found = Iterator[tuple[str, str]]
 
@@ -60,7 +60,7 @@ def in_configuration(value: Any, key: str = "") -> Found:
 def _in_value(value: str, key: str) -> Found:
     if isinstance(value, Field):
         yield from ((kind, name) for kind, name in value.beneath if kind == "pool")
-    if isinstance(value, (PoolName, Pool)):
+    if isinstance(value, (PoolName, ImportedPoolName)):
         yield "pool", value
     elif isinstance(value, ZoneName):
         yield "zone", value
@@ -68,7 +68,7 @@ def _in_value(value: str, key: str) -> Found:
         yield "mail", value
     elif isinstance(value, Url):
         yield from _host(urlsplit(value).hostname or "")
-    elif isinstance(value, Host) or getattr(value, "exclusive", "") == "name":
+    elif isinstance(value, ServerHost) or getattr(value, "exclusive", "") == "name":
         yield from _host(value)
     elif _CONFIGURATION_KEYS.get(key) == "host" or key == "source" and re.match(r"[\w.-]+:/", value):
         yield from _host(re.sub(r":(?:\d+|/.*)$", "", value).strip("[]"))

@@ -1,4 +1,6 @@
-"""Base class for databases with a pure Python driver, which uses a `Talk` and so keeps to its time and size limits."""
+"""Base class for databases with a pure Python driver, which uses a `ServerConnection` and so keeps to its time and size
+limits.
+"""
 
 from abc import abstractmethod
 from contextlib import contextmanager, suppress
@@ -6,28 +8,28 @@ from typing import Any, Iterator
 
 from sundog.errors import SundogError
 from sundog.monitor.parts.sql.levels import Database, Rows
-from sundog.monitor.parts.talk import Call, Talk
+from sundog.monitor.parts.talk import CheckContext, ServerConnection
 
 LOGOUT_S = 1.0
 
 
-class Direct(Database):
+class InProcessDatabase(Database):
     @abstractmethod
-    def connect(self, talk: Talk, password: str) -> Any:
+    def connect(self, talk: ServerConnection, password: str) -> Any:
         """Log in and return the driver's connection."""
 
     @abstractmethod
-    def execute(self, connection: Any, call: Call, statement: str) -> Rows:
+    def execute(self, connection: Any, call: CheckContext, statement: str) -> Rows:
         """Run one statement as `run` does, but raise the driver's own errors."""
 
     @abstractmethod
-    def meaning(self, error: Exception) -> SundogError:
+    def translate_error(self, error: Exception) -> SundogError:
         """Convert an error of the driver into a check error."""
 
-    def login(self, call: Call, password: str) -> None:
+    def login(self, call: CheckContext, password: str) -> None:
         transport = call.to(self.params.socket or self.params.host, int(self.params.port))
         try:
-            with self._errors():
+            with self._translate_errors():
                 connection = self.connect(transport, password)
         except BaseException:
             transport.close()
@@ -36,24 +38,24 @@ class Direct(Database):
         self._transport = transport
         self._connection = connection
 
-    def run(self, call: Call, statement: str) -> Rows:
+    def run(self, call: CheckContext, statement: str) -> Rows:
         self._transport.resume(call)
-        with self._errors():
+        with self._translate_errors():
             return self.execute(self._connection, call, statement)
 
     def close(self) -> None:
         if self.is_open:
             self.is_open = False
-            self._transport.resume(Call(LOGOUT_S))
-            with suppress(SundogError), self._errors():
+            self._transport.resume(CheckContext(LOGOUT_S))
+            with suppress(SundogError), self._translate_errors():
                 self._connection.close()
             self._transport.close()
 
     @contextmanager
-    def _errors(self) -> Iterator[None]:
+    def _translate_errors(self) -> Iterator[None]:
         try:
             yield
         except SundogError:
             raise
         except Exception as error:  # noqa: BLE001 (a driver may raise any error on another protocol's data)
-            raise self.meaning(error) from None
+            raise self.translate_error(error) from None

@@ -11,10 +11,10 @@ from typing import Any, Optional
 
 from sundog import version
 from sundog.monitor.parts import inside
-from sundog.monitor.parts.files import MOST_IN_ALL
-from sundog.monitor.parts.sql.levels import Cause, Database, Refused, Rows, limit_s
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.files import MAX_TOTAL_BYTES
+from sundog.monitor.parts.sql.levels import Database, DatabaseError, Rows, SqlErrorKind, statement_timeout_s
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
 from sundog.solaris.run import ENVIRONMENT, spawn
 from sundog.words import format_param
 
@@ -22,10 +22,10 @@ LAUNCH = os.path.join(os.path.dirname(version.__file__), "launch.py")
 WORKER = (sys.executable, "-I", LAUNCH, "-m", "sundog.monitor.parts.sql.worker")
 
 
-class Isolated(Database):
+class IsolatedDatabase(Database):
     #: The monitor type whose `Driver` the process runs.
     TYPE: str
-    _line: Optional[socket.socket] = None
+    _socket: Optional[socket.socket] = None
     #: The product name that the database reports, known after a login.
     product = ""
 
@@ -33,23 +33,23 @@ class Isolated(Database):
     def environment(self) -> dict[str, str]:
         """Return the environment variables that the driver needs."""
 
-    def login(self, call: Call, password: str) -> None:
-        if self._line is None:
+    def login(self, call: CheckContext, password: str) -> None:
+        if self._socket is None:
             self._start(call)
-        self.product = self._ask(call, "the database", {"password": password}, heard=False)
+        self.product = self._request(call, "the database", {"password": password}, heard=False)
 
-    def run(self, call: Call, statement: str) -> Rows:
-        rows: Rows = self._ask(call, "the database", {"statement": statement})
+    def run(self, call: CheckContext, statement: str) -> Rows:
+        rows: Rows = self._request(call, "the database", {"statement": statement})
         return rows
 
     def close(self) -> None:
         self.is_open = False
-        if self._line is not None:
-            self._line.close()
-            self._line = None
-            inside.end(self._pid)
+        if self._socket is not None:
+            self._socket.close()
+            self._socket = None
+            inside.reap(self._pid)
 
-    def _start(self, call: Call) -> None:
+    def _start(self, call: CheckContext) -> None:
         ours, theirs = socket.socketpair()
         with theirs, open(os.devnull, "wb") as nowhere:
             try:
@@ -58,34 +58,36 @@ class Isolated(Database):
                 )
             except OSError as error:
                 ours.close()
-                raise NotTold(f"the driver's process cannot be started: {error.strerror}") from None
-        self._line = ours
+                raise CheckInconclusive(f"the driver's process cannot be started: {error.strerror}") from None
+        self._socket = ours
         params = {name: format_param(value) for name, value in self.params._asdict().items() if value is not None}
-        self._ask(call, "the driver", {"type": self.TYPE, "params": params, "zone": call.zone, "zlogin": inside.ZLOGIN})
+        self._request(
+            call, "the driver", {"type": self.TYPE, "params": params, "zone": call.zone, "zlogin": inside.ZLOGIN}
+        )
 
-    def _ask(self, call: Call, subject: str, request: dict[str, Any], heard: bool = True) -> Any:
+    def _request(self, call: CheckContext, subject: str, request: dict[str, Any], heard: bool = True) -> Any:
         import json
 
-        assert self._line is not None
-        self._line.settimeout(call.left_s(subject, True))
+        assert self._socket is not None
+        self._socket.settimeout(call.left_s(subject, True))
         try:
-            self._line.sendall(json.dumps({**request, "within_s": limit_s(call)}).encode() + b"\n")
-            with self._line.makefile("rb") as replies:
-                reply = json.loads(replies.readline(MOST_IN_ALL))
+            self._socket.sendall(json.dumps({**request, "within_s": statement_timeout_s(call)}).encode() + b"\n")
+            with self._socket.makefile("rb") as replies:
+                reply = json.loads(replies.readline(MAX_TOTAL_BYTES))
         except socket.timeout:
             self.close()
             raise (call.unanswered if "statement" in request else call.late)(subject, heard) from None
         except (OSError, ValueError):
             self.close()
-            raise NotTold(
+            raise CheckInconclusive(
                 "the driver's process exited without a reply", "check the driver's installation", tells=True
             ) from None
         call.progress()
         if "refused" in reply:
             cause, code, message = reply["refused"]
-            raise Refused(Cause[cause], code, message)
+            raise DatabaseError(SqlErrorKind[cause], code, message)
         if "not_served" in reply:
-            raise NotServed(reply["not_served"])
+            raise CheckFailed(reply["not_served"])
         if "not_told" in reply:
-            raise NotTold(*reply["not_told"])
+            raise CheckInconclusive(*reply["not_told"])
         return reply["result"]

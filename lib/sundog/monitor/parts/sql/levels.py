@@ -10,17 +10,17 @@ from typing import Any, Iterator, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.link.key import read_password
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing
 from sundog.text import clean
 
 Rows = Sequence[Sequence[Any]]
-LONGEST_ERROR = 200
+MAX_ERROR_LENGTH = 200
 #: Oracle reports a table that the user may no longer read as one that does not exist.
 _HIDDEN_TABLE = "ORA-00942"
 
 
-class Cause(Enum):
+class SqlErrorKind(Enum):
     FULL = auto()  # no free connection
     PASSING = auto()  # transient: starting up, shutting down, locked or timed out
     NO_RIGHT = auto()
@@ -31,23 +31,23 @@ class Cause(Enum):
     FAILURE = auto()
 
 
-class Refused(SundogError):
+class DatabaseError(SundogError):
     """An error that the database or its driver has reported."""
 
-    def __init__(self, cause: Cause, code: object, message: str) -> None:
-        line = clean(message, LONGEST_ERROR)
+    def __init__(self, cause: SqlErrorKind, code: object, message: str) -> None:
+        line = clean(message, MAX_ERROR_LENGTH)
         super().__init__(f"'{line}'" + (f" ({code})" if code else ""))
         self.cause = cause
 
-    def verdict(self) -> SundogError:
+    def to_check_error(self) -> SundogError:
         """Return the error that determines the check result."""
-        if self.cause in (Cause.FULL, Cause.PASSING):
-            return NotTold(f"the database reports {self.what}")
-        if self.cause is Cause.FAILURE:
-            return NotServed(f"database failure: {self.what}")
-        if self.cause in (Cause.NO_TABLE, Cause.NO_DATABASE) and _HIDDEN_TABLE not in self.what:
-            return Missing(f"the database refuses: {self.what}", "correct the monitor, or restore the data")
-        return NotTold(
+        if self.cause in (SqlErrorKind.FULL, SqlErrorKind.PASSING):
+            return CheckInconclusive(f"the database reports {self.what}")
+        if self.cause is SqlErrorKind.FAILURE:
+            return CheckFailed(f"database failure: {self.what}")
+        if self.cause in (SqlErrorKind.NO_TABLE, SqlErrorKind.NO_DATABASE) and _HIDDEN_TABLE not in self.what:
+            return TargetMissing(f"the database refuses: {self.what}", "correct the monitor, or restore the data")
+        return CheckInconclusive(
             f"the database refuses: {self.what}", "correct the monitor, or its user's privileges", tells=True
         )
 
@@ -63,7 +63,9 @@ class Replica(NamedTuple):
 
 
 class Database(ABC):
-    """A database client with at most one open connection. Methods raise `Refused`, `NotTold` or `NotServed`."""
+    """A database client with at most one open connection. Methods raise `DatabaseError`, `CheckInconclusive` or
+    `CheckFailed`.
+    """
 
     #: The statement that creates the table `sundog_monitor`.
     CREATE: str
@@ -73,23 +75,23 @@ class Database(ABC):
         self.is_open = False
 
     @abstractmethod
-    def login(self, call: Call, password: str) -> None:
+    def login(self, call: CheckContext, password: str) -> None:
         """Open a new connection. The old one is closed only if that succeeds."""
 
     @abstractmethod
-    def run(self, call: Call, statement: str) -> Rows:
-        """Run and commit one statement within `limit_s`."""
+    def run(self, call: CheckContext, statement: str) -> Rows:
+        """Run and commit one statement within `statement_timeout_s`."""
 
     @abstractmethod
-    def read(self, call: Call) -> None:
+    def read(self, call: CheckContext) -> None:
         """Read from the configured table, or from the catalogue."""
 
     @abstractmethod
-    def write(self, call: Call) -> None:
+    def write(self, call: CheckContext) -> None:
         """Write the one row of `sundog_monitor`."""
 
     @abstractmethod
-    def replicas(self, call: Call) -> Iterator[Replica]:
+    def replicas(self, call: CheckContext) -> Iterator[Replica]:
         """Yield the replicas of this server, and the server itself if it is a replica."""
 
     @abstractmethod
@@ -97,12 +99,12 @@ class Database(ABC):
         """Close the connection. This never raises, and does not wait for a hung server."""
 
 
-def limit_s(call: Call) -> float:
+def statement_timeout_s(call: CheckContext) -> float:
     """Return a statement timeout just below the monitor's, so that no statement outlives its check."""
     return max(0.9 * call.left_s("the database", True), 0.001)
 
 
-def ask_database(kind: type[Database], params: Any, call: Call) -> str:
+def check_database(kind: type[Database], params: Any, call: CheckContext) -> str:
     """Run one check and return its summary. A connection that is still usable is kept for the next check."""
     # Read the password first: MySQL blocks a host that often disconnects without logging in.
     password = read_password(params.password_file) if params.password_file else ""
@@ -113,18 +115,18 @@ def ask_database(kind: type[Database], params: Any, call: Call) -> str:
     try:
         try:
             full = _login(database, call, password)
-        except NotTold:
+        except CheckInconclusive:
             usable = database.is_open  # a server with slow logins may soon have no free connection
             raise
         try:
-            summary = _by_reserve(database, call, full) if full else _query(database, call)
-        except Refused as error:
-            usable = error.cause is not Cause.FAILURE
+            summary = _query_reserved(database, call, full) if full else _query(database, call)
+        except DatabaseError as error:
+            usable = error.cause is not SqlErrorKind.FAILURE
             raise
         usable = True
         return summary
-    except Refused as error:
-        raise error.verdict() from None
+    except DatabaseError as error:
+        raise error.to_check_error() from None
     finally:
         if usable and reserve:
             reserve.keep(key, database)
@@ -132,54 +134,56 @@ def ask_database(kind: type[Database], params: Any, call: Call) -> str:
             database.close()
 
 
-def _login(database: Database, call: Call, password: str) -> Optional[Refused]:
+def _login(database: Database, call: CheckContext, password: str) -> Optional[DatabaseError]:
     """Log in. Return the refusal if the server has no free connection and the reserved one must be used."""
     try:
         database.login(call, password)
-    except Refused as error:
-        if error.cause is Cause.FULL and database.is_open:
+    except DatabaseError as error:
+        if error.cause is SqlErrorKind.FULL and database.is_open:
             return error
         raise
     database.is_open = True
     return None
 
 
-def _by_reserve(database: Database, call: Call, full: Refused) -> str:
+def _query_reserved(database: Database, call: CheckContext, full: DatabaseError) -> str:
     call.warn(f"the database has no free connection: {full.what}")
     if database.params.level == "connect":
         raise full
     try:
         return _query(database, call) + " on the reserved connection"
-    except (NotServed, Refused) as error:
-        if isinstance(error, Refused) and error.cause is not Cause.FAILURE:
+    except (CheckFailed, DatabaseError) as error:
+        if isinstance(error, DatabaseError) and error.cause is not SqlErrorKind.FAILURE:
             raise
         # A server may close an idle connection, which is not a failure.
-        raise NotTold(f"the database reports {full.what}, and the reserved connection fails: {error.what}") from None
+        raise CheckInconclusive(
+            f"the database reports {full.what}, and the reserved connection fails: {error.what}"
+        ) from None
 
 
-def _query(database: Database, call: Call) -> str:
+def _query(database: Database, call: CheckContext) -> str:
     params = database.params
     if params.level == "connect":
         return f"login as {params.user or 'the monitor'} succeeded"
     database.read(call)
     _check_replicas(database, call)
-    return "read and write succeeded" if params.level == "write" and _writes(database, call) else "read succeeded"
+    return "read and write succeeded" if params.level == "write" and _try_write(database, call) else "read succeeded"
 
 
-def _writes(database: Database, call: Call) -> bool:
+def _try_write(database: Database, call: CheckContext) -> bool:
     try:
         try:
             database.write(call)
-        except Refused as error:
-            if error.cause is not Cause.NO_TABLE:
+        except DatabaseError as error:
+            if error.cause is not SqlErrorKind.NO_TABLE:
                 raise
             database.run(call, database.CREATE)
             database.write(call)
         return True
-    except Refused as error:
-        if error.cause is Cause.READ_ONLY:
+    except DatabaseError as error:
+        if error.cause is SqlErrorKind.READ_ONLY:
             call.warn(f"the database is read-only, so the monitor falls back to level read: {error.what}")
-        elif error.cause is Cause.NO_RIGHT:
+        elif error.cause is SqlErrorKind.NO_RIGHT:
             call.warn(
                 f"{database.params.user or 'its user'} may not write, so the monitor falls back to level read: run "
                 f"'{database.CREATE}' and grant select, insert, update, delete on it"
@@ -189,7 +193,7 @@ def _writes(database: Database, call: Call) -> bool:
         return False
 
 
-def _check_replicas(database: Database, call: Call) -> None:
+def _check_replicas(database: Database, call: CheckContext) -> None:
     wanted = getattr(database.params, "replicas", None)
     connected = 0
     try:
@@ -201,8 +205,8 @@ def _check_replicas(database: Database, call: Call) -> None:
             elif lag_s > database.params.lag.seconds:
                 # The text omits the actual lag, because every changed warning is a new journal entry.
                 call.warn(f"{subject} is more than {database.params.lag} behind")
-    except Refused as error:
-        if error.cause is Cause.PASSING:
+    except DatabaseError as error:
+        if error.cause is SqlErrorKind.PASSING:
             raise
         if wanted is not None:
             call.warn(f"replication cannot be checked: {error.what}")

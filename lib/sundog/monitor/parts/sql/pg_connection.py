@@ -1,14 +1,14 @@
-"""A pg8000 connection over a `Talk`. It preserves the server errors that pg8000 would lose or misreport."""
+"""A pg8000 connection over a `ServerConnection`. It preserves the server errors that pg8000 would lose or misreport."""
 
 from typing import Any, Optional
 
 from pg8000.native import Connection
 from scramp import ScramException
 
-from sundog.monitor.parts.files import File
-from sundog.monitor.parts.sql.levels import Cause, Refused
-from sundog.monitor.parts.talk import Talk
-from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign
+from sundog.monitor.parts.files import DriverFile
+from sundog.monitor.parts.sql.levels import DatabaseError, SqlErrorKind
+from sundog.monitor.parts.talk import ServerConnection
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, wrong_protocol_error
 
 SSL_REQUEST = b"\0\0\0\x08\x04\xd2\x16\x2f"
 #: Authentication requests: clear text, MD5, SCRAM.
@@ -16,16 +16,16 @@ NEED_PASSWORD = (3, 5, 10)
 SCRAM_STEPS = (10, 11)
 
 
-def start_tls(transport: Talk, certificate: str) -> None:
+def start_tls(transport: ServerConnection, certificate: str) -> None:
     transport.send(SSL_REQUEST)
     if transport.until(bool).startswith(b"E"):
         _check_first_answer(transport)
     if transport.exactly(1) != b"S":
-        raise NotTold("the server does not offer TLS", "see ssl in postgresql.conf", tells=True)
+        raise CheckInconclusive("the server does not offer TLS", "see ssl in postgresql.conf", tells=True)
     transport.encrypt(certificate)
 
 
-def log_in(transport: Talk, user: str, password: str, database: Optional[str]) -> Any:
+def log_in(transport: ServerConnection, user: str, password: str, database: Optional[str]) -> Any:
     # The server converts from the database's encoding, some of which Python lacks.
     return _Connection(
         user,
@@ -38,7 +38,7 @@ def log_in(transport: Talk, user: str, password: str, database: Optional[str]) -
     )
 
 
-def _check_first_answer(transport: Talk) -> None:
+def _check_first_answer(transport: ServerConnection) -> None:
     """Raise if the reply is in another protocol, or is the error of a postmaster that cannot fork.
 
     That error consists of `E`, a line of text and a NUL.
@@ -47,14 +47,14 @@ def _check_first_answer(transport: Talk) -> None:
     if answer[:2] in (b"R\0", b"E\0", b"N\0", b"v\0"):
         return
     if answer.startswith(b"E") and answer.endswith(b"\n\0"):
-        raise Refused(Cause.FULL, "", answer[1:-2].decode(errors="replace"))
-    raise foreign(answer, "PostgreSQL")
+        raise DatabaseError(SqlErrorKind.FULL, "", answer[1:-2].decode(errors="replace"))
+    raise wrong_protocol_error(answer, "PostgreSQL")
 
 
-class _Socket(File):
+class _Socket(DriverFile):
     """Acts as both the socket and its file. It checks the first reply before the driver trusts a length in it."""
 
-    def __init__(self, transport: Talk) -> None:
+    def __init__(self, transport: ServerConnection) -> None:
         super().__init__(transport)
         self._is_checked = False
 
@@ -76,7 +76,7 @@ class _Connection(Connection):  # type: ignore[misc]
         """
         try:
             super().handle_messages(context)
-        except NotServed:
+        except CheckFailed:
             if context.error is None:
                 raise
             raise context.error from None
@@ -84,14 +84,14 @@ class _Connection(Connection):  # type: ignore[misc]
     def handle_AUTHENTICATION_REQUEST(self, data: bytes, context: Any) -> None:
         request = int.from_bytes(data[:4], "big")
         if request in NEED_PASSWORD and self.password is None:
-            raise NotTold("the server asks for a password", "set password_file", tells=True)
+            raise CheckInconclusive("the server asks for a password", "set password_file", tells=True)
         try:
             super().handle_AUTHENTICATION_REQUEST(data, context)
         except ScramException:
             # Unlike libpq, the driver has no fallback for a password that SASLprep rejects.
             if request not in SCRAM_STEPS or self.password.isascii():
                 raise
-            raise NotTold(
+            raise CheckInconclusive(
                 "the password has a character that the driver cannot use for SCRAM, such as an emoji",
                 "give the monitor's user another password",
                 tells=True,

@@ -11,14 +11,14 @@ from contextlib import contextmanager, suppress
 from typing import Callable, Iterator, Optional
 
 from sundog.errors import SundogError
-from sundog.monitor.parts.talk import Call, Talk
+from sundog.monitor.parts.talk import CheckContext, ServerConnection
 
 #: Raises SundogError if the first bytes belong to another protocol.
 Check = Optional[Callable[[bytes], None]]
 
 
 @contextmanager
-def relay(call: Call, host: str, port: int, check: Check) -> Iterator[tuple[str, int]]:
+def relay(call: CheckContext, host: str, port: int, check: Check) -> Iterator[tuple[str, int]]:
     """Yield the address to connect to.
 
     The relay listens only within the block; connections last until one side closes.
@@ -51,7 +51,7 @@ def relay(call: Call, host: str, port: int, check: Check) -> Iterator[tuple[str,
             acceptor.join()
 
 
-def _copy(client: socket.socket, conn: Talk, check: Check, errors: list[SundogError]) -> None:
+def _copy(client: socket.socket, conn: ServerConnection, check: Check, errors: list[SundogError]) -> None:
     with conn, client, socket.socket(fileno=os.dup(conn.fileno())) as server, suppress(OSError):
         server.setblocking(True)
         while True:

@@ -4,10 +4,10 @@ import re
 from typing import Annotated, Optional
 
 from sundog.config.fields import AbsPath, Duration, Field, Word
-from sundog.monitor.parts.words import Count, Level
+from sundog.monitor.parts.words import Count, DatabaseLevel
 
 
-class Table(Field):
+class TableName(Field):
     """A table name that needs no quoting, so that it cannot alter the statement that contains it."""
 
     kind = "the name of a table"
@@ -19,21 +19,21 @@ class Table(Field):
         return "" if plain else "only letters, digits, '_', '$' and one '.' are allowed"
 
 
-class Keeping(Word):
+class ConnectionPolicy(Word):
     """Whether the connection stays open after a check."""
 
     allowed = ("keep", "close")
 
 
-def socket_objection(socket: Optional[str], zone: str) -> str:
+def validate_socket(socket: Optional[str], zone: str) -> str:
     if socket and zone:
         return "'socket' and 'zone' exclude each other: give the socket's path as the global zone sees it"
     return ""
 
 
 SocketKey = Annotated[Optional[AbsPath], "a Unix socket, in place of `host` and `port`", "TCP"]
-LevelKey = Annotated[Level, "`write`: update one row of the table `sundog_monitor`, which the monitor creates"]
-TableKey = Annotated[Optional[Table], "a table to read one row from", "the catalogue"]
-ConnectionKey = Annotated[Keeping, "`keep`: one connection stays open in case the server has none free"]
+LevelKey = Annotated[DatabaseLevel, "`write`: update one row of the table `sundog_monitor`, which the monitor creates"]
+TableKey = Annotated[Optional[TableName], "a table to read one row from", "the catalogue"]
+ConnectionKey = Annotated[ConnectionPolicy, "`keep`: one connection stays open in case the server has none free"]
 LagKey = Annotated[Duration, "warn when a replica is further behind"]
 ReplicasKey = Annotated[Optional[Count], "warn when fewer replicas are connected", "any number"]

@@ -19,18 +19,18 @@ from typing import Any, Optional
 from sundog.kinds import MONITORS
 from sundog.monitor.parts import inside
 from sundog.monitor.parts.sql.relay import relay
-from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
 from sundog.text import shorten
 from sundog.words import build_params
 
 LOGOUT_S = 0.3
 #: A driver may allocate any length that a server of another protocol appears to announce.
-MOST_MEMORY = 768 << 20
-LONGEST_MESSAGE = 1000
+MAX_MEMORY_BYTES = 768 << 20
+MAX_MESSAGE_LENGTH = 1000
 
 
-class Worker:
+class DriverWorker:
     def __init__(self) -> None:
         self._driver: Any = None
         self._connection: Any = None
@@ -39,15 +39,15 @@ class Worker:
     def reply(self, request: dict[str, Any]) -> dict[str, Any]:
         try:
             return {"result": self._result(request)}
-        except NotServed as error:
+        except CheckFailed as error:
             return {"not_served": error.what}
-        except NotTold as error:
+        except CheckInconclusive as error:
             return {"not_told": [error.what, error.remedy, error.silent, error.tells]}
         except Exception as error:  # noqa: BLE001 (a driver may raise any error on another protocol's data)
             if self._driver is None:
                 return {"not_told": [f"the driver cannot be loaded: {error}", "reinstall the driver", False, True]}
             cause, code, message = self._driver.explain(error)
-            return {"refused": [cause.name, code, shorten(self._with_server_address(message), LONGEST_MESSAGE)]}
+            return {"refused": [cause.name, code, shorten(self._with_server_address(message), MAX_MESSAGE_LENGTH)]}
 
     def _with_server_address(self, message: str) -> str:
         """Replace the relay's address, which is all that the driver knows, by the server's."""
@@ -75,7 +75,7 @@ class Worker:
         check = getattr(self._driver, "check", None)
         with ExitStack() as stack:
             if self._zone or check:
-                self._relay = stack.enter_context(relay(Call(within_s, self._zone), host, port, check))
+                self._relay = stack.enter_context(relay(CheckContext(within_s, self._zone), host, port, check))
                 host, port = self._relay
             connection = self._driver.connect(host, port, password)
         self.logout()
@@ -100,10 +100,10 @@ def _listen(channel: socket.socket, requests: "queue.SimpleQueue[Optional[bytes]
 
 def main() -> None:
     with suppress(ValueError):  # the limit is lower already
-        resource.setrlimit(resource.RLIMIT_DATA, (MOST_MEMORY, MOST_MEMORY))
+        resource.setrlimit(resource.RLIMIT_DATA, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core file would hold the password
     channel = socket.socket(fileno=0)
-    worker = Worker()
+    worker = DriverWorker()
     requests: "queue.SimpleQueue[Optional[bytes]]" = queue.SimpleQueue()
     threading.Thread(target=_listen, args=(channel, requests), daemon=True).start()
     for request in iter(requests.get, None):
