@@ -28,7 +28,7 @@ def main() -> None:
 def cost(count: int) -> None:
     """Measure this process. The web server is another process, so only the monitors are counted."""
     from sundog.monitord import coordinator
-    from sundog.monitord.rounds import Rounds
+    from sundog.monitord.rounds import CheckLoop
 
     coordinator.GONE_S = float("inf")
     with running(SERVERS["http"]) as server, tempfile.TemporaryDirectory() as nowhere:
@@ -42,10 +42,10 @@ def cost(count: int) -> None:
             "tries": 2,
             "start_wait_s": 30.0,
         }
-        rounds = Rounds(os.pipe()[1], f"{nowhere}/control", f"{nowhere}/route")
+        rounds = CheckLoop(os.pipe()[1], f"{nowhere}/control", f"{nowhere}/route")
         group = {"epoch": 1, "run": 1, "resources": {}, "monitors": {f"m{number}": one for number in range(count)}}
-        rounds._hear(False, {"groups": {"web": group}})
-        threading.Thread(target=rounds.go_on, daemon=True).start()
+        rounds._receive_checks(False, {"groups": {"web": group}})
+        threading.Thread(target=rounds.run, daemon=True).start()
         time.sleep(12)
         began_at = time.monotonic()
         used_s = time.process_time()

@@ -173,16 +173,16 @@ def _test_from_file(file: str, wanted: str) -> Plain:
     members = [monitors[group, member] for member in monitors[group, name].members or (name,)]
     verified = questions.read_verified()
     results = {
-        member.name: trial.ask_once(
+        member.name: trial.check_once(
             member.type,
             member.params,
             member.watch.within_s,
             member.zone,
-            questions.question_key(group, member) in verified,
+            questions.monitor_key(group, member) in verified,
         )
         for member in members
     }
-    return {"group": group, "monitor": name, **trial.outcome(monitors[group, name], results)}
+    return {"group": group, "monitor": name, **trial.overall_result(monitors[group, name], results)}
 
 
 @command.command(epilog=EXITS)

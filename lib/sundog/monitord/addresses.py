@@ -14,9 +14,9 @@ from sundog.solaris.run import spawn
 
 ROUTE = "/usr/sbin/route"
 CHANGES = ("RTM_DELADDR:", "RTM_CHGADDR:", "RTM_FREEADDR:", "RTM_IFINFO:")
-AGAIN_S = 5.0
-AGAIN_LATER_S = 600.0
-_LASTED_S = 60.0
+RETRY_S = 5.0
+SLOW_RETRY_S = 600.0
+_STABLE_RUN_S = 60.0
 
 
 def listen(changed: Callable[[], None], command: str = ROUTE) -> None:
@@ -24,13 +24,13 @@ def listen(changed: Callable[[], None], command: str = ROUTE) -> None:
     while True:
         began_at = time.monotonic()
         try:
-            hear(command, changed)
+            read_route_messages(command, changed)
         except (OSError, SundogError):
             pass  # the host has no such command, or cannot create a process
-        time.sleep(AGAIN_S if time.monotonic() - began_at > _LASTED_S else AGAIN_LATER_S)
+        time.sleep(RETRY_S if time.monotonic() - began_at > _STABLE_RUN_S else SLOW_RETRY_S)
 
 
-def hear(command: str, changed: Callable[[], None]) -> None:
+def read_route_messages(command: str, changed: Callable[[], None]) -> None:
     """Run the command, and read its messages until it exits. Raises OSError if it cannot be started."""
     read_end, write_end = os.pipe()
     try:

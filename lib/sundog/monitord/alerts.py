@@ -13,38 +13,38 @@ from sundog.solaris.run import spawn
 
 #: Times are counted in ticks, one a second. The delay before alertd is restarted doubles from the first value up to the
 #: second, until alertd has run for a while.
-AGAIN_AFTER = 3
-AGAIN_AT_MOST = 60
+FIRST_RESTART_DELAY = 3
+MAX_RESTART_DELAY = 60
 #: An alertd that has sent no keepalive for this long is killed. Other nodes send its alerts long before that.
 HANGS_AFTER = 180
 CONFIG = "/etc/sundog/cluster.yaml"
 LAUNCH = os.path.join(os.path.dirname(version.__file__), "launch.py")
-TELLER = (sys.executable, "-I", LAUNCH, "-m", "sundog.alertd.main", "--signs")
+ALERTD_COMMAND = (sys.executable, "-I", LAUNCH, "-m", "sundog.alertd.main", "--signs")
 
 
-class Alerts:
+class AlertdSupervisor:
     """Starts, watches and restarts alertd."""
 
     def __init__(
         self,
         config: str = CONFIG,
-        argv: Sequence[str] = TELLER,
+        argv: Sequence[str] = ALERTD_COMMAND,
         start: Callable[[Sequence[str], Optional[int], int, int], int] = spawn,
     ) -> None:
         self._config = config
         self._argv = argv
         self._start = start
         self._pid: Optional[int] = None
-        self._signs = -1  # the pipe from the process's standard output
+        self._keepalive_fd = -1  # the pipe from the process's standard output
         self._age = self._silence = self._pause = 0
-        self._next_pause = AGAIN_AFTER
+        self._next_pause = FIRST_RESTART_DELAY
         # identifies the configuration file; None: start with any file
         self._started_with: Optional[tuple[int, int]] = None
 
-    def look(self) -> None:
+    def tick(self) -> None:
         """Start or check alertd. Called once a second, and never blocks."""
         if self._pid is not None:
-            self._watch(self._pid)
+            self._check_process(self._pid)
         elif self._pause > 0:
             self._pause -= 1
         else:
@@ -64,7 +64,7 @@ class Alerts:
             finally:
                 os.close(output)
             os.set_blocking(keepalive_fd, False)
-            self._signs = keepalive_fd
+            self._keepalive_fd = keepalive_fd
             self._age = 0
             self._silence = 0
         self._started_with = config
@@ -74,25 +74,25 @@ class Alerts:
         with open(self._config, "rb") as file:
             return b"alerts" in file.read()
 
-    def _watch(self, pid: int) -> None:
+    def _check_process(self, pid: int) -> None:
         self._age += 1
         self._silence += 1
         with contextlib.suppress(BlockingIOError):
-            if os.read(self._signs, 4096):
+            if os.read(self._keepalive_fd, 4096):
                 self._silence = 0
         status = process.wait(pid, 0)
         if status is not None:
-            self._ended(status)
+            self._handle_exit(status)
         elif self._silence == HANGS_AFTER:
             log(f"sundog-monitord: alertd (process {pid}) has hung for {HANGS_AFTER} s, and is killed")
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
 
-    def _ended(self, status: int) -> None:
-        os.close(self._signs)
+    def _handle_exit(self, status: int) -> None:
+        os.close(self._keepalive_fd)
         self._pid = None
         if status:
-            self._pause = AGAIN_AFTER if self._age > AGAIN_AT_MOST else self._next_pause
-            self._next_pause = min(2 * self._pause, AGAIN_AT_MOST)
+            self._pause = FIRST_RESTART_DELAY if self._age > MAX_RESTART_DELAY else self._next_pause
+            self._next_pause = min(2 * self._pause, MAX_RESTART_DELAY)
             self._started_with = None
             log(f"sundog-monitord: alertd ended with status {status}, and is started again in {self._pause} s")

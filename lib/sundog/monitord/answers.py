@@ -11,58 +11,62 @@ from typing import Callable, Optional, Sequence
 from sundog.errors import SundogError
 from sundog.solaris.run import Done, Run, named, run
 
-_KEPT_S = 120.0
-_MANY = 64
+_RETENTION_S = 120.0
+_PRUNE_ABOVE = 64
 
 Key = tuple[tuple[str, ...], Optional[str], float]
 
 
-class Answer:
+class CachedCommand:
     """The result of one command, which may still be running."""
 
     def __init__(self, began_at: float) -> None:
         self.began_at = began_at
-        self.over = threading.Event()
-        self.done: Optional[Done] = None
+        self.finished = threading.Event()
+        self.result: Optional[Done] = None
         self.error: Optional[SundogError] = None
 
 
-class Answers:
+class CommandCache:
     """`run` is the `run` of solaris/run.py, or a test's replacement."""
 
     def __init__(self, run: Run = run, clock: Callable[[], float] = time.monotonic) -> None:
         self._run = run
         self._clock = clock
         self._lock = threading.Lock()
-        self._last: dict[Key, Answer] = {}
+        self._last: dict[Key, CachedCommand] = {}
 
-    def ask(self, argv: Sequence[str], after: float, timeout_s: float, input: Optional[str]) -> tuple[Done, float]:
+    def get_or_run(
+        self, argv: Sequence[str], after: float, timeout_s: float, input: Optional[str]
+    ) -> tuple[Done, float]:
         """Return the command's result and its start time, which is later than `after`. Raises the errors of `run`."""
         key = (tuple(argv), input, timeout_s)
         with self._lock:
             entry = self._last.get(key)
             must_run = entry is None or entry.began_at <= after
             if must_run:
-                entry = self._last[key] = Answer(self._clock())
+                entry = self._last[key] = CachedCommand(self._clock())
                 self._forget_old(entry.began_at)
         assert entry is not None
         if must_run:
-            self._find(entry, argv, timeout_s, input)
-        entry.over.wait()
-        if entry.done is None:
+            self._execute(entry, argv, timeout_s, input)
+        entry.finished.wait()
+        if entry.result is None:
             raise entry.error or SundogError(f"'{named(argv)}' could not be run")
-        return entry.done, entry.began_at
+        return entry.result, entry.began_at
 
-    def _find(self, entry: Answer, argv: Sequence[str], timeout_s: float, input: Optional[str]) -> None:
+    def _execute(self, entry: CachedCommand, argv: Sequence[str], timeout_s: float, input: Optional[str]) -> None:
         try:
-            entry.done = self._run(argv, timeout_s=timeout_s, input=input)
+            entry.result = self._run(argv, timeout_s=timeout_s, input=input)
         except SundogError as error:
             entry.error = error
         finally:
-            entry.over.set()
+            entry.finished.set()
 
     def _forget_old(self, now: float) -> None:
-        if len(self._last) > _MANY:
+        if len(self._last) > _PRUNE_ABOVE:
             self._last = {
-                key: one for key, one in self._last.items() if one.began_at > now - _KEPT_S or not one.over.is_set()
+                key: one
+                for key, one in self._last.items()
+                if one.began_at > now - _RETENTION_S or not one.finished.is_set()
             }

@@ -11,11 +11,11 @@ from typing import Any, Callable, Optional
 
 from sundog.control.connection import Connection, ConnectionClosed
 
-ANSWER_WITHIN_S = 30.0
+REPLY_TIMEOUT_S = 30.0
 #: Pauses between connection attempts. A restarted coordinator is back within a second, and a disabled one needs no
 #: faster polling.
 PAUSES_S = (0.1, 0.2, 0.5, 1.0)
-TRY_AGAIN_S = 0.5
+RETRY_S = 0.5
 #: All checks stop when the coordinator has been absent for this long.
 GONE_S = 30.0
 
@@ -57,45 +57,45 @@ def listen(path: str, on_checks: Callable[[bool, dict[str, Any]], None], log: Ca
             on_checks(True, {"groups": {}})
 
 
-class Teller:
+class ResultSender:
     """Sends requests to the coordinator in order, from its own thread."""
 
     def __init__(self, path: str) -> None:
         self._path = path
         self._waiting: "queue.SimpleQueue[tuple[int, dict[str, Any]]]" = queue.SimpleQueue()
-        self._for = 0  # counts coordinators; identifies the one for which new requests are meant
-        self._line: Optional[Connection] = None
+        self._generation = 0  # counts coordinators; identifies the one for which new requests are meant
+        self._connection: Optional[Connection] = None
         threading.Thread(target=self._work, daemon=True, name="teller").start()
 
-    def tell(self, requests: list[dict[str, Any]]) -> None:
+    def send(self, requests: list[dict[str, Any]]) -> None:
         """Queue these requests. Never blocks."""
         for request in requests:
-            self._waiting.put((self._for, request))
+            self._waiting.put((self._generation, request))
 
     @property
     def is_idle(self) -> bool:
         """Return whether the queue is empty. Keepalives must not pile up while no coordinator runs."""
         return self._waiting.empty()
 
-    def forget(self) -> None:
+    def discard_pending(self) -> None:
         """Discard the requests that were meant for the previous coordinator."""
-        self._for += 1
+        self._generation += 1
 
     def _work(self) -> None:
         while True:
             generation, request = self._waiting.get()
-            while generation == self._for and not self._told(request):
-                time.sleep(TRY_AGAIN_S)
+            while generation == self._generation and not self._try_send(request):
+                time.sleep(RETRY_S)
 
-    def _told(self, request: dict[str, Any]) -> bool:
+    def _try_send(self, request: dict[str, Any]) -> bool:
         try:
-            if self._line is None:
-                self._line = Connection(self._path, ANSWER_WITHIN_S)
-            self._line.say(request)
-            self._line.hear(ANSWER_WITHIN_S)
+            if self._connection is None:
+                self._connection = Connection(self._path, REPLY_TIMEOUT_S)
+            self._connection.say(request)
+            self._connection.hear(REPLY_TIMEOUT_S)
             return True  # a request that the coordinator rejects now would be rejected again
         except OSError:
-            if self._line is not None:
-                self._line.close()
-            self._line = None
+            if self._connection is not None:
+                self._connection.close()
+            self._connection = None
             return False

@@ -13,16 +13,16 @@ import time
 from collections import deque
 from typing import Callable, Iterator, NamedTuple
 
-from sundog.monitord.judge import BAD, GOOD, UNSURE
+from sundog.monitord.judge import BAD, GOOD, UNKNOWN
 
-FOLDER = "/var/sundog/answers"
+DIRECTORY = "/var/sundog/answers"
 KEPT_DAYS = 28
-MOST_BYTES = 300 << 20
+MAX_BYTES = 300 << 20
 DAY_S = 86400
-WRITE_EACH_S = 60.0
-PRUNE_EACH_S = 3600.0
+WRITE_INTERVAL_S = 60.0
+PRUNE_INTERVAL_S = 3600.0
 #: Results that may wait in memory while the disk hangs. Beyond this number the oldest are dropped.
-MOST_WAITING = 50_000
+MAX_QUEUED = 50_000
 #: Flags. PATIENT: the final check, with a longer timeout. STARVED: the host was short of CPU. CUT_OFF: the check timed
 #: out. FIRST: the first check after a start. EXCUSED: a bad result did not count.
 PATIENT = 1
@@ -30,7 +30,7 @@ STARVED = 2
 CUT_OFF = 4
 FIRST = 8
 EXCUSED = 16
-_ANSWERS = ("", GOOD, UNSURE, BAD)  # zeros left by a crash are not a result
+_STATES = ("", GOOD, UNKNOWN, BAD)  # zeros left by a crash are not a result
 _RECORD = struct.Struct("<Ie")
 _LONGEST_S = 60000.0
 #: A health state is decided within this many results that are not good, so those are written at once.
@@ -46,32 +46,32 @@ class Sample(NamedTuple):
     flags: int = 0
 
 
-class History:
+class HistoryWriter:
     """Queues results and writes them. `add` never blocks, and `keep` runs in its own thread."""
 
-    def __init__(self, log: Callable[[str], None], folder: str = FOLDER) -> None:
-        self._say = log
-        self._folder = folder
-        self._trouble = ""
-        self._waiting: deque[tuple[str, Sample]] = deque(maxlen=MOST_WAITING)
-        self._troubled: dict[str, int] = {}  # consecutive results that were not good
+    def __init__(self, log: Callable[[str], None], folder: str = DIRECTORY) -> None:
+        self._log = log
+        self._directory = folder
+        self._last_error = ""
+        self._waiting: deque[tuple[str, Sample]] = deque(maxlen=MAX_QUEUED)
+        self._not_good_counts: dict[str, int] = {}  # consecutive results that were not good
         self._urgent = threading.Event()
 
     def add(self, name: str, sample: Sample) -> None:
         self._waiting.append((name, sample))
-        before = self._troubled.get(name, 0)
-        count = self._troubled[name] = 0 if sample.answer == GOOD else before + 1
+        before = self._not_good_counts.get(name, 0)
+        count = self._not_good_counts[name] = 0 if sample.answer == GOOD else before + 1
         if sample.flags & FIRST or (count != before and count <= _DECISIVE):
             self._urgent.set()  # the host may be reset before the next periodic write
 
-    def keep(self) -> None:
+    def write_forever(self) -> None:
         prune_at = 0.0
         while True:
-            self._urgent.wait(WRITE_EACH_S)
+            self._urgent.wait(WRITE_INTERVAL_S)
             self._urgent.clear()
             if time.monotonic() >= prune_at:
-                prune_at = time.monotonic() + PRUNE_EACH_S
-                prune(self._folder, time.time())
+                prune_at = time.monotonic() + PRUNE_INTERVAL_S
+                prune(self._directory, time.time())
             self.write()
             time.sleep(1.0)
 
@@ -80,9 +80,9 @@ class History:
         for _ in range(len(self._waiting)):
             name, sample = self._waiting.popleft()
             day, tenths = divmod(int(sample.at * 10), DAY_S * 10)
-            files.setdefault(os.path.join(self._folder, str(day), name), []).append(
+            files.setdefault(os.path.join(self._directory, str(day), name), []).append(
                 _RECORD.pack(
-                    tenths << 12 | sample.flags << 2 | _ANSWERS.index(sample.answer), min(sample.took_s, _LONGEST_S)
+                    tenths << 12 | sample.flags << 2 | _STATES.index(sample.answer), min(sample.took_s, _LONGEST_S)
                 )
             )
         problem = ""
@@ -94,10 +94,10 @@ class History:
                         file.truncate(file.tell() - file.tell() % _RECORD.size)
                     file.write(b"".join(records))
             except OSError as error:
-                problem = f"check results cannot be stored in {self._folder}: {error.strerror}"
-        if problem and problem != self._trouble:
-            self._say(problem)
-        self._trouble = problem
+                problem = f"check results cannot be stored in {self._directory}: {error.strerror}"
+        if problem and problem != self._last_error:
+            self._log(problem)
+        self._last_error = problem
 
 
 def _days(folder: str) -> list[int]:
@@ -107,7 +107,7 @@ def _days(folder: str) -> list[int]:
         return []
 
 
-def prune(folder: str, now: float, most_bytes: int = MOST_BYTES) -> None:
+def prune(folder: str, now: float, most_bytes: int = MAX_BYTES) -> None:
     """Remove whole days: those that are too old, and the oldest days beyond the size limit."""
     size = 0
     for day in reversed(_days(folder)):
@@ -130,4 +130,4 @@ def read(folder: str, name: str, since: float) -> Iterator[Sample]:
         for word, took_s in _RECORD.iter_unpack(raw[: len(raw) - len(raw) % _RECORD.size]):
             at = day * DAY_S + (word >> 12) / 10
             if word & 3 and at >= since and 0 <= took_s <= _LONGEST_S:
-                yield Sample(at, _ANSWERS[word & 3], took_s, word >> 2 & 0x3FF)
+                yield Sample(at, _STATES[word & 3], took_s, word >> 2 & 0x3FF)

@@ -13,86 +13,86 @@ from sundog.text import clean, shorten_message
 
 GOOD = check_result.GOOD
 BAD = check_result.BAD
-UNSURE = check_result.UNKNOWN
-UNSEEN = ""
+UNKNOWN = check_result.UNKNOWN
+UNCHECKED = ""
 #: The kinds of check: the type's `probe`, a repeat of it to confirm a failure, and the type's `second_look`.
 PROBE = "probe"
 CONFIRM = "confirm"
-SECOND = "second"
+SECONDARY = "second"
 WAIT = ""
 
-UNSURE_TIMES = 3
+UNKNOWN_LIMIT = 3
 DAY_S = 86400.0
 #: A check that takes more than this fraction of its timeout causes a warning, because it may soon time out.
-NEAR = 0.7
+SLOW_FRACTION = 0.7
 #: The maximum length of a result's text, and of its warning, in characters.
 LONGEST_TEXT = 500
 #: This many characters of a text are searched for the remedy at its end.
 _LONGEST_READ = 20_000
 
 
-class Look(NamedTuple):
+class ProbeResult(NamedTuple):
     """The result of one check.
 
     `starved` is true if monitord or its host stalled during the check. `settles_s` is the time after its start during
     which the resource may still be coming up.
     """
 
-    answer: str
-    said: str = ""
-    cure: str = RESTART
+    state: str
+    text: str = ""
+    action: str = RESTART
     warning: str = ""
     starved: bool = False
     settles_s: float = 0.0
 
 
-class Judgement(NamedTuple):
+class HealthState(NamedTuple):
     """The health state of a resource.
 
-    `then` is the kind of check that must follow at once, or WAIT. `unsure` counts consecutive unknown results. `bad`
-    counts the bad results that still await confirmation.
+    `then` is the kind of check that must follow at once, or WAIT. `unknown_count` counts consecutive unknown results.
+    `bad` counts the bad results that still await confirmation.
     """
 
-    state: str = UNSEEN
-    said: str = ""
-    cure: str = RESTART
+    state: str = UNCHECKED
+    text: str = ""
+    action: str = RESTART
     warning: str = ""
-    unsure: int = 0
-    then: str = WAIT
-    bad: int = 0
+    unknown_count: int = 0
+    next_check: str = WAIT
+    bad_count: int = 0
 
 
-def cleaned(text: str) -> str:
+def clean_text(text: str) -> str:
     """Return a check's text as one short line without escape sequences. A remedy at its end is kept."""
     return shorten_message(clean(text, _LONGEST_READ), LONGEST_TEXT)
 
 
-def judged(before: Judgement, kind: str, result: Look, tries: int = 2) -> Judgement:
+def next_health_state(before: HealthState, kind: str, result: ProbeResult, tries: int = 2) -> HealthState:
     """Return the health state after one more check. `tries` consecutive bad results make the resource unhealthy."""
-    if result.answer == GOOD and kind != SECOND:
-        return Judgement(GOOD, result.said, warning=result.warning)
+    if result.state == GOOD and kind != SECONDARY:
+        return HealthState(GOOD, result.text, warning=result.warning)
     if result.starved:
-        return before._replace(then=WAIT)
-    if result.answer == BAD:
-        bad = max(before.bad, 1) + 1 if kind == CONFIRM else 1
-        if kind != SECOND and before.state != BAD and bad < tries:
-            return before._replace(then=CONFIRM, bad=bad)
-        return Judgement(BAD, result.said, result.cure, result.warning)
-    if kind == SECOND:
-        return before._replace(then=WAIT)
-    unsure = before.unsure + 1
-    then = SECOND if unsure >= UNSURE_TIMES and before.state != BAD else WAIT
+        return before._replace(next_check=WAIT)
+    if result.state == BAD:
+        bad = max(before.bad_count, 1) + 1 if kind == CONFIRM else 1
+        if kind != SECONDARY and before.state != BAD and bad < tries:
+            return before._replace(next_check=CONFIRM, bad_count=bad)
+        return HealthState(BAD, result.text, result.action, result.warning)
+    if kind == SECONDARY:
+        return before._replace(next_check=WAIT)
+    unsure = before.unknown_count + 1
+    then = SECONDARY if unsure >= UNKNOWN_LIMIT and before.state != BAD else WAIT
     if before.state == BAD:
-        return before._replace(unsure=unsure, then=then)
-    return Judgement(UNSURE, result.said, warning=result.warning, unsure=unsure, then=then)
+        return before._replace(unknown_count=unsure, next_check=then)
+    return HealthState(UNKNOWN, result.text, warning=result.warning, unknown_count=unsure, next_check=then)
 
 
 #: Commands of earlier versions recognise an unverified monitor by this prefix of its warning, so it must not change.
 #: This version also sends `unverified`.
-NEVER_GOOD = "it has found nothing good since it was configured"
+UNVERIFIED_PREFIX = "it has found nothing good since it was configured"
 
 
-def on_trial(result: Look, of_group: bool) -> Look:
+def as_unverified(result: ProbeResult, of_group: bool) -> ProbeResult:
     """Turn a result that is not good into an unknown one with a warning, because the new monitor may itself
     be wrong.
     """
@@ -100,23 +100,23 @@ def on_trial(result: Look, of_group: bool) -> Look:
         until = "causes no recovery until the group next starts"
     else:
         until = "causes no recovery until sundog-monitord restarts"
-    return result._replace(answer=UNSURE, warning=f"{NEVER_GOOD}, and {until}: {result.said}")
+    return result._replace(state=UNKNOWN, warning=f"{UNVERIFIED_PREFIX}, and {until}: {result.text}")
 
 
-class Slowest(NamedTuple):
+class SlowestCheck(NamedTuple):
     """The duration and time of the slowest check. It is remembered for a day."""
 
     since: float = 0.0
     took_s: float = 0.0
 
 
-def slowest(before: Slowest, now: float, took_s: float) -> Slowest:
-    return before if before.took_s >= took_s and now < before.since + DAY_S else Slowest(now, took_s)
+def update_slowest(before: SlowestCheck, now: float, took_s: float) -> SlowestCheck:
+    return before if before.took_s >= took_s and now < before.since + DAY_S else SlowestCheck(now, took_s)
 
 
-def nearly_late(slowest_today: Slowest, within_s: float, key: str = "watch.within") -> str:
+def slow_check_warning(slowest_today: SlowestCheck, within_s: float, key: str = "watch.within") -> str:
     """Return a warning if checks come close to their timeout, otherwise ""."""
-    if slowest_today.took_s < NEAR * within_s:
+    if slowest_today.took_s < SLOW_FRACTION * within_s:
         return ""
     return (
         f"a health check took {slowest_today.took_s:.1f} s today, and its timeout is {within_s:g} s: find the cause "

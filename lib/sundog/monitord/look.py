@@ -13,31 +13,31 @@ from sundog.errors import SundogError
 from sundog.kinds import MONITORS, Condition
 from sundog.monitor import ask
 from sundog.monitor.parts.reserve import ConnectionPool
-from sundog.monitord.answers import Answers
-from sundog.monitord.judge import BAD, GOOD, SECOND, UNSURE, Look
-from sundog.monitord.watch import Order
+from sundog.monitord.answers import CommandCache
+from sundog.monitord.judge import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
+from sundog.monitord.watch import CheckOrder
 from sundog.resource import module
 from sundog.solaris.host import Host
 from sundog.solaris.run import Done, Run, run
 from sundog.words import build_params, parse_args
 
-MEANS = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, Condition.UNKNOWN: UNSURE}
+STATE_BY_CONDITION = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, Condition.UNKNOWN: UNKNOWN}
 
 
-class Looked(NamedTuple):
+class ProbeOutcome(NamedTuple):
     """The result of a check, and its by-products.
 
     `newest` is the start time of the newest command that the check used. `known` is the resource identity, or None if
     it was not read. `keep` is the work that the type does after a good result.
     """
 
-    look: Look
+    result: ProbeResult
     newest: float
-    known: Optional[Mapping[str, str]]
+    identity: Optional[Mapping[str, str]]
     keep: Optional[Callable[[Host], object]] = None
 
 
-class Keeping:
+class KeepRunner:
     """Runs a type's `keep` hook after a check, one at a time for each resource: the hook writes to storage, which may
     hang.
     """
@@ -45,12 +45,12 @@ class Keeping:
     def __init__(self, run: Run = run) -> None:
         # No timeout: a killed shell leaves its hung child behind, and each later run would add another.
         self._host = Host(lambda argv, *, timeout_s, **more: run(argv, timeout_s=float("inf"), **more))
-        self._turns: dict[tuple[str, str], threading.Lock] = {}
+        self._locks: dict[tuple[str, str], threading.Lock] = {}
 
-    def after(self, order: Order, outcome: Looked) -> None:
+    def run_after_check(self, order: CheckOrder, outcome: ProbeOutcome) -> None:
         if outcome.keep is None:
             return
-        lock = self._turns.setdefault((order.group, order.resource), threading.Lock())
+        lock = self._locks.setdefault((order.group, order.resource), threading.Lock())
         if lock.acquire(blocking=False):
             try:
                 with contextlib.suppress(SundogError, OSError):  # the resource is healthy even if the hook fails
@@ -59,20 +59,20 @@ class Keeping:
                 lock.release()
 
 
-class Beheld(Host):
+class CheckHost(Host):
     """The host as one check sees it: no command may exceed the check's timeout, and command results are shared."""
 
-    def __init__(self, cache: Answers, order: Order) -> None:
-        super().__init__(self._ask)
+    def __init__(self, cache: CommandCache, order: CheckOrder) -> None:
+        super().__init__(self._run_cached)
         self.fmri = fmris.resource_fmri(order.spec.type, order.group, order.resource, order.spec.separator)
-        self._answers = cache
+        self._cache = cache
         self._after = order.after
         self._within_s = order.spec.within_s
         self.newest = order.after
         self.timed_out = False
 
-    def _ask(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
-        done, began_at = self._answers.ask(argv, self._after, min(timeout_s, self._within_s), input)
+    def _run_cached(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+        done, began_at = self._cache.get_or_run(argv, self._after, min(timeout_s, self._within_s), input)
         self.newest = max(self.newest, began_at)
         self.timed_out = self.timed_out or done.timed_out
         return done
@@ -82,62 +82,62 @@ class Beheld(Host):
         return super().run_as(user, argv, timeout_s=self._within_s)
 
 
-def look(answers: Answers, order: Order, reserve: Optional[ConnectionPool] = None) -> Looked:
+def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[ConnectionPool] = None) -> ProbeOutcome:
     """Run a check and return its outcome. An error in the check itself makes the result unknown."""
     if order.spec.is_monitor:
-        return Looked(_answer(order, reserve), order.at, None)
-    host = Beheld(answers, order)
+        return ProbeOutcome(_run_monitor(order, reserve), order.at, None)
+    host = CheckHost(answers, order)
     resource_identity: Optional[Mapping[str, str]] = None
     try:
         kind = module(order.spec.type)
         params = build_params(kind.Params, parse_args([f"{name}={text}" for name, text in order.spec.params.items()]))
-        check = getattr(kind, "second_look", None) if order.how == SECOND else kind.probe
+        check = getattr(kind, "second_look", None) if order.kind == SECONDARY else kind.probe
         if check is None:
-            return Looked(Look(UNSURE, "the type has no secondary check"), host.newest, None)
+            return ProbeOutcome(ProbeResult(UNKNOWN, "the type has no secondary check"), host.newest, None)
         state = check(host, params)
         # The secondary check finds problems that waiting does not fix, such as stopped processes, so it allows no
         # startup time.
-        settles_s = kind.settles_s(params) if hasattr(kind, "settles_s") and order.how != SECOND else 0.0
-        result = Look(
-            MEANS[state.condition],
+        settles_s = kind.settles_s(params) if hasattr(kind, "settles_s") and order.kind != SECONDARY else 0.0
+        result = ProbeResult(
+            STATE_BY_CONDITION[state.condition],
             state.detail or state.condition.value,
             state.cure,
             state.warning,
             settles_s=settles_s,
         )
-        if result.answer == BAD and host.timed_out and order.how != SECOND:
-            result = result._replace(answer=UNSURE)
+        if result.state == BAD and host.timed_out and order.kind != SECONDARY:
+            result = result._replace(state=UNKNOWN)
         is_other = getattr(kind, "is_other", None)
-        if result.answer == GOOD and (order.identify or is_other is not None and is_other(host, params, order.known)):
-            resource_identity = identity(kind, host, params)
-        if result.answer == GOOD and hasattr(kind, "keep"):
-            return Looked(result, host.newest, resource_identity, lambda patient: kind.keep(patient, params))
+        if result.state == GOOD and (order.identify or is_other is not None and is_other(host, params, order.identity)):
+            resource_identity = read_identity(kind, host, params)
+        if result.state == GOOD and hasattr(kind, "keep"):
+            return ProbeOutcome(result, host.newest, resource_identity, lambda patient: kind.keep(patient, params))
     except SundogError as error:
-        result = Look(UNSURE, f"{error.what} (output: {error.said})" if error.said else error.what)
+        result = ProbeResult(UNKNOWN, f"{error.what} (output: {error.said})" if error.said else error.what)
     except OSError as error:
-        result = Look(UNSURE, f"{error.filename or 'the resource cannot be checked'}: {error.strerror}")
+        result = ProbeResult(UNKNOWN, f"{error.filename or 'the resource cannot be checked'}: {error.strerror}")
     except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others
-        result = Look(UNSURE, f"the probe of type {order.spec.type} is defective: {error!r}")
-    return Looked(result, host.newest, resource_identity)
+        result = ProbeResult(UNKNOWN, f"the probe of type {order.spec.type} is defective: {error!r}")
+    return ProbeOutcome(result, host.newest, resource_identity)
 
 
-def _answer(order: Order, reserve: Optional[ConnectionPool]) -> Look:
+def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeResult:
     """Run a monitor's check, and return its result."""
     spec = order.spec
     try:
         given = parse_args([f"{name}={text}" for name, text in spec.params.items()])
         params = build_params(MONITORS.module(spec.type).Params, given)
         result = ask(
-            spec.type, params, spec.within_s, order.how == SECOND, spec.zone, reserve, order.overdue, order.verified
+            spec.type, params, spec.within_s, order.kind == SECONDARY, spec.zone, reserve, order.overdue, order.verified
         )
     except SundogError as error:
-        return Look(UNSURE, str(error))
+        return ProbeResult(UNKNOWN, str(error))
     except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others
-        return Look(UNSURE, f"the monitor type {spec.type} is defective: {error!r}")
-    return Look(MEANS[result.condition], result.detail, result.cure, result.warning)
+        return ProbeResult(UNKNOWN, f"the monitor type {spec.type} is defective: {error!r}")
+    return ProbeResult(STATE_BY_CONDITION[result.condition], result.detail, result.cure, result.warning)
 
 
-def identity(kind: Any, host: Host, params: Any) -> Optional[dict[str, str]]:
+def read_identity(kind: Any, host: Host, params: Any) -> Optional[dict[str, str]]:
     """Return the resource identity, or None if it cannot be read now."""
     hook = getattr(kind, "known", None)
     try:

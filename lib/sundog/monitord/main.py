@@ -16,11 +16,11 @@ from typing import Optional
 from sundog.solaris.log import log
 
 OK = 0
-AGAIN = 1
+FAILED = 1
 USAGE = 2
-USED = "usage: sundog-monitord [-h]\n"
+USAGE_TEXT = "usage: sundog-monitord [-h]\n"
 HELP = (
-    USED
+    USAGE_TEXT
     + """
 Runs the health checks of the groups that are online on this host, and reports the results to the coordinator.
 SMF runs one instance on each host, without arguments. The coordinator enables it at its first start.
@@ -41,11 +41,11 @@ exit status:
 SILENT_S = 20.0
 SILENT_TIMES = 3
 #: No new worker is started while this many killed workers hang in the kernel.
-MOST_LOST = 4
-AGAIN_S = 3.0
+MAX_HUNG_WORKERS = 4
+RESTART_DELAY_S = 3.0
 
 
-def say(text: str) -> None:
+def log_line(text: str) -> None:
     """Write a line to the SMF log."""
     log(f"sundog-monitord: {text}")
 
@@ -56,12 +56,12 @@ def main(arguments: Optional[list[str]] = None) -> int:
         sys.stdout.write(HELP)
         return OK
     if given:
-        sys.stderr.write(USED)
+        sys.stderr.write(USAGE_TEXT)
         return USAGE
-    return keep()
+    return supervise()
 
 
-def keep() -> int:
+def supervise() -> int:
     """Keep one worker running. Never returns."""
     hung: list[int] = []
     while True:
@@ -69,50 +69,50 @@ def keep() -> int:
         pid = os.fork()
         if pid == 0:
             os.close(read_end)
-            look(keepalive_fd)
+            run_worker(keepalive_fd)
         os.close(keepalive_fd)
-        while gives_signs(read_end):
+        while wait_for_keepalive(read_end):
             pass
         os.close(read_end)
         os.kill(pid, signal.SIGKILL)
         hung.append(pid)
-        time.sleep(AGAIN_S)
-        hung = hanging(hung)
+        time.sleep(RESTART_DELAY_S)
+        hung = reap_workers(hung)
         if hung:
-            say(f"processes {', '.join(map(str, hung))} hang in the kernel; run pstack to see where")
-        while len(hung) >= MOST_LOST:
+            log_line(f"processes {', '.join(map(str, hung))} hang in the kernel; run pstack to see where")
+        while len(hung) >= MAX_HUNG_WORKERS:
             time.sleep(SILENT_S)
-            hung = hanging(hung)
+            hung = reap_workers(hung)
 
 
-def gives_signs(read_end: int) -> bool:
+def wait_for_keepalive(read_end: int) -> bool:
     """Return whether the worker sends a keepalive in time. A pause of the host expires only one of the waits."""
     for _ in range(SILENT_TIMES):
         if select.select([read_end], [], [], SILENT_S)[0]:
             return bool(os.read(read_end, 4096))
-    say("the worker process is not responding, and is replaced")
+    log_line("the worker process is not responding, and is replaced")
     return False
 
 
-def hanging(pids: list[int]) -> list[int]:
+def reap_workers(pids: list[int]) -> list[int]:
     """Reap the killed workers that have exited, and return the others."""
     return [pid for pid in pids if not os.waitpid(pid, os.WNOHANG)[0]]
 
 
-def look(keepalive_fd: int) -> None:
+def run_worker(keepalive_fd: int) -> None:
     """Run the worker process. Never returns."""
-    status = AGAIN
+    status = FAILED
     try:
-        from sundog.monitord.rounds import Rounds
+        from sundog.monitord.rounds import CheckLoop
 
-        Rounds(keepalive_fd).go_on()
+        CheckLoop(keepalive_fd).run()
         status = OK
     except BrokenPipeError:
         status = OK  # the supervisor is gone, and SMF starts another
     except Exception as error:  # noqa: BLE001  # every error belongs in the SMF log
         import traceback
 
-        say("".join(traceback.format_exception(type(error), error, error.__traceback__)))
+        log_line("".join(traceback.format_exception(type(error), error, error.__traceback__)))
     finally:
         os._exit(status)
 

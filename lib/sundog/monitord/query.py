@@ -11,12 +11,12 @@ from sundog.json_types import Plain
 from sundog.monitord import history, replay
 
 #: A host reports only its latest failures.
-MOST_FAILURES = 1000
+MAX_FAILURES = 1000
 
 
 def answers(folder: str, name: str, since_s: float, step_s: int) -> Plain:
     """Return a monitor's results of the last `since_s` seconds as points for a plot."""
-    return {"points": replay.points(history.read(folder, name, time.time() - since_s), step_s)}
+    return {"points": replay.plot_points(history.read(folder, name, time.time() - since_s), step_s)}
 
 
 def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float, int]]) -> Plain:
@@ -31,22 +31,22 @@ def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float,
         if sample.answer == "good":
             slowest_s = max(slowest_s, sample.took_s)
         for one in replays:
-            one.take(sample)
+            one.add_sample(sample)
     return {
         "answers": count,
         "first": first,
         "slowest_s": round(slowest_s, 4),
-        "failures": [one.failures[-MOST_FAILURES:] for one in replays],
+        "failures": [one.failures[-MAX_FAILURES:] for one in replays],
     }
 
 
 def tried(spec: Mapping[str, Any], verified: bool = False) -> Plain:
     """Test a monitor once. `spec` is its definition as in the control operation `watched`."""
     from sundog.kinds import MONITORS
-    from sundog.monitord.trial import ask_once
+    from sundog.monitord.trial import check_once
     from sundog.words import build_params, parse_args
 
     params = build_params(
         MONITORS.module(spec["type"]).Params, parse_args([f"{key}={one}" for key, one in spec["params"].items()])
     )
-    return ask_once(spec["type"], params, spec["within_s"], spec.get("zone", ""), verified)
+    return check_once(spec["type"], params, spec["within_s"], spec.get("zone", ""), verified)

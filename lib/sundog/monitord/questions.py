@@ -16,7 +16,7 @@ FILE = "verified-monitors"
 PATH = f"/var/sundog/{FILE}"
 
 
-def question_key(group: str, monitor: Monitor) -> str:
+def monitor_key(group: str, monitor: Monitor) -> str:
     """Return a key that changes with the monitor's type, zone and parameters, but not with its name or timing.
 
     Defaults are left out, so that a release which adds a parameter computes the same key.

@@ -13,13 +13,13 @@ from sundog.kinds import MONITORS, MOVE, RESTART
 from sundog.monitor import PATIENT
 from sundog.monitord import history
 from sundog.monitord.history import Sample
-from sundog.monitord.judge import BAD, GOOD, PROBE, SECOND, UNSURE, Judgement, Look, judged
+from sundog.monitord.judge import BAD, GOOD, PROBE, SECONDARY, UNKNOWN, HealthState, ProbeResult, next_health_state
 
 UNDECIDED = "undecided"
-_WORST_LAST = (GOOD, UNSURE, BAD)
+_WORST_LAST = (GOOD, UNKNOWN, BAD)
 
 
-class Failure(NamedTuple):
+class ReplayedFailure(NamedTuple):
     time: float
     why: str
     decided: bool = True
@@ -32,55 +32,59 @@ class Replay:
     def __init__(self, within_s: float, tries: int) -> None:
         self._within_s = within_s
         self._tries = tries
-        self._judgement = Judgement()
-        self._failures: list[Failure] = []
-        self._open: Optional[Failure] = None
+        self._health = HealthState()
+        self._failures: list[ReplayedFailure] = []
+        self._open: Optional[ReplayedFailure] = None
 
     @property
-    def failures(self) -> list[Failure]:
+    def failures(self) -> list[ReplayedFailure]:
         return self._failures + ([self._open] if self._open else [])
 
-    def take(self, sample: Sample) -> None:
+    def add_sample(self, sample: Sample) -> None:
         """Replay the next result. Results must be added in order."""
         if sample.flags & history.FIRST:
             self._failures = self.failures
             self._open = None
-            self._judgement = Judgement()
-        before = self._judgement
+            self._health = HealthState()
+        before = self._health
         hung = sample.answer == BAD and bool(sample.flags & history.PATIENT)
-        kind = SECOND if hung else before.then or PROBE
+        kind = SECONDARY if hung else before.next_check or PROBE
         if sample.answer == GOOD and sample.took_s <= self._within_s:
             kind = PROBE
-        result = self._look(sample, kind)
-        after = self._judgement = judged(before, kind, result, self._tries)
+        result = self._to_result(sample, kind)
+        after = self._health = next_health_state(before, kind, result, self._tries)
         if after.state == BAD and before.state != BAD:
-            self._failures.append(Failure(sample.at, result.said or _bad_answers(1 if kind == SECOND else self._tries)))
+            self._failures.append(
+                ReplayedFailure(
+                    sample.at, result.text or _describe_bad_results(1 if kind == SECONDARY else self._tries)
+                )
+            )
         if after.state == BAD or sample.answer == GOOD:
             self._open = None
         elif sample.answer == BAD and not sample.flags & (history.EXCUSED | history.STARVED):
-            seen = f"{sample.took_s:.0f} s of silence" if hung else _bad_answers(max(after.bad, 1))
-            self._open = Failure(sample.at, f"the record ends after {seen}", False)
+            seen = f"{sample.took_s:.0f} s of silence" if hung else _describe_bad_results(max(after.bad_count, 1))
+            self._open = ReplayedFailure(sample.at, f"the record ends after {seen}", False)
 
-    def _look(self, sample: Sample, kind: str) -> Look:
-        limit_s = self._within_s * (PATIENT if kind == SECOND else 1)
+    def _to_result(self, sample: Sample, kind: str) -> ProbeResult:
+        limit_s = self._within_s * (PATIENT if kind == SECONDARY else 1)
         cut_off = bool(sample.flags & history.CUT_OFF)
-        state = UNSURE if cut_off else sample.answer
+        state = UNKNOWN if cut_off else sample.answer
         text = ""
         # Durations are stored with three digits.
         if sample.took_s > limit_s * (0.99 if cut_off else 1):
-            only_slow = sample.answer == UNSURE and (sample.flags & history.PATIENT or not cut_off)
-            state = BAD if kind == SECOND and not only_slow else UNSURE
+            only_slow = sample.answer == UNKNOWN and (sample.flags & history.PATIENT or not cut_off)
+            state = BAD if kind == SECONDARY and not only_slow else UNKNOWN
             text = f"no answer within {limit_s:g} s"
         if state == BAD and sample.flags & history.EXCUSED:
-            state = UNSURE
-        return Look(state, text, starved=bool(sample.flags & history.STARVED))
+            state = UNKNOWN
+        return ProbeResult(state, text, starved=bool(sample.flags & history.STARVED))
 
 
-def _bad_answers(count: int) -> str:
+def _describe_bad_results(count: int) -> str:
     return "a bad result" if count == 1 else f"{count} bad results in a row"
 
 
-def acting(monitor: Monitor, monitors: Iterable[Monitor]) -> tuple[Monitor, bool]:
+def acting_monitor(monitor: Monitor, monitors: Iterable[Monitor]) -> tuple[Monitor, bool]:
     """Return the monitor or combination whose recovery applies if `monitor` fails, and whether that failure alone is
     enough.
     """
@@ -92,14 +96,16 @@ def acting(monitor: Monitor, monitors: Iterable[Monitor]) -> tuple[Monitor, bool
     return max(combinations, key=lambda pair: pair[1], default=(monitor, True))
 
 
-def actions(failures: Iterable[Failure], steps: Steps, window_s: float, member_of: str = "") -> list[dict[str, Any]]:
+def predict_actions(
+    failures: Iterable[ReplayedFailure], steps: Steps, window_s: float, member_of: str = ""
+) -> list[dict[str, Any]]:
     """Return each failure of all hosts with the recovery action that it would have caused, if a standby had been ready.
 
     `member_of` names the combination that acts only when other members fail too.
     """
     unless = f"; {member_of} acts only if other members are bad too" if member_of else ""
     budgets: defaultdict[str, RestartBudget] = defaultdict(RestartBudget)  # by node
-    moves: list[Failure] = []
+    moves: list[ReplayedFailure] = []
     rows = []
     for failure in sorted(failures):
         moves = [old for old in moves if failure.time < old.time + window_s]
@@ -115,7 +121,7 @@ def actions(failures: Iterable[Failure], steps: Steps, window_s: float, member_o
     return rows
 
 
-def points(samples: Iterable[Sample], step_s: int) -> list[dict[str, Any]]:
+def plot_points(samples: Iterable[Sample], step_s: int) -> list[dict[str, Any]]:
     """Return the longest duration and the worst result of each interval, so that a plot averages no peak away."""
     steps: dict[int, tuple[float, int, int]] = {}
     for one in samples:

@@ -13,31 +13,31 @@ from sundog import version
 from sundog.control.client import CONTROL
 from sundog.monitor.parts.reserve import GroupConnectionPools
 from sundog.monitord import addresses, coordinator, history
-from sundog.monitord.alerts import Alerts
-from sundog.monitord.answers import Answers
-from sundog.monitord.judge import GOOD, UNSURE, Look
-from sundog.monitord.lateness import Lateness
-from sundog.monitord.look import Keeping, Looked, look
-from sundog.monitord.watch import Order, Watch
+from sundog.monitord.alerts import AlertdSupervisor
+from sundog.monitord.answers import CommandCache
+from sundog.monitord.judge import GOOD, UNKNOWN, ProbeResult
+from sundog.monitord.lateness import StarvationDetector
+from sundog.monitord.look import KeepRunner, ProbeOutcome, run_check
+from sundog.monitord.watch import CheckOrder, CheckScheduler
 from sundog.solaris import spawner
 from sundog.solaris.log import log
 
 TICK_S = 1.0
-TIMINGS_EACH_S = 5.0
+TIMINGS_INTERVAL_S = 5.0
 #: The coordinator counts all results as unknown when these keepalives stop.
-ALIVE_EACH_S = 2.0
+KEEPALIVE_INTERVAL_S = 2.0
 #: Messages of the routing socket come in bursts, so the checks that they trigger are delayed and rate-limited.
-SETTLES_S = 0.05
-AT_MOST_EACH_S = 1.0
+ROUTE_DELAY_S = 0.05
+ROUTE_MIN_INTERVAL_S = 1.0
 STACK_BYTES = 512 * 1024
 
 
-def say(text: str) -> None:
+def log_line(text: str) -> None:
     """Write a line to the SMF log."""
     log(f"sundog-monitord: {text}")
 
 
-def installed() -> str:
+def read_installed_version() -> str:
     """Return the text of the version file on disk. This process may run an earlier version."""
     try:
         with open(version.__file__, encoding="utf-8") as file:
@@ -46,125 +46,127 @@ def installed() -> str:
         return ""
 
 
-class Rounds:
+class CheckLoop:
     """The worker's main loop. It writes a keepalive to `keepalive_fd` every second."""
 
     def __init__(
-        self, keepalive_fd: int, control: str = CONTROL, route: str = addresses.ROUTE, folder: str = history.FOLDER
+        self, keepalive_fd: int, control: str = CONTROL, route: str = addresses.ROUTE, folder: str = history.DIRECTORY
     ) -> None:
         spawner.enable()
         threading.stack_size(STACK_BYTES)
-        self._sign = keepalive_fd
+        self._keepalive_fd = keepalive_fd
         self._route = route
         self._control = control
         self._events: "queue.SimpleQueue[Callable[[float], None]]" = queue.SimpleQueue()
-        self._answers = Answers()
-        self._watch = Watch()
-        self._lateness = Lateness()
-        self._teller = coordinator.Teller(control)
-        self._alerts = Alerts()
-        self._history = history.History(say, folder)
+        self._cache = CommandCache()
+        self._scheduler = CheckScheduler()
+        self._starvation = StarvationDetector()
+        self._sender = coordinator.ResultSender(control)
+        self._alertd = AlertdSupervisor()
+        self._history = history.HistoryWriter(log_line, folder)
         self._timings_at = 0.0
         self._alive_at = 0.0
         self._checked: set[str] = set()  # GROUP.NAME of the checks completed since then
-        self._installed = installed()
+        self._installed = read_installed_version()
         self._is_old = False
-        self._hurry_at = float("inf")
-        self._hurried_at = float("-inf")
-        self._reserves = GroupConnectionPools()
-        self._keeping = Keeping()
+        self._network_check_at = float("inf")
+        self._network_checked_at = float("-inf")
+        self._connection_pools = GroupConnectionPools()
+        self._keep_runner = KeepRunner()
 
-    def go_on(self) -> None:
+    def run(self) -> None:
         """Run until a coordinator of another version starts. Raises BrokenPipeError if the supervisor has exited."""
         for work in (
-            self._history.keep,
-            lambda: coordinator.listen(self._control, self._hear, say),
-            lambda: addresses.listen(lambda: self._events.put(self._addresses_changed), self._route),
+            self._history.write_forever,
+            lambda: coordinator.listen(self._control, self._receive_checks, log_line),
+            lambda: addresses.listen(lambda: self._events.put(self._handle_route_change), self._route),
         ):
             threading.Thread(target=work, daemon=True).start()
         tick_at = time.monotonic()
         while not self._is_old:
             now = time.monotonic()
             if now >= tick_at:
-                os.write(self._sign, b".")
-                self._alerts.look()
+                os.write(self._keepalive_fd, b".")
+                self._alertd.tick()
                 tick_at = now + TICK_S
-            at = min(tick_at, self._watch.next_at(), self._hurry_at)
+            at = min(tick_at, self._scheduler.next_at(), self._network_check_at)
             try:
                 event = self._events.get(timeout=max(at - now, 0.0))
             except queue.Empty:
                 event = None
             now = time.monotonic()
-            self._lateness.late(now, now - at)
+            self._starvation.record_delay(now, now - at)
             if event is not None:
                 event(now)
-            self._pass_time(now)
+            self._run_due_work(now)
 
-    def _pass_time(self, now: float) -> None:
-        if now >= self._hurry_at:
-            self._hurry_at = float("inf")
-            self._hurried_at = now
-            self._watch.network_changed(now)
-            self._teller.tell([{"op": "network"}])
-        self._watch.pass_time(now)
-        for order in self._watch.orders:
-            self._begin(order)
-        self._watch.orders.clear()
-        if self._watch.says:
-            self._teller.tell(self._watch.says)
-            self._watch.says.clear()
-        if self._watch.samples:
-            self._store(now)
-        if now >= self._alive_at and self._teller.is_idle:
-            self._alive_at = now + ALIVE_EACH_S
-            self._teller.tell([{"op": "monitor-alive", "checked": sorted(self._checked)}])
+    def _run_due_work(self, now: float) -> None:
+        if now >= self._network_check_at:
+            self._network_check_at = float("inf")
+            self._network_checked_at = now
+            self._scheduler.network_changed(now)
+            self._sender.send([{"op": "network"}])
+        self._scheduler.run_due(now)
+        for order in self._scheduler.orders:
+            self._begin_check(order)
+        self._scheduler.orders.clear()
+        if self._scheduler.reports:
+            self._sender.send(self._scheduler.reports)
+            self._scheduler.reports.clear()
+        if self._scheduler.samples:
+            self._store_samples(now)
+        if now >= self._alive_at and self._sender.is_idle:
+            self._alive_at = now + KEEPALIVE_INTERVAL_S
+            self._sender.send([{"op": "monitor-alive", "checked": sorted(self._checked)}])
             self._checked.clear()
 
-    def _store(self, now: float) -> None:
-        for name, sample in self._watch.samples:
+    def _store_samples(self, now: float) -> None:
+        for name, sample in self._scheduler.samples:
             self._history.add(name, sample._replace(at=time.time()))
-        self._watch.samples.clear()
+        self._scheduler.samples.clear()
         if now >= self._timings_at:
-            self._timings_at = now + TIMINGS_EACH_S
-            self._teller.tell([{"op": "timings", "took": self._watch.timings()}])
+            self._timings_at = now + TIMINGS_INTERVAL_S
+            self._sender.send([{"op": "timings", "took": self._scheduler.timings()}])
 
     # ---- events
 
-    def _hear(self, first: bool, watched: dict[str, Any]) -> None:
+    def _receive_checks(self, first: bool, watched: dict[str, Any]) -> None:
         def take(now: float) -> None:
             if first:
-                self._is_old = installed() not in ("", self._installed)
-                self._teller.forget()
+                self._is_old = read_installed_version() not in ("", self._installed)
+                self._sender.discard_pending()
                 self._alive_at = now
-            self._reserves.follow(watched["groups"])
-            self._watch.verified = set(watched.get("verified", ()))
-            self._watch.follow(now, watched["groups"], first)
+            self._connection_pools.follow(watched["groups"])
+            self._scheduler.verified = set(watched.get("verified", ()))
+            self._scheduler.update_groups(now, watched["groups"], first)
 
         self._events.put(take)
 
-    def _addresses_changed(self, now: float) -> None:
-        if self._hurry_at == float("inf"):
-            self._hurry_at = max(now + SETTLES_S, self._hurried_at + AT_MOST_EACH_S)
+    def _handle_route_change(self, now: float) -> None:
+        if self._network_check_at == float("inf"):
+            self._network_check_at = max(now + ROUTE_DELAY_S, self._network_checked_at + ROUTE_MIN_INTERVAL_S)
 
     # ---- checks
 
-    def _begin(self, order: Order) -> None:
+    def _begin_check(self, order: CheckOrder) -> None:
         try:
-            threading.Thread(target=self._look, args=(order,), daemon=True).start()
+            threading.Thread(target=self._run_check, args=(order,), daemon=True).start()
         except RuntimeError:
-            unable = Looked(
-                Look(UNSURE, "this host cannot create a thread for the health check", starved=True), order.after, None
+            unable = ProbeOutcome(
+                ProbeResult(UNKNOWN, "this host cannot create a thread for the health check", starved=True),
+                order.after,
+                None,
             )
-            self._events.put(lambda now: self._found(order, unable, now))
+            self._events.put(lambda now: self._handle_outcome(order, unable, now))
 
-    def _look(self, order: Order) -> None:
-        outcome = look(self._answers, order, self._reserves.of(order.group))
-        self._events.put(lambda now: self._found(order, outcome, now))
-        self._keeping.after(order, outcome)
+    def _run_check(self, order: CheckOrder) -> None:
+        outcome = run_check(self._cache, order, self._connection_pools.of(order.group))
+        self._events.put(lambda now: self._handle_outcome(order, outcome, now))
+        self._keep_runner.run_after_check(order, outcome)
 
-    def _found(self, order: Order, outcome: Looked, now: float) -> None:
-        result = outcome.look
+    def _handle_outcome(self, order: CheckOrder, outcome: ProbeOutcome, now: float) -> None:
+        result = outcome.result
         self._checked.add(f"{order.group}.{order.resource}")
-        if (result.answer != GOOD or now - order.at > TICK_S) and self._lateness.starved(order.at, now):
+        if (result.state != GOOD or now - order.at > TICK_S) and self._starvation.was_starved(order.at, now):
             result = result._replace(starved=True)
-        self._watch.found(now, order, result, outcome.newest, outcome.known)
+        self._scheduler.record_result(now, order, result, outcome.newest, outcome.identity)

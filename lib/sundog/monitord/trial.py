@@ -8,23 +8,23 @@ from sundog.json_types import Plain
 from sundog.kinds import Condition
 from sundog.monitor import ask
 from sundog.monitor.parts.combined import combine_results
-from sundog.monitord.judge import cleaned
+from sundog.monitord.judge import clean_text
 
 STATES = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: "unknown"}
 
 
-def ask_once(type_name: str, params: Any, within_s: float, zone: str, verified: bool = False) -> Plain:
+def check_once(type_name: str, params: Any, within_s: float, zone: str, verified: bool = False) -> Plain:
     began_at = time.monotonic()
     state = ask(type_name, params, within_s, zone=zone, verified=verified)
     return {
         "state": STATES[state.condition],
-        "said": cleaned(state.detail),
-        "warning": cleaned(state.warning),
+        "said": clean_text(state.detail),
+        "warning": clean_text(state.warning),
         "took_s": round(time.monotonic() - began_at, 3),
     }
 
 
-def outcome(monitor: Monitor, results: Mapping[str, Plain]) -> Plain:
+def overall_result(monitor: Monitor, results: Mapping[str, Plain]) -> Plain:
     """Return a monitor's result. `results` holds, by name, its own result or those of its members."""
     if not monitor.members:
         return results[monitor.name]

@@ -21,17 +21,17 @@ from sundog.monitord.judge import (
     CONFIRM,
     GOOD,
     PROBE,
-    SECOND,
-    UNSEEN,
-    UNSURE,
-    Judgement,
-    Look,
-    Slowest,
-    cleaned,
-    judged,
-    nearly_late,
-    on_trial,
-    slowest,
+    SECONDARY,
+    UNCHECKED,
+    UNKNOWN,
+    HealthState,
+    ProbeResult,
+    SlowestCheck,
+    as_unverified,
+    clean_text,
+    next_health_state,
+    slow_check_warning,
+    update_slowest,
 )
 from sundog.resource import trait
 
@@ -39,18 +39,18 @@ from sundog.resource import trait
 GRACE_S = 3.0
 #: Delay before a failed check is confirmed, for failures that a restart would not fix and for a server's refusal. A
 #: datalink that is being reconfigured, or a server that is briefly out of connections, recovers within this time.
-PASSES_S = 5.0
+CONFIRM_DELAY_S = 5.0
 #: A resource's identity and disks are read again after 50 to 100 % of this time, which spreads the reads out.
-KNOWN_S = 1200.0
+IDENTITY_REFRESH_S = 1200.0
 #: A restarted server gets twice its previous startup time to come up, and at least this long.
-COMES_UP_S = 5.0
+MIN_STARTUP_S = 5.0
 #: How often the startup time is renewed for a resource that does not come up. This covers two starts by SMF, each of
 #: which is reported at its beginning and its end.
-MOST_RENEWALS = 3
+MAX_RENEWALS = 3
 #: After this many consecutive secondary checks have timed out, a stalled reply counts as a hang and no longer as load.
 OVERDUE_AFTER = 4
 #: An unknown result becomes a warning when it lasts this long.
-BLIND_S = 300.0
+UNKNOWN_WARNING_S = 300.0
 #: A good result becomes unknown this long after the next one was due, if the host was too busy to trust any other.
 STALE_S = 60.0
 #: After a start, a monitor also runs between its regular checks, to time its first good result. This is the shortest
@@ -58,7 +58,7 @@ STALE_S = 60.0
 EARLY_S = 0.25
 
 
-class Spec(NamedTuple):
+class CheckSpec(NamedTuple):
     """The definition of a check, as the coordinator sends it.
 
     For a resource, `params` are the properties of its SMF instance. A monitor has its resource in `needs`, and also has
@@ -77,7 +77,7 @@ class Spec(NamedTuple):
     question: str = ""  # the monitor's key (monitord/questions.py); an earlier coordinator sends none
 
     @property
-    def asks(self) -> tuple[str, Mapping[str, str], str]:
+    def subject(self) -> tuple[str, Mapping[str, str], str]:
         """The part of the definition that determines what is checked, without the timing."""
         return self.type, self.params, self.zone
 
@@ -86,12 +86,12 @@ class Spec(NamedTuple):
         return self.start_wait_s is not None
 
     @property
-    def asks_alone(self) -> bool:
+    def runs_alone(self) -> bool:
         """Whether the check does its own work, and shares no command results with other checks."""
         return self.is_monitor or bool(trait(self.type, "ASKS_ALONE"))
 
 
-class Order(NamedTuple):
+class CheckOrder(NamedTuple):
     """A check to run now. A cached command result may be used if the command began later than `after`.
 
     `identify` requests that the resource identity is read again, and `known` is its previous value.
@@ -99,36 +99,38 @@ class Order(NamedTuple):
 
     group: str
     resource: str
-    spec: Spec
-    how: str
+    spec: CheckSpec
+    kind: str
     after: float
     at: float
     identify: bool
-    known: Mapping[str, str] = {}
+    identity: Mapping[str, str] = {}
     overdue: bool = False
     verified: bool = False
 
 
-class Item:
+class ScheduledCheck:
     """The state of the check of one resource or monitor, since its group came online."""
 
-    def __init__(self, group: str, resource: str, spec: Spec, since: float) -> None:
+    def __init__(self, group: str, resource: str, spec: CheckSpec, since: float) -> None:
         self.group = group
         self.resource = resource
         self.spec = spec
         self.since = since
-        self.judgement = Judgement()
-        self.slowest = Slowest(since)
-        self.known: Optional[Mapping[str, str]] = None
-        self.known_until = float("-inf")
+        self.health = HealthState()
+        self.slowest = SlowestCheck(since)
+        self.identity: Optional[Mapping[str, str]] = None
+        self.identity_valid_until = float("-inf")
         self.took_s: Optional[float] = None  # duration of the last check
-        self.served = False  # has had a good result since it was started
-        self.on_trial = False  # a monitor added during this run, which may itself be wrong until its first good result
-        self.again = 0  # the run number of its last restart by SMF
+        self.has_been_good = False  # has had a good result since it was started
+        self.is_new_monitor = (
+            False  # a monitor added during this run, which may itself be wrong until its first good result
+        )
+        self.restart_run = 0  # the run number of its last restart by SMF
         self.renewals = 0  # preceding restarts after which it was never good
         self.timeouts = 0  # consecutive secondary checks that timed out
-        self.blind = ""  # the warning about a lasting unknown result
-        self.told: Optional[CheckResult] = None  # the result that the coordinator has
+        self.unknown_warning = ""  # the warning about a lasting unknown result
+        self.reported: Optional[CheckResult] = None  # the result that the coordinator has
         self.wake_at = 0.0
         self.early_at = float("inf")  # time of an extra check, whose result counts only if it is good
         self.urgent_at = since  # command results from before this time are stale
@@ -136,15 +138,18 @@ class Item:
         self.bad_at = float("inf")  # time of the first bad result since the last good one
         self.good_at = float("-inf")  # time of the last good result
         self.confirm_at = float("inf")  # when the failure is to be confirmed
-        self.looked_at = float("-inf")  # start of the last check
-        self.sure_at = float("-inf")  # start of the last conclusive check
+        self.checked_at = float("-inf")  # start of the last check
+        self.conclusive_at = float("-inf")  # start of the last conclusive check
 
-    def know(self, now: float, known: Mapping[str, str]) -> None:
-        self.known, self.known_until = known, now + KNOWN_S * (1 + _phase(f"{self.group}/{self.resource}")) / 2
+    def set_identity(self, now: float, known: Mapping[str, str]) -> None:
+        self.identity, self.identity_valid_until = (
+            known,
+            now + IDENTITY_REFRESH_S * (1 + _phase(f"{self.group}/{self.resource}")) / 2,
+        )
 
     def next_at(self, now: float) -> float:
         phase_s = (
-            _phase(f"{self.group}/{self.resource}" if self.spec.asks_alone else self.spec.type) * self.spec.every_s
+            _phase(f"{self.group}/{self.resource}" if self.spec.runs_alone else self.spec.type) * self.spec.every_s
         )
         gap_s = (phase_s - now) % self.spec.every_s
         # do not repeat the slot that has just run
@@ -155,35 +160,35 @@ def _phase(mark: str) -> float:
     return crc32(mark.encode()) / 2**32
 
 
-class Watched(NamedTuple):
+class CheckedGroup(NamedTuple):
     """A group that is online here. `run` distinguishes successive online periods within one epoch."""
 
     epoch: int
     run: int
-    items: dict[str, Item]
+    items: dict[str, ScheduledCheck]
 
 
-class Watch:
+class CheckScheduler:
     """The schedule of all checks.
 
-    The caller runs the checks in `orders`, sends `says`, stores `samples`, and clears all three.
+    The caller runs the checks in `orders`, sends `reports`, stores `samples`, and clears all three.
     """
 
     def __init__(self) -> None:
-        self.groups: dict[str, Watched] = {}
+        self.groups: dict[str, CheckedGroup] = {}
         self.verified: set[str] = set()  # keys of the monitors that have had a good result in the cluster
-        self.orders: list[Order] = []
-        self.says: list[dict[str, Any]] = []
+        self.orders: list[CheckOrder] = []
+        self.reports: list[dict[str, Any]] = []
         self.samples: list[tuple[str, history.Sample]] = []  # results of monitors, by GROUP.MONITOR
-        self._out: dict[tuple[str, str, bool], tuple[Item, Order]] = {}
+        self._running: dict[tuple[str, str, bool], tuple[ScheduledCheck, CheckOrder]] = {}
         self._late: set[tuple[str, str, bool]] = set()  # the running checks that have timed out
-        self._timers: list[tuple[float, int, Item]] = []
+        self._timers: list[tuple[float, int, ScheduledCheck]] = []
         self._count = 0
-        self._came_up: dict[tuple[str, str], float] = {}  # by resource: an upper bound of its last startup time
+        self._startup_times: dict[tuple[str, str], float] = {}  # by resource: an upper bound of its last startup time
 
     # ---- the coordinator
 
-    def follow(self, now: float, groups: Mapping[str, Any], first: bool = False) -> None:
+    def update_groups(self, now: float, groups: Mapping[str, Any], first: bool = False) -> None:
         """Replace the groups to check.
 
         `first` is true for the first list from a coordinator, which has no results yet.
@@ -196,15 +201,15 @@ class Watch:
             run = int(definition.get("first_run", definition.get("run", 0)))
             same = old is not None and old.epoch == epoch and (first or old.run == run)
             items = old.items if old is not None and same else {}
-            self.groups[name] = Watched(
+            self.groups[name] = CheckedGroup(
                 epoch,
                 run,
                 {
-                    resource: self._item(
+                    resource: self._get_or_create_item(
                         now,
                         name,
                         resource,
-                        spec(one),
+                        parse_spec(one),
                         items.get(resource),
                         same,
                         first,
@@ -214,74 +219,76 @@ class Watch:
                 },
             )
         if first:
-            self._tell_anew(now)
+            self._report_all_again(now)
 
-    def _item(
+    def _get_or_create_item(
         self,
         now: float,
         group: str,
         resource: str,
-        wanted: Spec,
-        existing: Optional[Item],
+        wanted: CheckSpec,
+        existing: Optional[ScheduledCheck],
         is_same_run: bool,
         first: bool,
         again: int,
-    ) -> Item:
-        was_restarted = existing is not None and existing.again != again and not first
-        renewals = existing.renewals + 1 if was_restarted and existing is not None and not existing.served else 0
+    ) -> ScheduledCheck:
+        was_restarted = existing is not None and existing.restart_run != again and not first
+        renewals = existing.renewals + 1 if was_restarted and existing is not None and not existing.has_been_good else 0
         if (
             existing is not None
-            and existing.spec.asks == wanted.asks
-            and (not was_restarted or renewals > MOST_RENEWALS)
+            and existing.spec.subject == wanted.subject
+            and (not was_restarted or renewals > MAX_RENEWALS)
         ):
             existing.spec = wanted
-            existing.again = again
+            existing.restart_run = again
             if was_restarted:
-                existing.told = None
+                existing.reported = None
             return existing
-        item = Item(group, resource, wanted, now)
-        item.again = again
+        item = ScheduledCheck(group, resource, wanted, now)
+        item.restart_run = again
         item.renewals = renewals
-        item.on_trial = is_same_run and wanted.is_monitor and not was_restarted
+        item.is_new_monitor = is_same_run and wanted.is_monitor and not was_restarted
         # The command that added the monitor may be waiting for its first result.
-        self._wake(item, now if item.on_trial and group and not first else item.next_at(now))
+        self._schedule(item, now if item.is_new_monitor and group and not first else item.next_at(now))
         if group and not first:
-            self._ask_early(item, now)
+            self._schedule_early_check(item, now)
         return item
 
-    def _ask_early(self, item: Item, at: float) -> None:
-        if not (item.served or item.on_trial) and at < min(item.wake_at, item.since + (item.spec.start_wait_s or 0)):
+    def _schedule_early_check(self, item: ScheduledCheck, at: float) -> None:
+        if not (item.has_been_good or item.is_new_monitor) and at < min(
+            item.wake_at, item.since + (item.spec.start_wait_s or 0)
+        ):
             item.early_at = at
-            self._wake(item, at)
+            self._schedule(item, at)
 
-    def _tell_anew(self, now: float) -> None:
+    def _report_all_again(self, now: float) -> None:
         """Report good results again at once.
 
         Other resources may have been restarted since, so they are checked first.
         """
-        self.says.clear()
+        self.reports.clear()
         for group in self.groups.values():
             for item in group.items.values():
-                item.told = None
-                if item.judgement.state == GOOD:
-                    self._tell(item, now)
-                elif item.judgement.state != UNSEEN:
-                    item.judgement = Judgement()
+                item.reported = None
+                if item.health.state == GOOD:
+                    self._report(item, now)
+                elif item.health.state != UNCHECKED:
+                    item.health = HealthState()
                     item.urgent_at = now
                     item.confirm_at = float("inf")
-                    self._wake(item, now)
+                    self._schedule(item, now)
 
     # ---- time
 
     def next_at(self) -> float:
-        """Return the time at which `pass_time` next has work to do."""
+        """Return the time at which `run_due` next has work to do."""
         return self._timers[0][0] if self._timers else float("inf")
 
-    def pass_time(self, now: float) -> None:
+    def run_due(self, now: float) -> None:
         while self._timers and self._timers[0][0] <= now:
             at, _, item = heapq.heappop(self._timers)
-            if item.wake_at == at and self._lives(item):
-                self._due(item, now, at)
+            if item.wake_at == at and self._is_current(item):
+                self._handle_due(item, now, at)
 
     def network_changed(self, now: float) -> None:
         """Check all resources that depend on the network now, because an address or a datalink has changed."""
@@ -289,102 +296,113 @@ class Watch:
             for item in group.items.values():
                 if not item.spec.is_monitor and trait(item.spec.type, "ON_NETWORK"):
                     item.urgent_at = now
-                    if (item.group, item.resource, False) not in self._out:
-                        self._wake(item, now)
+                    if (item.group, item.resource, False) not in self._running:
+                        self._schedule(item, now)
 
-    def _due(self, item: Item, now: float, at: float) -> None:
+    def _handle_due(self, item: ScheduledCheck, now: float, at: float) -> None:
         confirms = now >= item.confirm_at
         item.early_at = now if at == item.early_at else float("inf")
-        self._wake(item, item.next_at(now) if confirms else min(item.next_at(now), item.confirm_at))
+        self._schedule(item, item.next_at(now) if confirms else min(item.next_at(now), item.confirm_at))
         key = (item.group, item.resource, False)
-        if key not in self._out:
-            back_s = item.spec.every_s if item.spec.asks_alone else 0.0
-            self._begin(item, CONFIRM if confirms else PROBE, now, max(item.urgent_at, min(at, now) - back_s))
+        if key not in self._running:
+            back_s = item.spec.every_s if item.spec.runs_alone else 0.0
+            self._begin_check(item, CONFIRM if confirms else PROBE, now, max(item.urgent_at, min(at, now) - back_s))
             return
-        order = self._out[key][1]
+        order = self._running[key][1]
         if now >= order.at + order.spec.within_s + GRACE_S:
             self._late.add(key)
-            self._judge(item, order, now, Look(UNSURE, "the health check does not return"), now)
+            self._evaluate(item, order, now, ProbeResult(UNKNOWN, "the health check does not return"), now)
 
-    def _begin(self, item: Item, kind: str, now: float, after: float) -> None:
-        key = (item.group, item.resource, kind == SECOND)
-        if key in self._out:
+    def _begin_check(self, item: ScheduledCheck, kind: str, now: float, after: float) -> None:
+        key = (item.group, item.resource, kind == SECONDARY)
+        if key in self._running:
             return
-        item.looked_at = now
+        item.checked_at = now
         # A monitor that was never good on this host may be running a query that never finishes.
-        overdue = item.timeouts >= OVERDUE_AFTER and (item.group, item.resource) in self._came_up
-        order = Order(
+        overdue = item.timeouts >= OVERDUE_AFTER and (item.group, item.resource) in self._startup_times
+        order = CheckOrder(
             item.group,
             item.resource,
             item.spec,
             kind,
             after,
             now,
-            now >= item.known_until,
-            item.known or {},
+            now >= item.identity_valid_until,
+            item.identity or {},
             overdue,
-            item.served or item.spec.question in self.verified,
+            item.has_been_good or item.spec.question in self.verified,
         )
-        self._out[key] = item, order
+        self._running[key] = item, order
         self.orders.append(order)
 
-    def _wake(self, item: Item, at: float) -> None:
+    def _schedule(self, item: ScheduledCheck, at: float) -> None:
         self._count += 1
         item.wake_at = at
         heapq.heappush(self._timers, (at, self._count, item))
 
-    def _lives(self, item: Item) -> bool:
+    def _is_current(self, item: ScheduledCheck) -> bool:
         group = self.groups.get(item.group)
         return group is not None and group.items.get(item.resource) is item
 
     # ---- check results
 
-    def found(
-        self, now: float, order: Order, probe_result: Look, newest: float, known: Optional[Mapping[str, str]]
+    def record_result(
+        self,
+        now: float,
+        order: CheckOrder,
+        probe_result: ProbeResult,
+        newest: float,
+        known: Optional[Mapping[str, str]],
     ) -> None:
         """Record the result of a check.
 
         `newest` is the start time of the newest command whose output the check used.
         """
-        key = (order.group, order.resource, order.how == SECOND)
-        item, _ = self._out.pop(key)
+        key = (order.group, order.resource, order.kind == SECONDARY)
+        item, _ = self._running.pop(key)
         late = key in self._late
         self._late.discard(key)
         early = order.at == item.early_at
-        if probe_result.answer == BAD and order.how == PROBE:
-            self._ask_early(item, now + max(EARLY_S, (now - item.since) / 2))
-        if early and probe_result.answer != GOOD:
+        if probe_result.state == BAD and order.kind == PROBE:
+            self._schedule_early_check(item, now + max(EARLY_S, (now - item.since) / 2))
+        if early and probe_result.state != GOOD:
             return
-        if item.spec.is_monitor and self._lives(item):
-            self._record(item, order, now, probe_result)
-        if late or not self._lives(item) or order.how == SECOND and item.good_at > order.at:
+        if item.spec.is_monitor and self._is_current(item):
+            self._record_sample(item, order, now, probe_result)
+        if late or not self._is_current(item) or order.kind == SECONDARY and item.good_at > order.at:
             return  # the check timed out, its item is obsolete, or a newer check was good
         if known is not None:
-            item.know(now, known)
+            item.set_identity(now, known)
         # A monitor's secondary check, with its longer timeout, shows best how slow the server can be.
-        if probe_result.answer == GOOD and not probe_result.starved and (order.how != SECOND or item.spec.is_monitor):
-            item.slowest = slowest(item.slowest, now, now - order.at)
-        self._judge(item, order, now, probe_result, newest)
+        if (
+            probe_result.state == GOOD
+            and not probe_result.starved
+            and (order.kind != SECONDARY or item.spec.is_monitor)
+        ):
+            item.slowest = update_slowest(item.slowest, now, now - order.at)
+        self._evaluate(item, order, now, probe_result, newest)
 
-    def _record(self, item: Item, order: Order, now: float, probe_result: Look) -> None:
+    def _record_sample(self, item: ScheduledCheck, order: CheckOrder, now: float, probe_result: ProbeResult) -> None:
         took_s = now - order.at
-        patient = order.how == SECOND
+        patient = order.kind == SECONDARY
         limit_s = order.spec.within_s * (PATIENT if patient else 1)
-        excused = not item.served and (item.on_trial or now < item.since + self._settles_s(item, probe_result))
+        excused = not item.has_been_good and (
+            item.is_new_monitor or now < item.since + self._startup_time_s(item, probe_result)
+        )
         flags = {
             history.PATIENT: patient,
             history.STARVED: probe_result.starved,
             history.FIRST: item.took_s is None,
-            history.CUT_OFF: probe_result.answer != GOOD and took_s >= limit_s,
+            history.CUT_OFF: probe_result.state != GOOD and took_s >= limit_s,
             history.EXCUSED: excused,
         }
         item.took_s = took_s
-        if probe_result.answer == GOOD or patient and not probe_result.starved:
+        if probe_result.state == GOOD or patient and not probe_result.starved:
             item.timeouts = item.timeouts + 1 if flags[history.CUT_OFF] and not excused else 0
         self.samples.append(
             (
                 f"{item.group}.{item.resource}",
-                history.Sample(now, probe_result.answer, took_s, sum(flag for flag, holds in flags.items() if holds)),
+                history.Sample(now, probe_result.state, took_s, sum(flag for flag, holds in flags.items() if holds)),
             )
         )
 
@@ -399,114 +417,128 @@ class Watch:
             if item.took_s is not None
         }
 
-    def _judge(self, item: Item, order: Order, now: float, probe_result: Look, newest: float) -> None:
-        before = item.judgement
-        probe_result = probe_result._replace(said=cleaned(probe_result.said), warning=cleaned(probe_result.warning))
-        if probe_result.answer == BAD:
+    def _evaluate(
+        self, item: ScheduledCheck, order: CheckOrder, now: float, probe_result: ProbeResult, newest: float
+    ) -> None:
+        before = item.health
+        probe_result = probe_result._replace(
+            text=clean_text(probe_result.text), warning=clean_text(probe_result.warning)
+        )
+        if probe_result.state == BAD:
             item.bad_at = min(item.bad_at, now)
-        elif probe_result.answer == GOOD and order.how != SECOND:
+        elif probe_result.state == GOOD and order.kind != SECONDARY:
             item.bad_at = float("inf")
             item.good_at = now
-            if not item.served:
-                item.served, self._came_up[item.group, item.resource] = True, now - item.since
-        if probe_result.answer != GOOD and item.on_trial and not item.served:
-            probe_result = on_trial(probe_result, bool(item.group))
-        elif probe_result.answer == BAD and not item.served and now < item.since + self._settles_s(item, probe_result):
-            probe_result = probe_result._replace(answer=UNSURE, said=f"it is still starting: {probe_result.said}")
-        item.judgement = judged(before, order.how, probe_result, item.spec.tries)
-        if probe_result.starved and item.judgement.state == GOOD and now > item.good_at + item.spec.every_s + STALE_S:
-            text = f"this host is too busy to check it reliably: {probe_result.said}"
-            item.judgement = item.judgement._replace(state=UNSURE, said=text)
-        if probe_result.answer != GOOD and before.state in (GOOD, UNSEEN) and not before.then:
+            if not item.has_been_good:
+                item.has_been_good, self._startup_times[item.group, item.resource] = True, now - item.since
+        if probe_result.state != GOOD and item.is_new_monitor and not item.has_been_good:
+            probe_result = as_unverified(probe_result, bool(item.group))
+        elif (
+            probe_result.state == BAD
+            and not item.has_been_good
+            and now < item.since + self._startup_time_s(item, probe_result)
+        ):
+            probe_result = probe_result._replace(state=UNKNOWN, text=f"it is still starting: {probe_result.text}")
+        item.health = next_health_state(before, order.kind, probe_result, item.spec.tries)
+        if probe_result.starved and item.health.state == GOOD and now > item.good_at + item.spec.every_s + STALE_S:
+            text = f"this host is too busy to check it reliably: {probe_result.text}"
+            item.health = item.health._replace(state=UNKNOWN, text=text)
+        if probe_result.state != GOOD and before.state in (GOOD, UNCHECKED) and not before.next_check:
             item.trouble_at = order.at
-        if probe_result.cure != RESTART:
-            confirm_at = now + PASSES_S
-        elif item.spec.asks_alone:
+        if probe_result.action != RESTART:
+            confirm_at = now + CONFIRM_DELAY_S
+        elif item.spec.runs_alone:
             delay_from = now if item.spec.is_monitor else item.bad_at
-            confirm_at = delay_from + min(PASSES_S, item.spec.every_s)
+            confirm_at = delay_from + min(CONFIRM_DELAY_S, item.spec.every_s)
         else:
             confirm_at = now
-        if order.how == CONFIRM:
+        if order.kind == CONFIRM:
             item.confirm_at = float("inf")
-        waits = item.judgement.then == CONFIRM and confirm_at > now
+        waits = item.health.next_check == CONFIRM and confirm_at > now
         item.confirm_at = min(item.confirm_at, confirm_at) if waits else float("inf")
         if waits:
-            self._wake(item, min(item.wake_at, item.confirm_at))
-        elif item.judgement.then:
-            self._begin(item, item.judgement.then, now, newest)
+            self._schedule(item, min(item.wake_at, item.confirm_at))
+        elif item.health.next_check:
+            self._begin_check(item, item.health.next_check, now, newest)
         elif (
-            probe_result.answer == GOOD
+            probe_result.state == GOOD
             or not probe_result.starved
-            and (item.judgement.state == BAD or order.how == SECOND)
+            and (item.health.state == BAD or order.kind == SECONDARY)
         ):
-            item.sure_at = order.at
+            item.conclusive_at = order.at
         if order.after < item.urgent_at:
-            self._begin(item, PROBE, now, item.urgent_at)
+            self._begin_check(item, PROBE, now, item.urgent_at)
         for one in self.groups[item.group].items.values():
-            if one is item or one.judgement.state == BAD:
-                self._tell(one, now)
+            if one is item or one.health.state == BAD:
+                self._report(one, now)
 
-    def _settles_s(self, item: Item, probe_result: Look) -> float:
+    def _startup_time_s(self, item: ScheduledCheck, probe_result: ProbeResult) -> float:
         """Return how long the resource may take to come up: the configured time, or else one based on its
         last startup.
         """
         if item.spec.start_wait_s is not None:
             return item.spec.start_wait_s
-        before_s = self._came_up.get((item.group, item.resource))
+        before_s = self._startup_times.get((item.group, item.resource))
         if before_s is None or "timeout" in item.spec.params:
             return probe_result.settles_s
-        return min(probe_result.settles_s, max(COMES_UP_S, 2 * before_s))
+        return min(probe_result.settles_s, max(MIN_STARTUP_S, 2 * before_s))
 
     # ---- reports to the coordinator
 
-    def _tell(self, item: Item, now: float) -> None:
-        health = item.judgement
-        if health.state == UNSEEN:
+    def _report(self, item: ScheduledCheck, now: float) -> None:
+        health = item.health
+        if health.state == UNCHECKED:
             return
         state = health.state
-        description = health.said
+        description = health.text
         if state == BAD:
-            needed = list(self._needed(item))
-            unhealthy = next((one.resource for one in needed if one.judgement.state == BAD), "")
-            unchecked = "" if unhealthy else self._ask_first(item, needed, now)
+            needed = list(self._dependencies(item))
+            unhealthy = next((one.resource for one in needed if one.health.state == BAD), "")
+            unchecked = "" if unhealthy else self._check_dependencies_first(item, needed, now)
             if unhealthy or unchecked:
-                state = UNSURE
+                state = UNKNOWN
                 if unhealthy:
                     description += f"; {unhealthy}, which it needs, is unhealthy"
                 else:
                     description += f"; waiting for a check of {unchecked}, which it needs"
-        late = nearly_late(item.slowest, item.spec.within_s, "within" if item.spec.is_monitor else "watch.within")
-        if health.state != UNSURE:
-            item.blind = ""
-        elif not item.blind and now >= max(item.trouble_at + BLIND_S, item.since + (item.spec.start_wait_s or 0.0)):
-            item.blind = f"health checks have been inconclusive for over {BLIND_S / 60:g} minutes: {description}"
-        warnings = [text for text in (health.warning or item.blind, late) if text]
+        late = slow_check_warning(
+            item.slowest, item.spec.within_s, "within" if item.spec.is_monitor else "watch.within"
+        )
+        if health.state != UNKNOWN:
+            item.unknown_warning = ""
+        elif not item.unknown_warning and now >= max(
+            item.trouble_at + UNKNOWN_WARNING_S, item.since + (item.spec.start_wait_s or 0.0)
+        ):
+            item.unknown_warning = (
+                f"health checks have been inconclusive for over {UNKNOWN_WARNING_S / 60:g} minutes: {description}"
+            )
+        warnings = [text for text in (health.warning or item.unknown_warning, late) if text]
         result = CheckResult(
             state,
-            cleaned(description),
-            health.cure,
-            cleaned("; ".join(warnings)),
-            dict(item.known or {}),
+            clean_text(description),
+            health.action,
+            clean_text("; ".join(warnings)),
+            dict(item.identity or {}),
             item.spec.question,
-            unverified=item.on_trial and not item.served,
+            unverified=item.is_new_monitor and not item.has_been_good,
         )
-        if result != item.told:
-            item.told = result
+        if result != item.reported:
+            item.reported = result
             failing_s = now - max(item.good_at, item.since)
-            self.says.append(to_request(result, item.group, self.groups[item.group].epoch, item.resource, failing_s))
+            self.reports.append(to_request(result, item.group, self.groups[item.group].epoch, item.resource, failing_s))
 
-    def _ask_first(self, item: Item, needed: Iterable[Item], now: float) -> str:
+    def _check_dependencies_first(self, item: ScheduledCheck, needed: Iterable[ScheduledCheck], now: float) -> str:
         """Return a dependency that must be checked before this item counts as unhealthy, or "", and begin those checks.
 
         The failure of a pool also fails every resource on it.
         """
-        unchecked = [one for one in needed if one.sure_at < item.trouble_at]
+        unchecked = [one for one in needed if one.conclusive_at < item.trouble_at]
         for one in unchecked:
-            if one.looked_at < item.trouble_at:
-                self._begin(one, PROBE, now, now)
+            if one.checked_at < item.trouble_at:
+                self._begin_check(one, PROBE, now, now)
         return unchecked[0].resource if unchecked else ""
 
-    def _needed(self, item: Item) -> Iterable[Item]:
+    def _dependencies(self, item: ScheduledCheck) -> Iterable[ScheduledCheck]:
         """Yield the item's direct and indirect dependencies that have a check."""
         items = self.groups[item.group].items
         names = list(item.spec.needs)
@@ -519,11 +551,11 @@ class Watch:
                 yield items[name]
 
 
-def spec(definition: Mapping[str, Any]) -> Spec:
+def parse_spec(definition: Mapping[str, Any]) -> CheckSpec:
     """Parse the definition of a resource or monitor from the control operation `watched`."""
     wait_s = definition.get("start_wait_s")
     separator = str(definition.get("separator", fmris.DOT))  # a coordinator of 0.1 sends none, and uses the dot
-    return Spec(
+    return CheckSpec(
         str(definition["type"]),
         dict(definition["params"]),
         float(definition["every_s"]),

@@ -12,7 +12,7 @@ import pytest
 
 from lab.manual import commands
 from lab.watching import ORDERS, Watched, groups, lay_out
-from sundog.monitord.judge import UNSURE_TIMES
+from sundog.monitord.judge import UNKNOWN_LIMIT
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("watching")]
@@ -200,7 +200,7 @@ def test_a_healthy_server_that_is_too_busy_to_answer_its_checks_is_left_alone(si
         with site.crowd(here, 7002, clients=6):
             site.until("a check times out", lambda: "timed out after" in check_text())
             # The health state is decided after that many results, and the next check starts only afterwards.
-            enough = len(site.lines(here, "/var/tmp/looks")) + UNSURE_TIMES + 1
+            enough = len(site.lines(here, "/var/tmp/looks")) + UNKNOWN_LIMIT + 1
             site.until("more checks time out", lambda: len(site.lines(here, "/var/tmp/looks")) >= enough, 60)
             assert "timed out after" in check_text()
         assert site.places("busy")[0] == here and site.sh(here, "pgrep -of '[s]hop/sums'") == server

@@ -11,7 +11,7 @@ from sundog.alertd.main import ActiveConfigReader, run_alertd
 from sundog.alertd.report import FIRST_REPORT_S, SILENT_S, LatestReport
 from sundog.alertd.testing import with_senders
 from sundog.errors import ConfigProblem
-from sundog.monitord.alerts import AGAIN_AFTER, HANGS_AFTER, Alerts
+from sundog.monitord.alerts import FIRST_RESTART_DELAY, HANGS_AFTER, AlertdSupervisor
 from unit.alert.tellers import OPS
 from unit.two_nodes import TWO
 
@@ -24,7 +24,7 @@ class Monitord:
         self.pids = []
         self.script = script
         self.config.write_text(TWO + OPS)
-        self.alerts = Alerts(str(self.config), (), self.start)
+        self.alerts = AlertdSupervisor(str(self.config), (), self.start)
 
     def start(self, argv, stdin, out, err):
         self.pids.append(
@@ -34,7 +34,7 @@ class Monitord:
 
     def looks(self, times):
         for _ in range(times):
-            self.alerts.look()
+            self.alerts.tick()
         return len(self.pids)
 
     def has_ended(self):
@@ -55,7 +55,7 @@ def test_it_is_started_when_alerts_are_configured_and_not_again_if_it_finds_none
 def test_one_that_crashes_is_started_again_after_growing_pauses(tmp_path):
     monitord = Monitord(tmp_path, "exit 1")
     monitord.looks(1)
-    for count, pause in enumerate((AGAIN_AFTER, 2 * AGAIN_AFTER), 1):
+    for count, pause in enumerate((FIRST_RESTART_DELAY, 2 * FIRST_RESTART_DELAY), 1):
         monitord.has_ended()
         assert (monitord.looks(1 + pause), monitord.looks(1)) == (count, count + 1)
     os.waitpid(monitord.pids[-1], 0)
@@ -65,7 +65,7 @@ def test_one_that_gives_no_sign_is_killed(tmp_path):
     monitord = Monitord(tmp_path, "printf .; exec /bin/sleep 1000")
     monitord.looks(1)
     try:
-        assert select.select([monitord.alerts._signs], [], [], 60)[0]
+        assert select.select([monitord.alerts._keepalive_fd], [], [], 60)[0]
         monitord.looks(HANGS_AFTER)
         assert os.waitid(os.P_PID, monitord.pids[0], os.WEXITED | os.WNOWAIT | os.WNOHANG) is None
         monitord.looks(1)

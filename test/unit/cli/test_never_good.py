@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.core.ledger import upkeep
-from sundog.monitord.judge import BAD, Look, on_trial
+from sundog.monitord.judge import BAD, ProbeResult, as_unverified
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 from unit.coordinator import group, status
 
@@ -34,7 +34,7 @@ def monitor(coordinator):  # noqa: F811
         "monitor": "page",
         "node": "n1",
         "frozen": False,
-        "warning": on_trial(Look(BAD, "refused"), True).warning,
+        "warning": as_unverified(ProbeResult(BAD, "refused"), True).warning,
     }
     coordinator.status = status(web=group(monitors={"page": {"state": "off", "said": ""}}), db=group(owner="n2"))
     coordinator.answers = {

@@ -113,6 +113,8 @@ def test_a_member_is_replayed_with_the_recovery_of_its_combination(kind: str, ac
     ).cluster
     assert cluster is not None
     monitors = cluster.groups["web"].monitors
-    acting, alone = replay.acting(monitors[0], monitors)
-    (told,) = replay.actions([replay.Failure(0, "bad")], acting.steps, 600, "" if alone else acting.name)
+    acting, alone = replay.acting_monitor(monitors[0], monitors)
+    (told,) = replay.predict_actions(
+        [replay.ReplayedFailure(0, "bad")], acting.steps, 600, "" if alone else acting.name
+    )
     assert told["action"] == action

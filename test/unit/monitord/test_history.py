@@ -6,9 +6,9 @@ import pytest
 
 from sundog.config.model import Steps
 from sundog.monitord import history, replay
-from sundog.monitord.history import DAY_S, History, Sample
-from sundog.monitord.judge import BAD, GOOD, SECOND, UNSURE, Look
-from sundog.monitord.watch import Watch
+from sundog.monitord.history import DAY_S, HistoryWriter, Sample
+from sundog.monitord.judge import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
+from sundog.monitord.watch import CheckScheduler
 
 NOW = 20000 * DAY_S
 WELL = (GOOD, 0.1)
@@ -18,7 +18,7 @@ HUNG = (GOOD, 1e6)
 
 def store(folder, *samples):
     said = []
-    kept = History(said.append, str(folder))
+    kept = HistoryWriter(said.append, str(folder))
     for one in samples:
         kept.add("db.sql", one)
         kept.write()
@@ -30,13 +30,13 @@ def stored(folder, since=0):
 
 
 def test_answers_are_read_back_across_midnight_and_past_a_torn_record(tmp_path):
-    samples = [Sample(NOW - 0.5, GOOD, 0.25), Sample(NOW + 9, BAD, 30, 31), Sample(NOW + 19, UNSURE, 5)]
+    samples = [Sample(NOW - 0.5, GOOD, 0.25), Sample(NOW + 9, BAD, 30, 31), Sample(NOW + 19, UNKNOWN, 5)]
     store(tmp_path, *samples[:2])
     with open(tmp_path / "20000/db.sql", "ab") as file:
         file.write(bytes(8))
     store(tmp_path, samples[2])
     assert stored(tmp_path) == samples and stored(tmp_path, NOW + 10) == samples[2:]
-    assert replay.points(samples, 60)[1] == {"time": NOW, "took_s": 30, "state": BAD, "count": 2}
+    assert replay.plot_points(samples, 60)[1] == {"time": NOW, "took_s": 30, "state": BAD, "count": 2}
 
 
 def test_old_days_and_those_beyond_the_bound_are_removed(tmp_path):
@@ -57,7 +57,7 @@ def live(server, within_s=5.0, tries=2):
 
     Return the scheduler and the times of the failures.
     """
-    watch = Watch()
+    watch = CheckScheduler()
     now = 0.0
     failed = []
     monitor = {
@@ -70,28 +70,30 @@ def live(server, within_s=5.0, tries=2):
         "start_wait_s": 100,
     }
     for answer, took_s in server:
-        watch.follow(now, {"db": {"epoch": 1, "run": len(failed), "resources": {}, "monitors": {"sql": monitor}}})
+        watch.update_groups(
+            now, {"db": {"epoch": 1, "run": len(failed), "resources": {}, "monitors": {"sql": monitor}}}
+        )
         while not watch.orders:
             now = max(now, watch.next_at())
-            watch.pass_time(now)
+            watch.run_due(now)
         order = watch.orders.pop()
-        limit_s, late = (6 * within_s, BAD) if order.how == SECOND else (within_s, UNSURE)
+        limit_s, late = (6 * within_s, BAD) if order.kind == SECONDARY else (within_s, UNKNOWN)
         now += min(took_s, limit_s + 0.001)
-        watch.found(now, order, Look(answer if took_s < limit_s else late), now, None)
-        failed += [now] * (watch.groups["db"].items["sql"].judgement.state == BAD)
+        watch.record_result(now, order, ProbeResult(answer if took_s < limit_s else late), now, None)
+        failed += [now] * (watch.groups["db"].items["sql"].health.state == BAD)
     return watch, failed
 
 
 def replayed(watch, within_s=5.0, tries=2):
     again = replay.Replay(within_s, tries)
     for _, sample in watch.samples:
-        again.take(sample)
+        again.add_sample(sample)
     return again.failures
 
 
 @pytest.mark.parametrize("tries", [1, 2, 3])
 def test_a_replay_of_the_present_settings_finds_what_really_happened(tries):
-    server = random.Random(tries).choices([WELL, REFUSED, HUNG, (GOOD, 8), (UNSURE, 0.1)], k=2000)
+    server = random.Random(tries).choices([WELL, REFUSED, HUNG, (GOOD, 8), (UNKNOWN, 0.1)], k=2000)
     watch, failed = live(server, tries=tries)
     assert len(failed) > 20 and [one.time for one in replayed(watch, tries=tries) if one.decided] == failed
 
@@ -100,7 +102,7 @@ def test_stricter_settings_would_have_acted_where_nothing_happened():
     watch, failed = live([WELL, REFUSED, WELL, *[(GOOD, 15)] * 4, WELL], within_s=20)
     assert failed == replayed(watch, 5) == []
     assert [one.why for one in replayed(watch, 2, 1)] == ["a bad result", "no answer within 12 s"]
-    assert "took 15.0 s today, and its timeout is 20 s" in watch.says[-1]["warning"]
+    assert "took 15.0 s today, and its timeout is 20 s" in watch.reports[-1]["warning"]
 
 
 def test_laxer_settings_are_undecided_where_a_restart_came_first():
@@ -112,8 +114,8 @@ def test_laxer_settings_are_undecided_where_a_restart_came_first():
 
 
 def test_failures_climb_the_steps_of_recovery_and_age():
-    failures = [replay.Failure(at, "") for at in (0, 10, 20, 30, 5000)]
-    assert [one["action"] for one in replay.actions(failures, Steps(), 3600)] == [
+    failures = [replay.ReplayedFailure(at, "") for at in (0, 10, 20, 30, 5000)]
+    assert [one["action"] for one in replay.predict_actions(failures, Steps(), 3600)] == [
         "restart",
         "restart",
         "move",

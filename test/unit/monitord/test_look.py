@@ -9,10 +9,10 @@ import pytest
 
 from sundog.errors import SundogError
 from sundog.kinds import Condition, State
-from sundog.monitord.answers import Answers
-from sundog.monitord.judge import BAD, GOOD, PROBE, SECOND, UNSURE
-from sundog.monitord.look import Keeping, look
-from sundog.monitord.watch import Order, Spec
+from sundog.monitord.answers import CommandCache
+from sundog.monitord.judge import BAD, GOOD, PROBE, SECONDARY, UNKNOWN
+from sundog.monitord.look import KeepRunner, run_check
+from sundog.monitord.watch import CheckOrder, CheckSpec
 from sundog.resource import exec as exec_
 from sundog.resource import nfs_share, zpool
 from sundog.solaris.run import Done
@@ -35,23 +35,25 @@ class Commands:
         return Done(tuple(argv), 0, self.out, "", self.timed_out, 0.02)
 
 
-def order(type_name: str = "zpool", how: str = PROBE, within_s: float = 30.0, **params: str) -> Order:
-    return Order("web", "it", Spec(type_name, params, 10.0, within_s, ()), how, 0.0, 0.0, True)
+def order(type_name: str = "zpool", how: str = PROBE, within_s: float = 30.0, **params: str) -> CheckOrder:
+    return CheckOrder("web", "it", CheckSpec(type_name, params, 10.0, within_s, ()), how, 0.0, 0.0, True)
 
 
 def test_all_who_ask_the_same_in_a_round_cost_one_command() -> None:
     commands = Commands()
-    answers = Answers(commands)
+    answers = CommandCache(commands)
     began_at = time.monotonic()
-    asking = [threading.Thread(target=answers.ask, args=(["/usr/sbin/ipadm"], began_at, 30.0, None)) for _ in range(50)]
+    asking = [
+        threading.Thread(target=answers.get_or_run, args=(["/usr/sbin/ipadm"], began_at, 30.0, None)) for _ in range(50)
+    ]
     for one in asking:
         one.start()
     for one in asking:
         one.join()
     assert commands.asked == 1
-    _, newest = answers.ask(["/usr/sbin/ipadm"], began_at, 30.0, None)
+    _, newest = answers.get_or_run(["/usr/sbin/ipadm"], began_at, 30.0, None)
     assert commands.asked == 1
-    answers.ask(["/usr/sbin/ipadm"], newest, 30.0, None)  # a confirming check needs a fresh result
+    answers.get_or_run(["/usr/sbin/ipadm"], newest, 30.0, None)  # a confirming check needs a fresh result
     assert commands.asked == 2
 
 
@@ -59,10 +61,10 @@ def test_a_command_that_cannot_be_asked_is_that_for_all() -> None:
     def refuse(*_: Any, **__: Any) -> Done:
         raise SundogError("no process")
 
-    answers = Answers(refuse)
+    answers = CommandCache(refuse)
     for after in (0.0, 0.0):
         with pytest.raises(SundogError, match="no process"):
-            answers.ask(["/usr/bin/svcs"], after, 30.0, None)
+            answers.get_or_run(["/usr/bin/svcs"], after, 30.0, None)
 
 
 @pytest.mark.parametrize(
@@ -71,15 +73,15 @@ def test_a_command_that_cannot_be_asked_is_that_for_all() -> None:
         (State(Condition.ONLINE, "fine"), GOOD),
         (State(Condition.OFFLINE, "away"), BAD),
         (State(Condition.FAILED, "broken"), BAD),
-        (State(Condition.UNKNOWN, "moving"), UNSURE),
+        (State(Condition.UNKNOWN, "moving"), UNKNOWN),
     ],
 )
 def test_a_look_is_what_the_type_finds(state: State, answer: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zpool, "probe", lambda host, p: state)
     monkeypatch.setattr(zpool, "known", lambda host, p: {f"pool {p.pool}": "17"}, raising=False)
-    found = look(Answers(Commands()), order(pool="tank"))
-    assert (found.look.answer, found.look.said) == (answer, state.detail)
-    assert found.known == ({"pool tank": "17"} if answer == GOOD else None)
+    found = run_check(CommandCache(Commands()), order(pool="tank"))
+    assert (found.result.state, found.result.text) == (answer, state.detail)
+    assert found.identity == ({"pool tank": "17"} if answer == GOOD else None)
 
 
 def test_what_the_next_host_needs_is_kept_after_good_looks_and_spoils_none(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -90,12 +92,12 @@ def test_what_the_next_host_needs_is_kept_after_good_looks_and_spoils_none(monke
         raise SundogError("the disk is full")
 
     monkeypatch.setattr(zpool, "keep", keep, raising=False)
-    keeping = Keeping()
+    keeping = KeepRunner()
     for state, answer in ((Condition.ONLINE, GOOD), (Condition.OFFLINE, BAD), (Condition.ONLINE, GOOD)):
         monkeypatch.setattr(zpool, "probe", lambda host, p, state=state: State(state))
-        looked = look(Answers(Commands()), order(pool="tank"))
-        assert looked.look.answer == answer
-        keeping.after(order(pool="tank"), looked)
+        looked = run_check(CommandCache(Commands()), order(pool="tank"))
+        assert looked.result.state == answer
+        keeping.run_after_check(order(pool="tank"), looked)
     assert kept == ["tank", "tank"]
 
 
@@ -111,18 +113,18 @@ def test_a_pool_that_hangs_holds_one_process_and_no_look_at_its_share(monkeypatc
         assert back.wait(60)
         return Done(tuple(argv), 1, "", "No space left on device", False, 0.0)
 
-    keeping = Keeping(hangs)
+    keeping = KeepRunner(hangs)
     share = order("nfs-share", path="/shop")
-    looked = look(Answers(hangs), share)
-    assert looked.look.answer == GOOD and not limits
-    first = threading.Thread(target=keeping.after, args=(share, looked))
+    looked = run_check(CommandCache(hangs), share)
+    assert looked.result.state == GOOD and not limits
+    first = threading.Thread(target=keeping.run_after_check, args=(share, looked))
     first.start()
     assert begun.wait(60)
-    keeping.after(share, looked)
+    keeping.run_after_check(share, looked)
     assert limits == [float("inf")]
     back.set()
     first.join()
-    keeping.after(share, looked)
+    keeping.run_after_check(share, looked)
     assert len(limits) == 2
 
 
@@ -133,13 +135,13 @@ def test_what_a_command_that_was_killed_has_not_said_speaks_against_nobody(monke
 
     monkeypatch.setattr(zpool, "probe", hasty)
     commands = Commands(timed_out=True)
-    assert look(Answers(commands), order(pool="tank", within_s=5.0)).look.answer == UNSURE
+    assert run_check(CommandCache(commands), order(pool="tank", within_s=5.0)).result.state == UNKNOWN
     assert commands.limits == [5.0]  # the check's timeout applies, whatever the type asks for
 
 
 def test_a_look_tells_how_long_a_command_may_take_to_come_up() -> None:
     def settles_s(**params: str) -> float:
-        return look(Answers(Commands()), order("exec", start="/opt/run &", **params)).look.settles_s
+        return run_check(CommandCache(Commands()), order("exec", start="/opt/run &", **params)).result.settles_s
 
     assert (settles_s(), settles_s(timeout="5m")) == (60.0, 300.0)
 
@@ -148,33 +150,37 @@ def test_a_server_that_is_stopped_before_its_first_answer_gets_no_time_to_come_u
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(exec_, "stopped", lambda run, fmri: (4711,))
-    found = look(Answers(Commands()), order("exec", how=SECOND, start="/opt/run &", probe="/opt/ask")).look
-    assert (found.answer, found.settles_s) == (BAD, 0.0)
+    found = run_check(
+        CommandCache(Commands()), order("exec", how=SECONDARY, start="/opt/run &", probe="/opt/ask")
+    ).result
+    assert (found.state, found.settles_s) == (BAD, 0.0)
 
 
 def test_a_defect_of_a_type_says_nothing_of_the_resource(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zpool, "probe", lambda host, p: 1 // 0)
-    found = look(Answers(Commands()), order(pool="tank")).look
-    assert found.answer == UNSURE and "ZeroDivisionError" in found.said
-    assert "do not fit the type" in look(Answers(Commands()), order(pol="tank")).look.said
+    found = run_check(CommandCache(Commands()), order(pool="tank")).result
+    assert found.state == UNKNOWN and "ZeroDivisionError" in found.text
+    assert "do not fit the type" in run_check(CommandCache(Commands()), order(pol="tank")).result.text
 
 
 def test_where_there_is_no_other_way_to_look_nothing_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(zpool, "second_look", raising=False)
-    assert look(Answers(Commands()), order(pool="tank", how=SECOND)).look.answer == UNSURE
+    assert run_check(CommandCache(Commands()), order(pool="tank", how=SECONDARY)).result.state == UNKNOWN
 
 
 def test_a_pool_that_has_another_guid_is_identified_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pooldisks, "FOLDER", str(tmp_path))
     commands = Commands("tank\tONLINE\t22\n")
     for known, found in (("22", None), ("11", {"pool tank": "22"})):
-        again = order(pool="tank")._replace(identify=False, known={"pool tank": known})
-        assert look(Answers(commands), again).known == found
+        again = order(pool="tank")._replace(identify=False, identity={"pool tank": known})
+        assert run_check(CommandCache(commands), again).identity == found
 
 
 def test_a_probe_command_has_the_time_of_the_look(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     began_at = time.monotonic()
-    found = look(Answers(Commands()), order("exec", within_s=4.0, start="true", probe="echo begun; sleep 60")).look
-    assert found.answer == UNSURE and "begun" in found.said
+    found = run_check(
+        CommandCache(Commands()), order("exec", within_s=4.0, start="true", probe="echo begun; sleep 60")
+    ).result
+    assert found.state == UNKNOWN and "begun" in found.text
     assert time.monotonic() - began_at < 20

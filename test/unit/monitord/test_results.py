@@ -1,8 +1,8 @@
 """The fields that monitord reports with a result: the monitor's key, whether it is unverified, and clean text."""
 
 from sundog.monitor import command
-from sundog.monitord.judge import BAD, LONGEST_TEXT, UNSURE, Look
-from sundog.monitord.trial import ask_once
+from sundog.monitord.judge import BAD, LONGEST_TEXT, UNKNOWN, ProbeResult
+from sundog.monitord.trial import check_once
 from unit.monitord.test_watch import WELL, World, resource
 
 
@@ -12,12 +12,12 @@ def page(**more):
 
 def next_order(world):
     world.now = world.watch.next_at()
-    world.watch.pass_time(world.now)
+    world.watch.run_due(world.now)
     return world.watch.orders[0]
 
 
 def told(world, name):
-    return world.watch.groups["web"].items[name].told
+    return world.watch.groups["web"].items[name].reported
 
 
 def test_a_question_is_verified_by_its_own_good_result_or_by_the_coordinator():
@@ -35,7 +35,7 @@ def test_a_changed_monitor_is_unverified_until_its_first_good_result():
     world.pass_s(10)
     world.resources["page"] = {**page(params={"url": "http://10.0.0.9/other"}), "question": "other"}
     world.watch.verified = {"key"}
-    world.answers["page"] = Look(UNSURE, "status 403")
+    world.answers["page"] = ProbeResult(UNKNOWN, "status 403")
     world.line()
     world.pass_s(1)
     assert told(world, "page").unverified is True
@@ -47,7 +47,7 @@ def test_a_changed_monitor_is_unverified_until_its_first_good_result():
 
 def test_escape_sequences_and_endless_text_end_here_and_the_remedy_stays():
     world = World(db=resource("exec"))
-    world.answers["db"] = Look(
+    world.answers["db"] = ProbeResult(
         BAD,
         "\x1b]0;title\x07\x1b[31mrefused\x1b[0m\r\n" + "again " * 1_000_000,
         warning="replica " * 200 + "is behind; see its log",
@@ -62,5 +62,5 @@ def test_escape_sequences_and_endless_text_end_here_and_the_remedy_stays():
 
 def test_a_commands_output_is_quoted_without_escape_sequences_and_cut_between_words():
     run = "/usr/bin/printf '\\033[1mdatabase\\033[0m" + " unavailable" * 30 + "'; exit 1"
-    said = ask_once("command", command.Params(run), 60.0, "")["said"]
+    said = check_once("command", command.Params(run), 60.0, "")["said"]
     assert said.startswith("output: 'database unavailable") and said.endswith("unavailable...' (status 1)")

@@ -8,15 +8,15 @@ from sundog.link.tcp.certificate import create_certificate
 from sundog.monitor import postgresql
 from sundog.monitor.parts.talk import CheckContext
 from sundog.monitor.parts.verdicts import ResponseStalled
-from sundog.monitord.answers import Answers
-from sundog.monitord.judge import BAD, SECOND, UNSURE, Look
-from sundog.monitord.look import look
-from sundog.monitord.watch import Order, Spec
+from sundog.monitord.answers import CommandCache
+from sundog.monitord.judge import BAD, SECONDARY, UNKNOWN, ProbeResult
+from sundog.monitord.look import run_check
+from sundog.monitord.watch import CheckOrder, CheckSpec
 from sundog.words import build_params
 from unit.monitord.test_watch import WELL, World, resource
 from unit.talkers import keeps_silent, server
 
-STALLS = Look(UNSURE, "it has not answered to the end")
+STALLS = ProbeResult(UNKNOWN, "it has not answered to the end")
 
 
 def database() -> World:
@@ -29,13 +29,13 @@ def overdue(world: World, *took_s: float) -> list[bool]:
     found: list[bool] = []
     while len(found) < len(took_s):
         world.now = max(world.now, watch.next_at())
-        watch.pass_time(world.now)
+        watch.run_due(world.now)
         while watch.orders:
             order = watch.orders.pop()
-            if order.how == SECOND:
+            if order.kind == SECONDARY:
                 world.now += took_s[len(found)]
                 found.append(order.overdue)
-            watch.found(world.now, order, STALLS, world.now, None)
+            watch.record_result(world.now, order, STALLS, world.now, None)
     return found
 
 
@@ -61,30 +61,32 @@ def test_a_server_that_still_sends_has_not_stalled(heard_at: float, stalled: boo
     assert isinstance(call.unanswered("db", True), ResponseStalled) == stalled
 
 
-@pytest.mark.parametrize(("is_overdue", "answer"), [(False, UNSURE), (True, BAD)])
+@pytest.mark.parametrize(("is_overdue", "answer"), [(False, UNKNOWN), (True, BAD)])
 def test_a_hang_behind_tls_or_in_a_command_is_bad_when_overdue(
     is_overdue: bool, answer: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(CheckContext, "left_s", lambda _call, _where, heard: 0.02 if heard else 60.0)
     with server(keeps_silent, create_certificate().context) as port:
         for kind, params in ("http", {"url": f"https://127.0.0.1:{port}/"}), ("command", {"run": "/bin/sleep 60"}):
-            spec = Spec(kind, params, 10.0, 60.0, (), start_wait_s=0.0)
-            found = look(Answers(), Order("web", "page", spec, SECOND, 0.0, 0.0, False, overdue=is_overdue)).look
-            assert found.answer == answer and "within 360 s" in found.said
+            spec = CheckSpec(kind, params, 10.0, 60.0, (), start_wait_s=0.0)
+            found = run_check(
+                CommandCache(), CheckOrder("web", "page", spec, SECONDARY, 0.0, 0.0, False, overdue=is_overdue)
+            ).result
+            assert found.state == answer and "within 360 s" in found.text
 
 
 def test_a_lasting_could_not_tell_is_a_warning_until_it_ends() -> None:
     world = database()
     item = world.watch.groups["web"].items["sql"]
     world.pass_s(1000)
-    world.answers["sql"] = Look(UNSURE, "it is shutting down")
+    world.answers["sql"] = ProbeResult(UNKNOWN, "it is shutting down")
     world.pass_s(290)
-    assert not item.told.warning
+    assert not item.reported.warning
     world.pass_s(40)
-    assert item.told.warning.endswith("5 minutes: it is shutting down")
+    assert item.reported.warning.endswith("5 minutes: it is shutting down")
     world.answers["sql"] = WELL
     world.pass_s(10)
-    assert not item.told.warning
+    assert not item.reported.warning
 
 
 def test_a_driver_that_says_goodbye_too_late_does_not_hide_the_stall() -> None:

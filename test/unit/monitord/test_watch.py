@@ -4,11 +4,11 @@ from typing import Any, Callable, Optional
 
 import pytest
 
-from sundog.monitord.judge import BAD, GOOD, PROBE, SECOND, UNSURE, Look
-from sundog.monitord.watch import Order, Watch
+from sundog.monitord.judge import BAD, GOOD, PROBE, SECONDARY, UNKNOWN, ProbeResult
+from sundog.monitord.watch import CheckOrder, CheckScheduler
 
-Answer = Callable[[Order], Optional[Look]]
-WELL = Look(GOOD, "fine")
+Answer = Callable[[CheckOrder], Optional[ProbeResult]]
+WELL = ProbeResult(GOOD, "fine")
 
 
 def resource(type_name: str = "zpool", *needs: str, **more: Any) -> dict[str, Any]:
@@ -19,11 +19,11 @@ class World:
     """`answers` holds the current result for each resource. None means that its check does not return."""
 
     def __init__(self, **resources: dict[str, Any]) -> None:
-        self.watch = Watch()
+        self.watch = CheckScheduler()
         self.now = 1000.0
         self.resources = resources
         self.answers = dict.fromkeys(resources, WELL)
-        self.seconds: dict[str, Look] = {}
+        self.seconds: dict[str, ProbeResult] = {}
         self.looks: list[tuple[float, str, str]] = []
         self.told: list[tuple[str, str, str]] = []
         self.run = 1
@@ -31,25 +31,25 @@ class World:
 
     def line(self, online: bool = True, first: bool = False, epoch: int = 4) -> None:
         group = {"epoch": epoch, "run": self.run, "resources": self.resources}
-        self.watch.follow(self.now, {"web": group} if online else {}, first)
+        self.watch.update_groups(self.now, {"web": group} if online else {}, first)
         self.settle()
 
     def settle(self) -> None:
         while self.watch.orders:
             order = self.watch.orders.pop(0)
-            self.looks.append((self.now, order.resource, order.how))
-            look = self.seconds.get(order.resource) if order.how == SECOND else None
+            self.looks.append((self.now, order.resource, order.kind))
+            look = self.seconds.get(order.resource) if order.kind == SECONDARY else None
             look = look or self.answers[order.resource]
             if look is not None:
-                self.watch.found(self.now, order, look, self.now, {} if order.identify else None)
-        self.told += [(one["resource"], one["state"], one["said"]) for one in self.watch.says]
-        self.watch.says.clear()
+                self.watch.record_result(self.now, order, look, self.now, {} if order.identify else None)
+        self.told += [(one["resource"], one["state"], one["said"]) for one in self.watch.reports]
+        self.watch.reports.clear()
 
     def pass_s(self, seconds: float) -> None:
         until = self.now + seconds
         while self.watch.next_at() <= until:
             self.now = max(self.now, self.watch.next_at())
-            self.watch.pass_time(self.now)
+            self.watch.run_due(self.now)
             self.settle()
         self.now = until
 
@@ -78,7 +78,7 @@ def test_looks_that_ask_the_same_commands_are_made_together_and_others_spread() 
 def test_what_is_bad_is_told_when_a_second_look_at_once_agrees() -> None:
     world = World(data=resource())
     world.pass_s(10)
-    world.answers["data"] = Look(BAD, "not imported")
+    world.answers["data"] = ProbeResult(BAD, "not imported")
     world.pass_s(10)
     assert [how for _, _, how in world.looks] == ["probe", "probe", "confirm"]
     assert world.looks[1][0] == world.looks[2][0]
@@ -90,7 +90,7 @@ def test_what_no_restart_helps_has_five_seconds_to_pass_however_often_the_system
     world.pass_s(60)
     world.told.clear()
     for lasts_s, told in ((4.0, []), (6.0, [("ip", BAD, "no link")])):
-        world.answers["ip"] = Look(BAD, "no link", "move")
+        world.answers["ip"] = ProbeResult(BAD, "no link", "move")
         for _ in range(2):
             world.watch.network_changed(world.now)
             world.pass_s(lasts_s / 2)
@@ -104,13 +104,13 @@ def test_what_no_restart_helps_has_five_seconds_to_pass_however_often_the_system
 def test_what_a_resource_is_known_by_is_asked_again_in_its_own_turn() -> None:
     world = World(**{f"data{n}": resource() for n in range(40)})
     asked: list[float] = []
-    found = world.watch.found
+    found = world.watch.record_result
 
-    def note(now: float, order: Order, *more: Any) -> None:
+    def note(now: float, order: CheckOrder, *more: Any) -> None:
         asked.extend([now] * order.identify)
         found(now, order, *more)
 
-    world.watch.found = note  # type: ignore[method-assign]
+    world.watch.record_result = note  # type: ignore[method-assign]
     world.pass_s(1300)
     later = asked[40:]
     assert min(later) >= 1600 and len(later) >= 40
@@ -121,17 +121,17 @@ def test_a_look_that_never_comes_back_is_not_begun_again_and_holds_up_no_other()
     world = World(data=resource(), other=resource())
     world.answers["data"] = None
     world.pass_s(300)
-    assert [how for _, name, how in world.looks if name == "data"] == [PROBE, SECOND]
+    assert [how for _, name, how in world.looks if name == "data"] == [PROBE, SECONDARY]
     assert sum(name == "other" for _, name, _ in world.looks) == 30
-    assert world.last("data") == (UNSURE, "the health check does not return")
+    assert world.last("data") == (UNKNOWN, "the health check does not return")
 
 
 def test_a_look_that_comes_back_after_all_is_followed_by_others() -> None:
     world = World(data=resource())
     world.answers["data"] = None
     world.pass_s(60)
-    ((_, order),) = world.watch._out.values()
-    world.watch.found(world.now, order, WELL, world.now, {})
+    ((_, order),) = world.watch._running.values()
+    world.watch.record_result(world.now, order, WELL, world.now, {})
     world.answers["data"] = WELL
     world.pass_s(10)
     assert world.last("data") == (GOOD, "fine")
@@ -140,44 +140,44 @@ def test_a_look_that_comes_back_after_all_is_followed_by_others() -> None:
 def test_a_server_whose_connections_are_all_taken_for_a_moment_is_left_alone() -> None:
     world = World(db=resource("exec"))
     world.pass_s(20)
-    world.answers["db"] = Look(BAD, "too many clients")
+    world.answers["db"] = ProbeResult(BAD, "too many clients")
     while world.looks[-1][0] < 1020:
         world.pass_s(1)
     world.pass_s(3)
     world.answers["db"] = WELL
     world.pass_s(20)
     assert {state for _, state, _ in world.told} == {GOOD}
-    world.answers["db"] = Look(BAD, "too many clients")
+    world.answers["db"] = ProbeResult(BAD, "too many clients")
     world.pass_s(15.1)
     assert world.last("db") == (BAD, "too many clients")
 
 
 def test_a_server_has_the_time_of_its_start_to_come_up_and_none_once_it_has_served() -> None:
     world = World(db=resource("exec"))
-    world.answers["db"] = Look(BAD, "refused", settles_s=60.0)
-    world.seconds["db"] = Look(GOOD, "its processes run", settles_s=60.0)
+    world.answers["db"] = ProbeResult(BAD, "refused", settles_s=60.0)
+    world.seconds["db"] = ProbeResult(GOOD, "its processes run", settles_s=60.0)
     world.pass_s(59)
-    assert {state for _, state, _ in world.told} == {UNSURE} and "still starting: refused" in world.last("db")[1]
+    assert {state for _, state, _ in world.told} == {UNKNOWN} and "still starting: refused" in world.last("db")[1]
     world.pass_s(12)
     assert world.last("db") == (BAD, "refused")
     world.run = 2  # the group was restarted
     world.line()
     world.answers["db"] = WELL
     world.pass_s(11)
-    world.answers["db"] = Look(BAD, "refused", settles_s=60.0)
+    world.answers["db"] = ProbeResult(BAD, "refused", settles_s=60.0)
     world.pass_s(16)
     assert world.last("db") == (BAD, "refused")
 
 
 def test_a_server_that_is_started_again_has_twice_the_time_that_it_took_before_or_what_its_operator_says() -> None:
-    for params, found in (({}, BAD), ({"timeout": "1m"}, UNSURE)):
+    for params, found in (({}, BAD), ({"timeout": "1m"}, UNKNOWN)):
         world = World(db=resource("exec", every_s=2.0, params=params))
         world.pass_s(5)
         world.run = 2
-        world.answers["db"] = Look(BAD, "refused", settles_s=60.0)
+        world.answers["db"] = ProbeResult(BAD, "refused", settles_s=60.0)
         world.line()
         world.pass_s(4)
-        assert world.last("db")[0] == UNSURE
+        assert world.last("db")[0] == UNKNOWN
         world.pass_s(4)
         assert world.last("db")[0] == found
 
@@ -186,10 +186,12 @@ def test_the_end_of_a_pool_is_no_illness_of_what_lies_on_it() -> None:
     world = World(data=resource("zpool"), zone=resource("zone", "data"), db=resource("exec", "zone"))
     world.pass_s(10)
     world.told.clear()
-    world.answers.update(data=Look(BAD, "SUSPENDED", "reset"), zone=Look(BAD, "down"), db=Look(BAD, "refused"))
+    world.answers.update(
+        data=ProbeResult(BAD, "SUSPENDED", "reset"), zone=ProbeResult(BAD, "down"), db=ProbeResult(BAD, "refused")
+    )
     world.pass_s(15)
     assert [row for row in world.told if row[1] == BAD] == [("data", BAD, "SUSPENDED")]
-    assert world.last("db")[0] == UNSURE and "which it needs, is unhealthy" in world.last("db")[1]
+    assert world.last("db")[0] == UNKNOWN and "which it needs, is unhealthy" in world.last("db")[1]
     world.answers["data"] = WELL
     world.pass_s(10)
     assert world.last("zone") == (BAD, "down")
@@ -198,15 +200,15 @@ def test_the_end_of_a_pool_is_no_illness_of_what_lies_on_it() -> None:
 def test_what_it_needs_is_looked_at_before_a_resource_is_called_ill() -> None:
     world = World(data=resource("zpool"), db=resource("exec", "data"))
     world.pass_s(10)
-    world.answers["db"] = Look(BAD, "refused")
+    world.answers["db"] = ProbeResult(BAD, "refused")
     world.answers["data"] = None  # the result is not known yet
     world.pass_s(20)
-    assert world.last("db") == (UNSURE, "refused; waiting for a check of data, which it needs")
+    assert world.last("db") == (UNKNOWN, "refused; waiting for a check of data, which it needs")
     world.pass_s(100)
     assert ("db", BAD, "refused") not in world.told
     world = World(data=resource("zpool"), db=resource("exec", "data"))
     world.pass_s(10)
-    world.answers["db"] = Look(BAD, "refused")
+    world.answers["db"] = ProbeResult(BAD, "refused")
     world.pass_s(16)
     assert world.last("db") == (BAD, "refused")
 
@@ -215,7 +217,7 @@ def test_what_it_needs_is_looked_at_before_a_resource_is_called_ill() -> None:
 def test_the_system_itself_hurries_a_look(type_name: str) -> None:
     world = World(ip=resource(type_name), data=resource())
     world.pass_s(10)
-    world.answers["ip"] = Look(BAD, "gone")
+    world.answers["ip"] = ProbeResult(BAD, "gone")
     looked = len(world.looks)
     world.watch.network_changed(world.now)
     world.pass_s(0)
@@ -225,7 +227,7 @@ def test_the_system_itself_hurries_a_look(type_name: str) -> None:
 
 def test_a_group_that_was_restarted_is_judged_anew() -> None:
     world = World(data=resource())
-    world.answers["data"] = Look(BAD, "gone")
+    world.answers["data"] = ProbeResult(BAD, "gone")
     world.pass_s(10)
     world.line(online=False)
     looked = len(world.looks)
@@ -240,7 +242,7 @@ def test_a_group_that_was_restarted_is_judged_anew() -> None:
 
 def test_another_coordinator_is_told_all_anew() -> None:
     world = World(data=resource(), ip=resource("floating-ip"))
-    world.answers["ip"] = Look(BAD, "gone")
+    world.answers["ip"] = ProbeResult(BAD, "gone")
     world.pass_s(10)
     world.told.clear()
     world.answers["ip"] = WELL  # the address was fixed while no coordinator was running
@@ -255,40 +257,40 @@ def test_a_resource_that_answers_late_is_warned_of_before_it_answers_too_late() 
     world = World(db=resource("exec"))
     world.answers["db"] = None
     world.pass_s(10)
-    ((_, order),) = world.watch._out.values()
-    world.watch.found(order.at + 25, order, WELL, order.at, {})
-    assert "took 25.0 s today, and its timeout is 30 s" in world.watch.says[0]["warning"]
+    ((_, order),) = world.watch._running.values()
+    world.watch.record_result(order.at + 25, order, WELL, order.at, {})
+    assert "took 25.0 s today, and its timeout is 30 s" in world.watch.reports[0]["warning"]
 
 
 def test_a_monitor_counts_its_tries_after_its_time_to_start_and_not_while_its_resource_is_ill() -> None:
     world = World(db=resource("exec"), page=resource("http", "db", tries=3, start_wait_s=30.0, within_s=5.0))
-    world.answers["page"] = Look(BAD, "nobody listens")
+    world.answers["page"] = ProbeResult(BAD, "nobody listens")
     world.pass_s(29)
-    assert world.last("page") == (UNSURE, "it is still starting: nobody listens")
+    assert world.last("page") == (UNKNOWN, "it is still starting: nobody listens")
     world.looks.clear()
     world.pass_s(25)
     assert world.last("page") == (BAD, "nobody listens")
     tries = [at for at, name, _ in world.looks if name == "page"][:3]
     assert [round(later - at) for at, later in zip(tries, tries[1:])] == [5, 5]
-    world.answers["db"] = Look(BAD, "no process")
+    world.answers["db"] = ProbeResult(BAD, "no process")
     world.pass_s(20)
-    assert world.last("page") == (UNSURE, "nobody listens; db, which it needs, is unhealthy")
+    assert world.last("page") == (UNKNOWN, "nobody listens; db, which it needs, is unhealthy")
 
 
 def test_who_answers_again_while_a_long_look_waits_is_well() -> None:
     world = World(page=resource("http", tries=2, start_wait_s=0.0, within_s=5.0))
     world.pass_s(10)
-    world.answers["page"] = Look(UNSURE, "says nothing")
-    while world.watch.next_at() < float("inf") and not any(order.how == SECOND for order in world.watch.orders):
+    world.answers["page"] = ProbeResult(UNKNOWN, "says nothing")
+    while world.watch.next_at() < float("inf") and not any(order.kind == SECONDARY for order in world.watch.orders):
         world.now = world.watch.next_at()
-        world.watch.pass_time(world.now)
-        for order in [one for one in world.watch.orders if one.how != SECOND]:
+        world.watch.run_due(world.now)
+        for order in [one for one in world.watch.orders if one.kind != SECONDARY]:
             world.watch.orders.remove(order)
-            world.watch.found(world.now, order, world.answers["page"], world.now, None)
+            world.watch.record_result(world.now, order, world.answers["page"], world.now, None)
     long_look = world.watch.orders.pop()
     world.answers["page"] = WELL
     world.pass_s(10)
-    world.watch.found(world.now, long_look, Look(BAD, "not in 30 s either"), world.now, None)
+    world.watch.record_result(world.now, long_look, ProbeResult(BAD, "not in 30 s either"), world.now, None)
     world.settle()
     assert world.last("page")[0] == GOOD
 
@@ -297,20 +299,20 @@ def test_a_monitor_that_is_wrong_from_the_beginning_makes_nothing_ill_that_runs(
     world = World(db=resource("exec"))
     world.pass_s(20)
     world.resources["page"] = resource("http", "db", start_wait_s=30.0, within_s=5.0)
-    world.answers["page"] = Look(BAD, "nobody listens")
+    world.answers["page"] = ProbeResult(BAD, "nobody listens")
     world.line()
     world.pass_s(300)
-    assert world.last("page") == (UNSURE, "nobody listens") and world.last("db")[0] == GOOD
+    assert world.last("page") == (UNKNOWN, "nobody listens") and world.last("db")[0] == GOOD
     world.answers["page"] = WELL
     world.pass_s(20)
-    world.answers["page"] = Look(BAD, "nobody listens")
+    world.answers["page"] = ProbeResult(BAD, "nobody listens")
     world.pass_s(20)
     assert world.last("page")[0] == BAD
 
 
 def test_the_first_answer_after_a_start_does_not_wait_for_the_monitors_turn() -> None:
     world = World(page=resource("http", every_s=3600.0, start_wait_s=30.0))
-    world.answers["page"] = Look(BAD, "refused")
+    world.answers["page"] = ProbeResult(BAD, "refused")
     world.pass_s(2)
     assert world.told == [] and world.watch.samples == []
     world.answers["page"] = WELL
@@ -321,16 +323,16 @@ def test_the_first_answer_after_a_start_does_not_wait_for_the_monitors_turn() ->
     assert len(world.looks) == asked < 10
 
 
-@pytest.mark.parametrize("look", [Look(BAD, "refused"), Look(UNSURE, "no answer in time")])
-def test_a_new_monitor_that_is_never_good_says_that_it_counts_from_the_next_start(look: Look) -> None:
+@pytest.mark.parametrize("look", [ProbeResult(BAD, "refused"), ProbeResult(UNKNOWN, "no answer in time")])
+def test_a_new_monitor_that_is_never_good_says_that_it_counts_from_the_next_start(look: ProbeResult) -> None:
     world = World(data=resource())
     world.resources["page"] = resource("tcp", start_wait_s=1.0)
     world.answers["page"] = look
-    world.seconds["page"] = Look(BAD, look.said)
+    world.seconds["page"] = ProbeResult(BAD, look.text)
     world.line()
     world.pass_s(100)
-    told = world.watch.groups["web"].items["page"].told
-    assert told.state == UNSURE and "causes no recovery until the group next starts" in told.warning
+    told = world.watch.groups["web"].items["page"].reported
+    assert told.state == UNKNOWN and "causes no recovery until the group next starts" in told.warning
     world.run += 1
     world.line()
     world.pass_s(100)
@@ -343,7 +345,7 @@ def restarted_by_smf(world: World, name: str, times: int) -> None:
         world.pass_s(75)
         for _ in range(2):
             world.run += 1
-            world.watch.follow(
+            world.watch.update_groups(
                 world.now,
                 {
                     "web": {
@@ -359,7 +361,7 @@ def restarted_by_smf(world: World, name: str, times: int) -> None:
 
 def test_a_resource_that_smf_starts_again_and_again_excuses_no_other() -> None:
     world = World(log=resource("exec"), page=resource("http", start_wait_s=120.0))
-    world.answers["page"] = Look(BAD, "refused")
+    world.answers["page"] = ProbeResult(BAD, "refused")
     restarted_by_smf(world, "log", 2)
     assert world.last("page") == (BAD, "refused")
 
@@ -369,14 +371,14 @@ def test_what_smf_starts_again_has_its_time_to_come_up_if_it_serves_in_between()
     for _ in range(5):
         world.answers["page"] = WELL
         restarted_by_smf(world, "page", 1)
-        world.answers["page"] = Look(BAD, "refused")
+        world.answers["page"] = ProbeResult(BAD, "refused")
         world.pass_s(50)
-        assert world.last("page") == (UNSURE, "it is still starting: refused")
+        assert world.last("page") == (UNKNOWN, "it is still starting: refused")
 
 
 def test_what_never_comes_up_between_starts_is_not_excused_for_ever() -> None:
     world = World(page=resource("http", start_wait_s=120.0))
-    world.answers["page"] = Look(BAD, "refused")
+    world.answers["page"] = ProbeResult(BAD, "refused")
     restarted_by_smf(world, "page", 4)
     assert world.last("page") == (BAD, "refused")
     world.told.clear()
@@ -387,12 +389,12 @@ def test_what_never_comes_up_between_starts_is_not_excused_for_ever() -> None:
 def test_a_good_result_becomes_unknown_while_only_starved_checks_follow_it() -> None:
     world = World(data=resource())
     world.pass_s(10)
-    world.answers["data"] = Look(BAD, "not imported", starved=True)
+    world.answers["data"] = ProbeResult(BAD, "not imported", starved=True)
     world.pass_s(40)
     assert world.last("data") == (GOOD, "fine")
     world.pass_s(600)
     state, said = world.last("data")
-    assert state == UNSURE and "not imported" in said
+    assert state == UNKNOWN and "not imported" in said
     assert {how for _, _, how in world.looks} == {PROBE} and BAD not in {state for _, state, _ in world.told}
     world.answers["data"] = WELL
     world.pass_s(10)

@@ -14,7 +14,7 @@ from sundog.config.install import write_atomically
 from sundog.config.model import Cluster
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.monitord.questions import is_per_host, question_key, read_verified
+from sundog.monitord.questions import is_per_host, monitor_key, read_verified
 from sundog.peers import PeerClient
 
 #: The pause between attempts to save and to reach other nodes doubles from the first value up to the second.
@@ -49,7 +49,7 @@ class VerifiedMonitors:
         """Forget the keys of monitors that are no longer configured."""
         monitors = [(name, one) for name, group in cluster.groups.items() for one in group.monitors]
         monitors += [("", one) for one in cluster.monitors]
-        per_host = {question_key(group, one): is_per_host(group, one) for group, one in monitors if not one.members}
+        per_host = {monitor_key(group, one): is_per_host(group, one) for group, one in monitors if not one.members}
         self._configured = set(per_host)
         self._shared = {key for key in per_host if not per_host[key]}
         self.keys &= self._configured

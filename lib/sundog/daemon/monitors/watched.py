@@ -39,7 +39,7 @@ from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.incident.facts import check_result_fields
 from sundog.json_types import Plain
-from sundog.monitord.questions import question_key
+from sundog.monitord.questions import monitor_key
 from sundog.peers import PeerClient
 from sundog.resource.parts.instances import properties
 
@@ -151,7 +151,7 @@ class HealthTracker:
         self.verified.configure(cluster)
 
     def is_verified(self, group: str, monitor: Monitor) -> bool:
-        return self.verified is not None and question_key(group, monitor) in self.verified.keys
+        return self.verified is not None and monitor_key(group, monitor) in self.verified.keys
 
     # ---- the checks to run
 
@@ -288,7 +288,7 @@ class HealthTracker:
         specs = verdicts.monitor_specs(monitors)
         for one in monitors if self.verified is not None else ():
             if one.name in specs:
-                specs[one.name]["question"] = question_key(group, one)
+                specs[one.name]["question"] = monitor_key(group, one)
         return specs
 
     @contextlib.contextmanager

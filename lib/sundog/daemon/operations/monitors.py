@@ -189,7 +189,7 @@ async def replay_results(
     )
     if here:
         return {"ok": True, **await local}
-    acting, alone = replay.acting(configured, _configured_monitors(call, group))
+    acting, alone = replay.acting_monitor(configured, _configured_monitors(call, group))
     steps = acting.steps if group and len(hosts) > 1 else replace(acting.steps, moves=0)
     if not group and not steps.script:
         steps = replace(steps, restarts=0)
@@ -209,9 +209,9 @@ async def replay_results(
         {
             "within_s": limit_s,
             "tries": count,
-            "failures": replay.actions(
+            "failures": replay.predict_actions(
                 (
-                    replay.Failure(*item)._replace(node=node)
+                    replay.ReplayedFailure(*item)._replace(node=node)
                     for node, reply in replies.items()
                     for item in reply["failures"][index]
                 ),
@@ -259,7 +259,7 @@ async def run_monitor_test(call: ClientCall, group: str, monitor: str, node: str
     return {
         "ok": True,
         "node": node,
-        **trial.outcome(configured, {member.name: result for member, result in zip(members, replies)}),
+        **trial.overall_result(configured, {member.name: result for member, result in zip(members, replies)}),
     }
 
 

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from sundog.control.client import Control
-from sundog.monitord.history import History, Sample
+from sundog.monitord.history import HistoryWriter, Sample
 from unit.daemon import test_three
 
 pytestmark = pytest.mark.slow
@@ -22,7 +22,7 @@ def test_any_host_answers_for_all_and_a_freeze_ends_by_itself(tmp_path, monkeypa
         "n1": [Sample(now - 10 * n, "good", 0.5) for n in range(1900, 0, -1)],
         "n2": [Sample(now - 19500, "bad", 0.25)],
     }.items():
-        kept = History(print, str(tmp_path / node / "var/answers"))
+        kept = HistoryWriter(print, str(tmp_path / node / "var/answers"))
         for one in samples:
             kept.add("web.sql", one)
         kept.write()

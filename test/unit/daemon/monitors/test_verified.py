@@ -8,7 +8,7 @@ import time
 from sundog.config.load import validate
 from sundog.daemon.monitors.verified import VerifiedMonitors
 from sundog.daemon.tasks import TaskSet
-from sundog.monitord.questions import question_key, read_verified
+from sundog.monitord.questions import monitor_key, read_verified
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 
@@ -26,7 +26,7 @@ def cluster(monitors=PAGE):
 
 
 def key(monitors=PAGE):
-    return question_key("web", cluster(monitors).groups["web"].monitors[0])
+    return monitor_key("web", cluster(monitors).groups["web"].monitors[0])
 
 
 class Node:
