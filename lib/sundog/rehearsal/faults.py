@@ -5,7 +5,7 @@ from random import Random
 from typing import Iterator, NamedTuple, Sequence
 
 from sundog.config.model import Cluster, ZooKeeperHolder
-from sundog.rehearsal.site import ALL, BUILT_IN, POWER, links_of, networks_of
+from sundog.rehearsal.site import ALL, BUILT_IN, POWER, frame_links_of, networks_of
 
 HOST = "host"
 COORDINATOR = "coordinator"
@@ -24,7 +24,7 @@ class Fault(NamedTuple):
     part: str = ""
 
 
-def singles(cluster: Cluster) -> list[Fault]:
+def single_faults(cluster: Cluster) -> list[Fault]:
     """Return every single fault, the most severe first, because there may not be time for all of them."""
     shared = {
         **{name: f"network {name}" for name in networks_of(cluster)},
@@ -52,7 +52,7 @@ def singles(cluster: Cluster) -> list[Fault]:
         *(
             Fault(f"{node} loses {shared[name]}", PART, node, name)
             for node in cluster.nodes
-            for name in (*links_of(cluster, node), *cluster.networks, *cluster.holders, *cluster.heartbeat_disks)
+            for name in (*frame_links_of(cluster, node), *cluster.networks, *cluster.holders, *cluster.heartbeat_disks)
         ),
         *(Fault(f"the coordinator of {node} restarts", COORDINATOR, node) for node in cluster.nodes),
         *(
@@ -63,7 +63,7 @@ def singles(cluster: Cluster) -> list[Fault]:
     ]
 
 
-def schedule(faults: Sequence[Fault], random: Random) -> Iterator[tuple[Fault, ...]]:
+def fault_schedule(faults: Sequence[Fault], random: Random) -> Iterator[tuple[Fault, ...]]:
     """Yield each fault alone. Then cycle through them forever, each alone and followed by a random second fault."""
     yield from ((fault,) for fault in faults)
     for fault in cycle(faults):

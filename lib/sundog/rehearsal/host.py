@@ -8,7 +8,7 @@ from sundog.core.ledger.frames import Body
 from sundog.core.node import Node
 from sundog.core.vote import paxos
 from sundog.kinds import FENCES, MOVE
-from sundog.rehearsal.site import Site
+from sundog.rehearsal.site import SimulatedEnvironment
 
 _NEVER = float("inf")
 _SHORTEST_TICK_S = 0.001
@@ -16,14 +16,18 @@ _FRAME_S = 0.0005
 _DISK_S = 0.01
 
 
-class Host:
+class RehearsalHost:
     """One simulated host. After a reset it stays off.
 
     `serves(group, node, yes)` is called when a group on this host becomes available or unavailable to clients.
     """
 
     def __init__(
-        self, site: Site, name: str, hosts: Mapping[str, "Host"], serves: Callable[[str, str, bool], None]
+        self,
+        site: SimulatedEnvironment,
+        name: str,
+        hosts: Mapping[str, "RehearsalHost"],
+        serves: Callable[[str, str, bool], None],
     ) -> None:
         self.site = site
         self.name = name
@@ -37,7 +41,7 @@ class Host:
         self._incarnation = 0
         self._stored = effects.VoteState(store_id=name)
         self._tick_at = self._deadline = _NEVER
-        self._carry: dict[type, Callable[[Any], None]] = {
+        self._effect_handlers: dict[type, Callable[[Any], None]] = {
             effects.Send: lambda send: self._send(send.to, send.body),
             effects.SendEmptyFrame: lambda greet: self._send(greet.to, None),
             effects.WriteDisk: lambda write: self._later(_DISK_S * site.random.random(), self._exchange, write),
@@ -57,51 +61,55 @@ class Host:
             boot = events.Boot(self.name, self._incarnation, self.name)
             self.node = Node(self.site.cluster, self.name, boot, self._stored)
             self._tick_at = _NEVER
-            self.happen(events.Adopted({name: "online" if name in self.online else "partial" for name in self._orders}))
-            self.look_at_network()
+            self.submit_event(
+                events.Adopted({name: "online" if name in self.online else "partial" for name in self._orders})
+            )
+            self.check_network()
             self._ping()
 
     def kill_coordinator(self) -> None:
         self.node = None
 
     def power_off(self) -> None:
-        self.site.changes()
+        self.site.note_change()
         self.node = None
         self._power = False
         self._deadline = _NEVER
         self.starting = {}
         for group in sorted(self.online):
-            self._down(group)
+            self._mark_offline(group)
 
-    def look_at_network(self) -> None:
+    def check_network(self) -> None:
         """Report the groups that have lost their network, as the monitor daemon does when a datalink changes."""
-        lost = {name: self.site.cut_off(self.name, group) for name, group in self.site.cluster.groups.items()}
-        self.happen(events.PreflightChecked({name: "no network" for name, resource in lost.items() if resource}))
+        lost = {
+            name: self.site.unreachable_resource(self.name, group) for name, group in self.site.cluster.groups.items()
+        }
+        self.submit_event(events.PreflightChecked({name: "no network" for name, resource in lost.items() if resource}))
         for name in sorted(self.online):
             if lost[name]:
                 self._serves(name, self.name, False)
-                self.happen(events.ResourceUnhealthy(name, lost[name], failed_check("no network", MOVE)))
+                self.submit_event(events.ResourceUnhealthy(name, lost[name], failed_check("no network", MOVE)))
 
     def break_resource(self, group: str) -> None:
         """Fail a random resource of the group. The next health check detects the failure, and a restart fixes it."""
         resource = self.site.random.choice(self.site.cluster.groups[group].resources)
         self._serves(group, self.name, False)
         if resource.watch.on:
-            self._method(
+            self._schedule_method(
                 group,
                 resource.watch.every_s * self.site.random.random(),
-                self.happen,
+                self.submit_event,
                 events.ResourceUnhealthy(group, resource.name, failed_check("it has failed")),
             )
 
-    def happen(self, event: events.Event) -> None:
+    def submit_event(self, event: events.Event) -> None:
         node = self.node
         now = self.site.now
         if node is None:
             return
         for effect in node.step(now, event):
-            if type(effect) in self._carry:  # the other effects only inform the journal and operators
-                self._carry[type(effect)](effect)
+            if type(effect) in self._effect_handlers:  # the other effects only inform the journal and operators
+                self._effect_handlers[type(effect)](effect)
         at = max(node.wake_at(now), now + _SHORTEST_TICK_S)
         if at < self._tick_at:
             self._tick_at = at
@@ -110,7 +118,7 @@ class Host:
     def _tick(self, at: float) -> None:
         if at == self._tick_at:
             self._tick_at = _NEVER
-            self.happen(events.Tick())
+            self.submit_event(events.Tick())
 
     def _later(self, delay_s: float, call: Callable[..., None], *arguments: Any) -> None:
         """Schedule a call, which is dropped if this run of the coordinator ends first."""
@@ -120,22 +128,24 @@ class Host:
     # ---- votes and leases
 
     def _send(self, to: str, body: Optional[Body]) -> None:
-        for link in self.site.between(self.name, to):
+        for link in self.site.working_links(self.name, to):
             heard = events.FrameReceived(link, self.name, self.name, self._incarnation, body)
-            self.site.later(_FRAME_S, self._hosts[to].happen, heard)
+            self.site.later(_FRAME_S, self._hosts[to].submit_event, heard)
             body = None  # on further links, the frame only shows that the link works
 
     def _store(self, store: effects.Store) -> None:
         self._stored = store.stored
 
     def _exchange(self, write: effects.WriteDisk) -> None:
-        if not self.site.reaches_holder(self.name, write.device):
-            self.happen(events.DiskReplied(write.device, write.request, None, "no answer"))
+        if not self.site.reaches_quorum_device(self.name, write.device):
+            self.submit_event(events.DiskReplied(write.device, write.request, None, "no answer"))
             return
         blocks = self.site.blocks.setdefault(write.device, {})
         if write.block is not None:
             blocks[self.name] = paxos.merge_blocks(blocks.get(self.name), write.block)
-        self.happen(events.DiskReplied(write.device, write.request, tuple(blocks.values()), store_id=write.device))
+        self.submit_event(
+            events.DiskReplied(write.device, write.request, tuple(blocks.values()), store_id=write.device)
+        )
 
     def _ping(self) -> None:
         site = self.site
@@ -153,7 +163,7 @@ class Host:
                 if held.startswith("address ")
                 and all(site.reaches(node, held.split()[1]) for node in (self.name, other.name))
             }
-            self.happen(events.PingTargetsReached(site.now, answering))
+            self.submit_event(events.PingTargetsReached(site.now, answering))
 
     def _set_deadline(self, deadline: effects.SetDeadline) -> None:
         self._deadline = at = _NEVER if deadline.at is None else deadline.at
@@ -163,7 +173,7 @@ class Host:
     def _fence(self, order: effects.Fence) -> None:
         took_s, level = self.site.fencing(self.name, order.node)
         if level is not None or self.site.cluster.recovery.fencing != "required":
-            self.site.changes(took_s)
+            self.site.note_change(took_s)
         done = events.FenceDone(
             order.node,
             order.boot_id,
@@ -173,58 +183,58 @@ class Host:
         )
         if done.ok:
             self._later(took_s, self._hosts[order.node].power_off)
-        self._later(took_s, self.happen, done)
+        self._later(took_s, self.submit_event, done)
 
     # ---- groups
 
     def _activate(self, order: effects.Activate) -> None:
-        took_s = self.site.draw(self.site.times[order.group].starts)
+        took_s = self.site.draw_duration(self.site.times[order.group].starts)
         self.starting[order.group] = self.site.now + took_s
-        self._method(
-            order.group, took_s, self._up, order.group, events.Activated(order.group, order.permit.epoch, True)
+        self._schedule_method(
+            order.group, took_s, self._mark_online, order.group, events.Activated(order.group, order.permit.epoch, True)
         )
 
     def _deactivate(self, order: effects.Deactivate) -> None:
-        self._down(order.group)
-        self._method(order.group, self._stop_s(order.group), self._stopped, order)
+        self._mark_offline(order.group)
+        self._schedule_method(order.group, self._stop_s(order.group), self._stopped, order)
 
     def _restart(self, order: effects.Restart) -> None:
-        self._down(order.group)
-        took_s = self._stop_s(order.group) + self.site.draw(self.site.times[order.group].starts)
+        self._mark_offline(order.group)
+        took_s = self._stop_s(order.group) + self.site.draw_duration(self.site.times[order.group].starts)
         self.starting[order.group] = self.site.now + took_s
-        self._method(
+        self._schedule_method(
             order.group,
             took_s,
-            self._up,
+            self._mark_online,
             order.group,
             events.Restarted(order.group, order.epoch, order.resource, True),
             events.ResourceHealthy(order.group, order.resource),
         )
 
     def _stop_s(self, group: str) -> float:
-        return self.site.draw(self.site.times[group].stops or self.site.times[group].starts)
+        return self.site.draw_duration(self.site.times[group].stops or self.site.times[group].starts)
 
-    def _method(self, group: str, took_s: float, then: Callable[..., None], *arguments: Any) -> None:
+    def _schedule_method(self, group: str, took_s: float, then: Callable[..., None], *arguments: Any) -> None:
         """Schedule the completion of a group's operation. A later operation on the same group cancels it."""
         order = self._orders[group] = object()
-        self.site.changes(0.0 if group in self.starting else took_s)
+        self.site.note_change(0.0 if group in self.starting else took_s)
         self.site.later(took_s, lambda: then(*arguments) if self._power and self._orders.get(group) is order else None)
 
-    def _up(self, group: str, *reports: events.Event) -> None:
+    def _mark_online(self, group: str, *reports: events.Event) -> None:
         del self.starting[group]
-        self.site.changes()
+        self.site.note_change()
         self.online.add(group)
         self._serves(group, self.name, True)
         for event in reports:
-            self.happen(event)
-        if self.site.cut_off(self.name, self.site.cluster.groups[group]):
-            self.look_at_network()
+            self.submit_event(event)
+        if self.site.unreachable_resource(self.name, self.site.cluster.groups[group]):
+            self.check_network()
 
-    def _down(self, group: str) -> None:
+    def _mark_offline(self, group: str) -> None:
         self.starting.pop(group, None)
         self.online.discard(group)
         self._serves(group, self.name, False)
 
     def _stopped(self, order: effects.Deactivate) -> None:
         del self._orders[order.group]
-        self.happen(events.Deactivated(order.group, order.epoch, True))
+        self.submit_event(events.Deactivated(order.group, order.epoch, True))

@@ -8,15 +8,15 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.incident.experience import GroupDurations
 from sundog.json_types import Plain
-from sundog.rehearsal.faults import Fault, schedule, singles
+from sundog.rehearsal.faults import Fault, fault_schedule, single_faults
 from sundog.rehearsal.site import ASSUMED_S
-from sundog.rehearsal.trial import Trial
+from sundog.rehearsal.trial import SimulationRun
 from sundog.resource import parameters
 
 Texts = tuple[str, ...]
 
 
-class Tally:
+class RehearsalTally:
     """The accumulated results of a rehearsal's simulation runs."""
 
     def __init__(self) -> None:
@@ -43,9 +43,9 @@ class Tally:
             "trials": self.trials,
             "assumed_s": ASSUMED_S,
             "groups": [self._group(name, group_times) for name, group_times in times.items()],
-            "single_points": _causes(self._lost, 1),
-            "pairs": _causes(self._lost, 2),
-            "two_owners": _causes(self._doubled, 1) + _causes(self._doubled, 2),
+            "single_points": _responsible_faults(self._lost, 1),
+            "pairs": _responsible_faults(self._lost, 2),
+            "two_owners": _responsible_faults(self._doubled, 1) + _responsible_faults(self._doubled, 2),
         }
 
     def _group(self, name: str, times: GroupDurations) -> Plain:
@@ -63,7 +63,7 @@ class Tally:
         }
 
 
-def _causes(affected: Mapping[Texts, set[str]], size: int) -> list[Plain]:
+def _responsible_faults(affected: Mapping[Texts, set[str]], size: int) -> list[Plain]:
     """Return the combinations of `size` faults with the groups that they affect.
 
     For a pair, only the groups that neither fault affects alone are listed.
@@ -91,11 +91,11 @@ def rehearse(
     The report's `untried` counts the single faults that were not reached.
     """
     random = Random(seed)
-    tally = Tally()
-    all_faults = singles(cluster)
+    tally = RehearsalTally()
+    all_faults = single_faults(cluster)
     until = time.monotonic() + within_s
-    for drawn in schedule(all_faults, random):
-        trial = Trial(cluster, times, random)
+    for drawn in fault_schedule(all_faults, random):
+        trial = SimulationRun(cluster, times, random)
         tally.add(drawn, trial.play(drawn), trial.doubled)
         progress(tally.faults)
         if tally.faults >= faults or time.monotonic() >= until:

@@ -26,7 +26,7 @@ ASSUMED_S = 5.0
 BUILT_IN = ("ipmi", "redfish")
 
 
-class Site:
+class SimulatedEnvironment:
     def __init__(self, cluster: Cluster, times: Mapping[str, GroupDurations], random: Random) -> None:
         self.cluster = cluster
         self.times = times
@@ -35,7 +35,7 @@ class Site:
         self.timed = False  # methods take no time while the cluster is set up
         self.failed: set[tuple[str, str]] = set()
         self.blocks: dict[str, dict[str, Block]] = {}  # by quorum device and writing node
-        self.links = {node: links_of(cluster, node) for node in cluster.nodes}
+        self.links = {node: frame_links_of(cluster, node) for node in cluster.nodes}
         self.networks = networks_of(cluster)
         self._due: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
         self._order = count()
@@ -50,10 +50,10 @@ class Site:
             call(*arguments)
         self.now = until
 
-    def changes(self, in_s: float = 0.0) -> None:
+    def note_change(self, in_s: float = 0.0) -> None:
         self.changed_at = max(self.changed_at, self.now + in_s)
 
-    def draw(self, samples: Sequence[float]) -> float:
+    def draw_duration(self, samples: Sequence[float]) -> float:
         if not self.timed:
             return 0.001
         return self.random.choice(samples) if samples else ASSUMED_S
@@ -61,7 +61,7 @@ class Site:
     def works(self, node: str, part: str) -> bool:
         return (ALL, part) not in self.failed and (node, part) not in self.failed
 
-    def between(self, one: str, other: str) -> list[str]:
+    def working_links(self, one: str, other: str) -> list[str]:
         return [
             link
             for link in self.links[one]
@@ -76,7 +76,7 @@ class Site:
         inside = [name for name, network in self.networks.items() if _inside(address, network)]
         return self.works(node, address) and any(self.works(node, name) for name in inside or self.networks)
 
-    def reaches_holder(self, node: str, name: str) -> bool:
+    def reaches_quorum_device(self, node: str, name: str) -> bool:
         holder = self.cluster.holders.get(name)
         servers = [holder.address] if isinstance(holder, WitnessHolder) else []
         if isinstance(holder, ZooKeeperHolder):
@@ -85,7 +85,7 @@ class Site:
             not servers or any(self.reaches(node, server_address) for server_address in servers)
         )
 
-    def cut_off(self, node: str, group: Group) -> str:
+    def unreachable_resource(self, node: str, group: Group) -> str:
         """Return the group's resource whose address clients cannot reach on this node, or an empty string."""
         lost = [network for name, network in self.networks.items() if not self.works(node, name)]
         return next(
@@ -112,12 +112,12 @@ class Site:
                 measured = [
                     max(seconds - level.delay_s, 0.0) for times in self.times.values() for seconds in times.fencings
                 ]
-                return took_s + level.delay_s + min(self.draw(measured), level.timeout_s), level
+                return took_s + level.delay_s + min(self.draw_duration(measured), level.timeout_s), level
             took_s += level.delay_s + level.timeout_s
         return took_s, None
 
 
-def links_of(cluster: Cluster, node: str) -> list[str]:
+def frame_links_of(cluster: Cluster, node: str) -> list[str]:
     """Return the node's links that carry frames."""
     return [
         *paths.lan_endpoints(cluster, node),

@@ -10,29 +10,29 @@ from sundog.core.ledger.events import Requested
 from sundog.core.ledger.requests import OnlineGroup
 from sundog.incident.experience import GroupDurations
 from sundog.rehearsal.faults import COORDINATOR, HOST, RESOURCE, Fault
-from sundog.rehearsal.host import Host
-from sundog.rehearsal.site import Site
+from sundog.rehearsal.host import RehearsalHost
+from sundog.rehearsal.site import SimulatedEnvironment
 
 #: Multiples of `timing.timeout`. After the first, every lease that a fault ends has expired. No decision takes as long
 #: as the second.
-_CALM = 2.0
-_HOPELESS = 10.0
+_SETTLED_TIMEOUTS = 2.0
+_GIVE_UP_TIMEOUTS = 10.0
 #: The range of seconds within which SMF restarts a dead coordinator.
 _RESTART_S = (0.2, 0.8)
 _LONGEST_S = 7200.0
 
 
-class Trial:
+class SimulationRun:
     """One simulation run. `doubled` collects the groups that were online on two hosts at once."""
 
     def __init__(self, cluster: Cluster, times: Mapping[str, GroupDurations], random: Random) -> None:
-        self._site = Site(cluster, times, random)
+        self._site = SimulatedEnvironment(cluster, times, random)
         self._timeout_s = cluster.timing.timeout_s
-        self._hosts: dict[str, Host] = {}
-        self._hosts.update((name, Host(self._site, name, self._hosts, self._serves)) for name in cluster.nodes)
+        self._hosts: dict[str, RehearsalHost] = {}
+        self._hosts.update((name, RehearsalHost(self._site, name, self._hosts, self._serves)) for name in cluster.nodes)
         self._serving: dict[str, set[str]] = {name: set() for name in cluster.groups}
         self._lost_at = dict.fromkeys(cluster.groups, 0.0)
-        self._away_s = dict.fromkeys(cluster.groups, 0.0)
+        self._downtime_s = dict.fromkeys(cluster.groups, 0.0)
         self.doubled: set[str] = set()
 
     def play(self, faults: Sequence[Fault]) -> dict[str, Optional[float]]:
@@ -42,19 +42,19 @@ class Trial:
         site = self._site
         self._set_up()
         ran = [name for name in self._serving if name not in self._lost_at]
-        self._lost_at, self._away_s, site.timed = {}, dict.fromkeys(self._serving, 0.0), True
+        self._lost_at, self._downtime_s, site.timed = {}, dict.fromkeys(self._serving, 0.0), True
         for fault in faults:
             self._inject(fault)
-            site.run(site.random.uniform(0, _CALM * self._timeout_s))
+            site.run(site.random.uniform(0, _SETTLED_TIMEOUTS * self._timeout_s))
         while site.now < _LONGEST_S and not self._is_decided():
             site.run(self._timeout_s / 2)
         back_at = self._starting()
         downtime_s: dict[str, Optional[float]] = {}
         for name in ran:
             if name not in self._lost_at:
-                downtime_s[name] = self._away_s[name]
+                downtime_s[name] = self._downtime_s[name]
             elif name in back_at:
-                downtime_s[name] = self._away_s[name] + back_at[name] - self._lost_at[name]
+                downtime_s[name] = self._downtime_s[name] + back_at[name] - self._lost_at[name]
             else:
                 downtime_s[name] = None
         return downtime_s
@@ -67,14 +67,14 @@ class Trial:
         site.run(beat_s)
         for name, group in site.cluster.groups.items():
             if group.rules.start == "manual":
-                host.happen(Requested(name, OnlineGroup(name)))
-        while self._lost_at and not self._is_quiet(_HOPELESS):
+                host.submit_event(Requested(name, OnlineGroup(name)))
+        while self._lost_at and not self._is_quiet(_GIVE_UP_TIMEOUTS):
             site.run(beat_s)
         site.run(site.random.uniform(3 * beat_s, 5 * beat_s))
 
     def _inject(self, fault: Fault) -> None:
         site = self._site
-        site.changes()
+        site.note_change()
         if fault.kind == COORDINATOR:
             self._hosts[fault.node].kill_coordinator()
             site.later(site.random.uniform(*_RESTART_S), self._hosts[fault.node].start_coordinator)
@@ -86,14 +86,14 @@ class Trial:
             if fault.kind == HOST:
                 self._hosts[fault.node].power_off()
             for host in self._hosts.values():
-                host.look_at_network()
+                host.check_network()
 
     def _is_decided(self) -> bool:
         """Return whether the outcome is known. A start that nothing waits for is not simulated to its end."""
         starting = self._starting()
         if self._lost_at.keys() <= starting.keys():
-            return self._is_quiet(_CALM)
-        return not starting and self._is_quiet(_HOPELESS)
+            return self._is_quiet(_SETTLED_TIMEOUTS)
+        return not starting and self._is_quiet(_GIVE_UP_TIMEOUTS)
 
     def _is_quiet(self, timeouts: float) -> bool:
         return self._site.now >= self._site.changed_at + timeouts * self._timeout_s
@@ -104,7 +104,7 @@ class Trial:
             name: at
             for host in self._hosts.values()
             for name, at in host.starting.items()
-            if not self._site.cut_off(host.name, groups[name])
+            if not self._site.unreachable_resource(host.name, groups[name])
         }
 
     def _serves(self, group: str, node: str, yes: bool) -> None:
@@ -112,7 +112,7 @@ class Trial:
         now = self._site.now
         if yes:
             nodes.add(node)
-            self._away_s[group] += now - self._lost_at.pop(group, now)
+            self._downtime_s[group] += now - self._lost_at.pop(group, now)
         else:
             nodes.discard(node)
         if not nodes:

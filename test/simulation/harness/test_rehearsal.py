@@ -12,7 +12,7 @@ from simulation.world import World
 from sundog.incident.experience import GroupDurations
 from sundog.rehearsal.faults import COORDINATOR, HOST, PART, Fault
 from sundog.rehearsal.site import ALL
-from sundog.rehearsal.trial import Trial
+from sundog.rehearsal.trial import SimulationRun
 
 TIMEOUT_S = 2.0
 #: Short, because a start in the simulator takes a random 0.5 to 1.5 times as long.
@@ -74,7 +74,7 @@ def simulate(world, faults):
 
 def rehearse(cluster, faults):
     """Return the same as `simulate`."""
-    trial = Trial(cluster, {"web": GroupDurations([START_S], [START_S], [FENCING_S])}, Random(1))
+    trial = SimulationRun(cluster, {"web": GroupDurations([START_S], [START_S], [FENCING_S])}, Random(1))
     downtime_s = trial.play(faults)["web"]
     # A trial ends without waiting for a start whose duration is known.
     return {name for name, host in trial._hosts.items() if "web" in {*host.online, *host.starting}}, downtime_s

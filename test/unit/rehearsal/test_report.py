@@ -6,9 +6,9 @@ import pytest
 
 from sundog.config.load import parse
 from sundog.incident.experience import GroupDurations
-from sundog.rehearsal.faults import singles
+from sundog.rehearsal.faults import single_faults
 from sundog.rehearsal.report import rehearse
-from sundog.rehearsal.trial import Trial
+from sundog.rehearsal.trial import SimulationRun
 from sundog.resource import parameters
 from unit.two_nodes import TWO, WITNESS
 
@@ -30,7 +30,7 @@ def cluster(text):
 
 def away(text, *faults, times=TIMES):
     made = cluster(text)
-    return Trial(made, times, Random(1)).play([one for one in singles(made) if one.text in faults])
+    return SimulationRun(made, times, Random(1)).play([one for one in single_faults(made) if one.text in faults])
 
 
 @pytest.mark.parametrize(
@@ -46,7 +46,7 @@ def away(text, *faults, times=TIMES):
     ids=range(6),
 )
 def test_single_points_of_failure(text, points):
-    found = rehearse(cluster(text), TIMES, len(singles(cluster(text))), 600)
+    found = rehearse(cluster(text), TIMES, len(single_faults(cluster(text))), 600)
     assert [one["fault"] for one in found["single_points"]] == points
     assert found["groups"][0]["runs"] and not found["untried"] and not found["two_owners"]
 
@@ -69,4 +69,4 @@ def test_two_of_three_votes_are_too_many_to_lose():
 
 def test_a_seed_gives_the_same_report_and_a_short_run_says_what_it_left_out():
     assert rehearse(cluster(DISK + WEB), TIMES, 20, 600) == rehearse(cluster(DISK + WEB), TIMES, 20, 600)
-    assert rehearse(cluster(DISK + WEB), TIMES, 1000, 0)["untried"] == len(singles(cluster(DISK + WEB))) - 1
+    assert rehearse(cluster(DISK + WEB), TIMES, 1000, 0)["untried"] == len(single_faults(cluster(DISK + WEB))) - 1
