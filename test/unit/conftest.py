@@ -18,9 +18,9 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     folder = tmp_path_factory.getbasetemp() / "notes"
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(pooldisks, "FOLDER", str(folder / "pools"))
-        patch.setattr(smbserver, "FOLDER", str(folder / "smb"))
+        patch.setattr(smbserver, "DIRECTORY", str(folder / "smb"))
         patch.setattr(neighbours, "ASKED", str(folder / "addresses"))
-        patch.setattr(zone, "LOCKS", str(folder.parent))
+        patch.setattr(zone, "LOCK_DIR", str(folder.parent))
         patch.setattr(main, "reset_host", lambda how: None)
         yield
 

@@ -77,7 +77,7 @@ def command_paths(cluster: Cluster) -> dict[str, bool]:
 
 
 def _paths_of_command(command: str) -> Iterator[tuple[str, bool]]:
-    for program in programs.of([command]):
+    for program in programs.find_programs([command]):
         yield os.path.normpath(program), True
     for match in _PATH.finditer(command):
         before = command[: match.start()]

@@ -197,8 +197,8 @@ def execute_plan(plan: RestorePlan, run: Run, record_change: Callable[[bool], No
             holder.clear()
             record_change(True)
         try:
-            record_change(restored.pending() != dict(contents.pools))
-            restored.record(contents.pools)
+            record_change(restored.pending_pools() != dict(contents.pools))
+            restored.mark_pending(contents.pools)
             if plan.votes == RESET:
                 record_change(state.move_votes_aside())
         except OSError as error:

@@ -33,7 +33,7 @@ from sundog.daemon.reports.defects import InternalError
 from sundog.daemon.tasks import TaskSet
 from sundog.errors import SundogError
 from sundog.journal.writer import JournalWriter
-from sundog.resource.parts.instances import zones_of
+from sundog.resource.parts.instances import group_zones
 from sundog.solaris.rbac import peer_uid
 
 MAX_LINE_BYTES = MAX_MESSAGE_BYTES
@@ -75,7 +75,7 @@ class ControlServer:
         self._handlers = load_handlers()
 
     def _zones_by_group(self) -> dict[str, list[str]]:
-        return {name: zones_of(group) for name, group in self.daemon.cluster.groups.items()}
+        return {name: group_zones(group) for name, group in self.daemon.cluster.groups.items()}
 
     async def open(self) -> None:
         if os.path.exists(self.path):

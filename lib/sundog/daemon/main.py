@@ -79,7 +79,7 @@ from sundog.link.lan import HeartbeatLinks
 from sundog.link.tcp.connections import is_accept_failure, raise_descriptor_limit
 from sundog.monitord import questions
 from sundog.peers import PeerClient
-from sundog.resource.parts.layout import LayoutFailed
+from sundog.resource.parts.layout import SmfSyncFailed
 from sundog.secret.store import SecretStore
 from sundog.solaris import spawner
 from sundog.solaris.globalzone import require_global_zone
@@ -206,7 +206,7 @@ class DaemonRun:
             try:
                 await self.loop.run_in_executor(self.slow_pool, self._lay_out)
                 needs_layout = False
-            except LayoutFailed as failure:
+            except SmfSyncFailed as failure:
                 refused = failure.causes
             except (SundogError, OSError) as error:
                 log_line(f"the configuration could not be set up, and will be retried: {error}")
@@ -312,7 +312,7 @@ class DaemonRun:
                 os.unlink(path)
         try:
             self.host.apply(cluster)
-        except LayoutFailed as failure:
+        except SmfSyncFailed as failure:
             if extended.isdisjoint(failure.causes):
                 write_atomically(
                     self._layout_digest_path, cluster.digest.encode()

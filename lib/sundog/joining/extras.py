@@ -12,13 +12,13 @@ from sundog.secret.store import SecretStore, parse_updates
 
 def collect_state(places: NodePaths) -> dict[str, Any]:
     """Return the state to send to a joining host. Raises SundogError."""
-    return {"secrets": SecretStore(places.etc, places.var).updates(), "restored": restored.pending()}
+    return {"secrets": SecretStore(places.etc, places.var).updates(), "restored": restored.pending_pools()}
 
 
 def store_state(payload: dict[str, Any], places: NodePaths) -> None:
     """Store the received state. A host of an earlier version sends none. Raises SundogError."""
     SecretStore(places.etc, places.var).apply(parse_updates(payload.get("secrets", {})))
     try:
-        restored.record({str(pool): str(guid) for pool, guid in payload.get("restored", {}).items()})
+        restored.mark_pending({str(pool): str(guid) for pool, guid in payload.get("restored", {}).items()})
     except OSError as error:
         raise SundogError(f"{error.filename}: {error.strerror}", "run it as root") from None

@@ -23,7 +23,7 @@ STARTING = "is being mounted"
 STOPPING = "is being unmounted"
 CARRIES = True
 
-ASKED = "canmount,mountpoint,quota"
+MANAGED_PROPERTIES = "canmount,mountpoint,quota"
 
 
 class DatasetMissing(ConfigProblem):
@@ -65,7 +65,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
     Raises DatasetMissing, PlaceTaken, CommandFailed.
     """
-    current = properties(host, params)
+    current = read_properties(host, params)
     for name, value in wanted_properties(params, current).items():
         if current[name] != value:
             result = host.run([zfs.ZFS, "set", f"{name}={value}", params.dataset], timeout_s=zfs.MOUNT_S)
@@ -82,8 +82,8 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         for file_system in reversed(file_systems[1:]):
             if file_system.mounted:
                 zfs.unmount(host.run, file_system.name)
-        mounts.refuse_taken(host.run, params.dataset.pool, file_systems[0].mountpoint)
-        mounts.clear(file_systems[0].mountpoint)
+        mounts.refuse_occupied(host.run, params.dataset.pool, file_systems[0].mountpoint)
+        mounts.clear_mountpoint(file_systems[0].mountpoint)
         zfs.mount(host.run, params.dataset)
         file_systems = zfs.file_systems(host.run, params.dataset)
     for file_system in zfs.mountable(host.run, file_systems):
@@ -111,12 +111,14 @@ def wanted_properties(params: Params, current: Mapping[str, str]) -> dict[str, s
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     """Check that the dataset exists and has a mount point. Raises DatasetMissing, ConfigProblem, CommandFailed."""
-    wanted_properties(params, properties(host, params))
+    wanted_properties(params, read_properties(host, params))
 
 
-def properties(host: Host, params: Params) -> dict[str, str]:
+def read_properties(host: Host, params: Params) -> dict[str, str]:
     """Return the dataset's canmount, mountpoint and quota. Raises DatasetMissing, CommandFailed."""
-    result = host.run([zfs.ZFS, "get", "-H", "-p", "-o", "property,value", ASKED, params.dataset], timeout_s=zfs.LOOK_S)
+    result = host.run(
+        [zfs.ZFS, "get", "-H", "-p", "-o", "property,value", MANAGED_PROPERTIES, params.dataset], timeout_s=zfs.LOOK_S
+    )
     if not result.ok and "does not exist" in result.said:
         raise DatasetMissing(
             f"this host has no file system {params.dataset}",
@@ -134,8 +136,8 @@ def stop(host: Host, params: Params) -> None:
 
     Raises FileSystemBusy, which names the blocking processes, or CommandFailed.
     """
-    for mount in reversed(here(host, params)):
-        for pause_s in (*mounting.BUSY_PAUSES_S, None):
+    for mount in reversed(list_mounts(host, params)):
+        for pause_s in (*mounting.BUSY_RETRY_DELAYS_S, None):
             try:
                 zfs.unmount(host.run, mount.source)
                 break
@@ -143,11 +145,11 @@ def stop(host: Host, params: Params) -> None:
                 if "busy" not in failed.done.said.lower():
                     raise
                 if pause_s is None:
-                    raise mounting.busy(host, mount.source, mount.place, params.dataset.pool) from None
+                    raise mounting.busy_error(host, mount.source, mount.place, params.dataset.pool) from None
             time.sleep(pause_s)
 
 
-def here(host: Host, params: Params) -> list[mnttab.Mount]:
+def list_mounts(host: Host, params: Params) -> list[mnttab.Mount]:
     """Return the mounts of the dataset and its descendants, from the mount table alone. Raises CommandFailed."""
     return [
         mount
@@ -157,20 +159,20 @@ def here(host: Host, params: Params) -> list[mnttab.Mount]:
 
 
 def probe(host: Host, params: Params) -> State:
-    mount = next((entry for entry in here(host, params) if entry.source == params.dataset), None)
+    mount = next((entry for entry in list_mounts(host, params) if entry.source == params.dataset), None)
     if mount is None:
         return State(Condition.OFFLINE, f"{params.dataset} is not mounted")
     if params.mountpoint is not None and mount.place != params.mountpoint:
         return State(Condition.FAILED, f"{params.dataset} is mounted on {mount.place}, not {params.mountpoint}")
-    return mounting.look(host, mount.source, mount.place)
+    return mounting.check_mount(host, mount.source, mount.place)
 
 
 def holders(host: Host, params: Params) -> list[str]:
     return [
         text
-        for mount in here(host, params)
+        for mount in list_mounts(host, params)
         if mount.source == params.dataset
-        for text in mounting.holders(host, mount.place, params.dataset.pool)
+        for text in mounting.list_blockers(host, mount.place, params.dataset.pool)
     ]
 
 
@@ -186,7 +188,7 @@ def leaves(params: Params) -> Problem:
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether the dataset is mounted here. A local pool, or one with another GUID, does not count."""
     guid = known.get(f"pool {params.dataset.pool}")
-    mounted = here(host, params)
+    mounted = list_mounts(host, params)
     pool = zpool.pools(host.run).get(params.dataset.pool) if mounted and guid else None
     if pool is None or pool.guid != guid:
         return None
@@ -197,7 +199,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check only that the mount point is free. Everything else is in the pool, which is imported elsewhere."""
-    mount = mounting.there(host, params.mountpoint) if params.mountpoint is not None else None
+    mount = mounting.find_mount(host, params.mountpoint) if params.mountpoint is not None else None
     if mount is None:
         return []
     return [

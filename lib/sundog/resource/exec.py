@@ -31,24 +31,24 @@ EXAMPLE = "{type: exec, start: '/opt/app/bin/app --daemon', stop: /opt/app/bin/s
 IN_CONTRACT = ASKS_ALONE = True
 
 SHELL = "/sbin/sh"
-INSTANCES = "svc:/system/sundog/resource/exec:"
-PATIENCE_S = 60.0
-LONGEST_S = 12 * 3600.0
-EARLIER_LONGEST_S = 9 * 60.0
+INSTANCE_PREFIX = "svc:/system/sundog/resource/exec:"
+DEFAULT_TIMEOUT_S = 60.0
+MAX_TIMEOUT_S = 12 * 3600.0
+LEGACY_MAX_TIMEOUT_S = 9 * 60.0
 # The lowest SMF timeout of the start method, and the time that the method needs besides the command.
-START_S = 600
-AROUND_START_S = 60
+MIN_START_METHOD_TIMEOUT_S = 600
+START_MARGIN_S = 60
 # The default timeout of a stop, and the margin for the processes that remain after a stop command has timed out.
-STOP_S = 600
-AFTER_COMMAND_S = 10
+DEFAULT_STOP_TIMEOUT_S = 600
+STOP_MARGIN_S = 10
 GRACE_S = 2.0  # from the end of the stop command to SIGTERM
 KILL_BEFORE_S = 2.0  # SIGKILL is sent this long before the stop times out
 #: `State.code` of a resource whose processes are stopped by a signal or a debugger.
 HALTED = "halted"
-SHOWN = 200  # characters kept of the probe command's first line
+MAX_PROBE_OUTPUT = 200  # characters kept of the probe command's first line
 
 
-class Patience(Duration):
+class CommandTimeout(Duration):
     """The timeout of a command."""
 
     kind = "a timeout"
@@ -57,14 +57,14 @@ class Patience(Duration):
     @classmethod
     def objection(cls, text: str) -> str:
         problem = super().objection(text)
-        return problem or ("it is longer than 12h" if Duration(text).seconds > LONGEST_S else "")
+        return problem or ("it is longer than 12h" if Duration(text).seconds > MAX_TIMEOUT_S else "")
 
 
 class LeftNoProcess(ConfigProblem):
     """The start command left no process. SMF would count that as a success, and restart it endlessly."""
 
 
-class User(Field):
+class CommandUser(Field):
     """A user of the host."""
 
     kind = "the name of a user"
@@ -84,11 +84,11 @@ class Params(NamedTuple):
         "checks that the resource's processes are running",
     ] = None
     timeout: Annotated[
-        Optional[Patience], "the timeout of each command; the probe command is limited by `watch.within`", "`1m`"
+        Optional[CommandTimeout], "the timeout of each command; the probe command is limited by `watch.within`", "`1m`"
     ] = None
-    user: Annotated[Optional[User], "the user who runs the commands", "root"] = None
+    user: Annotated[Optional[CommandUser], "the user who runs the commands", "root"] = None
     stop_timeout: Annotated[
-        Optional[Patience],
+        Optional[CommandTimeout],
         "the timeout of the whole stop",
         "`timeout` for the command; remaining processes have 10 minutes to exit",
     ] = None
@@ -112,7 +112,7 @@ def newer_keys(params: Params) -> list[str]:
     limits = {"timeout": params.timeout, "stop_timeout": params.stop_timeout}
     return [
         *(key for key in ("oneshot", "pidfile") if getattr(params, key) is not None),
-        *(f"{key} above 9m" for key, limit in limits.items() if limit and limit.seconds > EARLIER_LONGEST_S),
+        *(f"{key} above 9m" for key, limit in limits.items() if limit and limit.seconds > LEGACY_MAX_TIMEOUT_S),
     ]
 
 
@@ -121,18 +121,22 @@ def _is_stopped_by_smf(params: Params) -> bool:
     return params.stop is None and params.pidfile is None and not is_oneshot(params)
 
 
-def stop_limit_s(params: Params) -> float:
+def stop_timeout_s(params: Params) -> float:
     """Return the timeout of the whole stop, which covers the command and the exit of the processes."""
     if params.stop_timeout is not None:
         return params.stop_timeout.seconds
-    return STOP_S if params.stop is None else max(STOP_S, patience("stop", params))
+    return (
+        DEFAULT_STOP_TIMEOUT_S
+        if params.stop is None
+        else max(DEFAULT_STOP_TIMEOUT_S, command_timeout_s("stop", params))
+    )
 
 
 def stopped_within_s(params: Params) -> int:
     """Return how long SMF waits for the stop before it kills the remaining processes."""
     from math import ceil
 
-    return ceil(stop_limit_s(params)) + (0 if _is_stopped_by_smf(params) else AFTER_COMMAND_S)
+    return ceil(stop_timeout_s(params)) + (0 if _is_stopped_by_smf(params) else STOP_MARGIN_S)
 
 
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
@@ -141,7 +145,7 @@ def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     from sundog.solaris.smf import quoted
 
     command = ":kill" if _is_stopped_by_smf(params) else method_line("exec", "stop")
-    start_s = max(START_S, round(patience("start", params)) + AROUND_START_S)
+    start_s = max(MIN_START_METHOD_TIMEOUT_S, round(command_timeout_s("start", params)) + START_MARGIN_S)
     return {
         "start method": {"timeout_seconds": f"count: {start_s}"},
         "stop method": {
@@ -159,8 +163,8 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     This function is not idempotent, but SMF calls it only when the contract is empty.
     """
     fmri = os.environ.get("SMF_FMRI", "")
-    if not fmri.startswith(INSTANCES):  # when called by hand, the FMRI may be that of the console login
-        carry_out("start", params.start, params, host.stretch)
+    if not fmri.startswith(INSTANCE_PREFIX):  # when called by hand, the FMRI may be that of the console login
+        run_command("start", params.start, params, host.stretch)
         return
     try:
         _start_instance(host, params, fmri)
@@ -177,19 +181,19 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
 
 def _start_instance(host: Host, params: Params, fmri: str) -> None:
-    deadline = time.monotonic() + patience("start", params) * host.stretch
+    deadline = time.monotonic() + command_timeout_s("start", params) * host.stretch
     if params.pidfile is not None:
         from sundog.resource.parts import pidfile
 
         _remove_reused_pidfile(host, params, fmri)
         stale = pidfile.remove_if_stale(params.pidfile)
-        carry_out("start", params.start, params, host.stretch)
+        run_command("start", params.start, params, host.stretch)
         pidfile.wait_until_written(host.run, fmri, params.pidfile, stale, deadline)
         return
-    process_group = carry_out("start", params.start, params, host.stretch)
+    process_group = run_command("start", params.start, params, host.stretch)
     if not is_oneshot(params) and not _has_left_processes(host, fmri, process_group):
         raise LeftNoProcess(
-            f"start command {program(params.start)} left no process running (set oneshot: true if it is "
+            f"start command {program_name(params.start)} left no process running (set oneshot: true if it is "
             "meant to leave none)",
             "if it starts a server, find out why the server exited in the log of this instance: svcs -L",
         )
@@ -214,10 +218,10 @@ def stop(host: Host, params: Params) -> None:
 
 
 def _stop(host: Host, params: Params, fmri: str) -> None:
-    timeout_s = stop_limit_s(params) * host.stretch
+    timeout_s = stop_timeout_s(params) * host.stretch
     kill_at = time.monotonic() + timeout_s - min(KILL_BEFORE_S, timeout_s / 10)
-    _ask_to_stop(host, params, fmri, kill_at)
-    if fmri.startswith(INSTANCES):
+    _request_stop(host, params, fmri, kill_at)
+    if fmri.startswith(INSTANCE_PREFIX):
         # The stop command may only have asked the server to exit.
         grace_s = min(GRACE_S, (kill_at - time.monotonic()) / 2) if params.stop is not None else 0.0
         try:
@@ -240,10 +244,10 @@ def has_ended(host: Host, params: Params) -> bool:
     return can_die(params) and not left(host.run, os.environ.get("SMF_FMRI", ""))
 
 
-def _ask_to_stop(host: Host, params: Params, fmri: str, deadline: float) -> None:
+def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> None:
     """Run the stop command. Without one, send SIGTERM to the process in the pid file and wait until `deadline`."""
     if params.stop is None:
-        pid = _main_process(host, params, fmri) if fmri.startswith(INSTANCES) else 0
+        pid = _main_pid(host, params, fmri) if fmri.startswith(INSTANCE_PREFIX) else 0
         if pid:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGTERM)
@@ -252,16 +256,16 @@ def _ask_to_stop(host: Host, params: Params, fmri: str, deadline: float) -> None
         return
     has_exited = False
     _remove_reused_pidfile(host, params, fmri)
-    if fmri.startswith(INSTANCES) and can_die(params):
+    if fmri.startswith(INSTANCE_PREFIX) and can_die(params):
         with contextlib.suppress(SundogError):
             # Send SIGCONT, because a stopped process could not respond to the command.
             has_exited = (
                 not left(host.run, fmri, signal.SIGCONT)
                 or params.pidfile is not None
-                and not _main_process(host, params, fmri)
+                and not _main_pid(host, params, fmri)
             )
     try:
-        carry_out("stop", params.stop, params, host.stretch)
+        run_command("stop", params.stop, params, host.stretch)
     except CommandRefused:
         # Many stop commands report a failure if the server has already exited.
         if not has_exited and not (
@@ -271,19 +275,19 @@ def _ask_to_stop(host: Host, params: Params, fmri: str, deadline: float) -> None
 
 
 def _remove_reused_pidfile(host: Host, params: Params, fmri: str) -> None:
-    if params.pidfile is not None and fmri.startswith(INSTANCES):
+    if params.pidfile is not None and fmri.startswith(INSTANCE_PREFIX):
         from sundog.resource.parts import pidfile
 
         with contextlib.suppress(OSError, SundogError):
             pidfile.remove_if_reused(host.run, fmri, params.pidfile)
 
 
-def _main_process(host: Host, params: Params, fmri: str) -> int:
+def _main_pid(host: Host, params: Params, fmri: str) -> int:
     """Return the running process that the pid file names, or 0. Raises CommandFailed."""
     from sundog.resource.parts import pidfile
 
     try:
-        return pidfile.main_process(host.run, fmri, params.pidfile).pid if params.pidfile is not None else 0
+        return pidfile.find_main_process(host.run, fmri, params.pidfile).pid if params.pidfile is not None else 0
     except OSError:
         return 0
 
@@ -294,16 +298,16 @@ def probe(host: Host, params: Params) -> State:
     The result is unknown if the command cannot be run or does not finish. Without a command, check the processes.
     """
     if params.probe is None:
-        return alive(host, params)
+        return check_processes(host, params)
     with contextlib.suppress(SundogError):
-        state = alive(host, params)  # a stopped server would make the command time out
+        state = check_processes(host, params)  # a stopped server would make the command time out
         if state.code == HALTED or params.pidfile is not None and state.condition is Condition.OFFLINE:
             return state
-    timeout_s = patience("probe", params)
+    timeout_s = command_timeout_s("probe", params)
     # Only the shell changes to the home directory, which may be on a file system that hangs.
     home = "cd >/dev/null 2>&1; " if params.user is not None else ""
-    result = host.run_as(account(params.user), [SHELL, "-c", home + params.probe], timeout_s=timeout_s)
-    output = clean(next((line for line in result.said.splitlines() if line.strip()), ""), SHOWN)
+    result = host.run_as(look_up_user(params.user), [SHELL, "-c", home + params.probe], timeout_s=timeout_s)
+    output = clean(next((line for line in result.said.splitlines() if line.strip()), ""), MAX_PROBE_OUTPUT)
     if result.flooded:
         return State(Condition.UNKNOWN, f"the probe command prints too much output: {output}")
     if result.timed_out:
@@ -313,10 +317,10 @@ def probe(host: Host, params: Params) -> State:
         )
     if result.rc == 0:
         return State(Condition.ONLINE, output)
-    if kind_of(result.rc) is CommandRefused:
+    if error_class_for(result.rc) is CommandRefused:
         return State(Condition.OFFLINE, output or f"the probe command exited with status {result.rc}")
-    problem = "cannot be run" if kind_of(result.rc) is CommandAbsent else "was killed by a signal"
-    return State(Condition.UNKNOWN, f"the probe command {problem}: {output or program(params.probe)}")
+    problem = "cannot be run" if error_class_for(result.rc) is CommandAbsent else "was killed by a signal"
+    return State(Condition.UNKNOWN, f"the probe command {problem}: {output or program_name(params.probe)}")
 
 
 def probe_command(params: Params) -> str:
@@ -331,12 +335,12 @@ def settles_s(params: Params) -> float:
 
     A restart during that time would only begin the startup again.
     """
-    return 0.0 if params.pidfile is not None and params.probe is None else patience("start", params)
+    return 0.0 if params.pidfile is not None and params.probe is None else command_timeout_s("start", params)
 
 
-def alive(host: Host, params: Params) -> State:
+def check_processes(host: Host, params: Params) -> State:
     """Check the resource by its processes. SMF itself notices at once when they all exit."""
-    if not host.fmri.startswith(INSTANCES):
+    if not host.fmri.startswith(INSTANCE_PREFIX):
         return State(Condition.UNKNOWN, "no probe command")
     if is_oneshot(params):
         return _state_of_oneshot(host)
@@ -346,7 +350,7 @@ def alive(host: Host, params: Params) -> State:
     if params.pidfile is not None:
         from sundog.resource.parts import pidfile
 
-        main = pidfile.main_process(host.run, host.fmri, params.pidfile)
+        main = pidfile.find_main_process(host.run, host.fmri, params.pidfile)
         return (
             State(Condition.ONLINE, f"process {main.pid} is running")
             if main.pid
@@ -361,7 +365,7 @@ def _state_of_oneshot(host: Host) -> State:
     """Return the state of a one-shot. Without a probe command, only SMF knows whether it has been started."""
     from sundog.solaris import smf
 
-    instance = smf.states(host.run, f"{INSTANCES}*").get(host.fmri)
+    instance = smf.states(host.run, f"{INSTANCE_PREFIX}*").get(host.fmri)
     if instance is None or instance.moving:
         return State(Condition.UNKNOWN, "its start or stop command is running")
     return (
@@ -373,7 +377,7 @@ def _state_of_oneshot(host: Host) -> State:
 
 def second_look(host: Host, params: Params) -> State:
     """Report a failure if the processes are stopped. A server that is merely slow is left alone."""
-    state = alive(host, params)
+    state = check_processes(host, params)
     return state._replace(condition=Condition.FAILED) if state.code == HALTED else state
 
 
@@ -381,90 +385,90 @@ def known(host: Host, params: Params) -> dict[str, str]:
     """Return where the commands' programs are stored, so that standbys can check for them."""
     from sundog.resource.parts import programs
 
-    return programs.told(host, (params.start, params.stop, params.probe))
+    return programs.program_locations(host, (params.start, params.stop, params.probe))
 
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     """Check that the program of the start command is executable. Raises ConfigProblem."""
     from sundog.resource.parts import programs
 
-    programs.must_be_executable(params.start)
+    programs.require_executable(params.start)
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that the user and the programs exist. Programs on the group's own pool are not required."""
     from sundog.resource.parts import programs
 
-    problems = programs.problems((params.start, params.stop, params.probe), known)
+    problems = programs.program_problems((params.start, params.stop, params.probe), known)
     try:
-        account(params.user)
+        look_up_user(params.user)
     except ConfigProblem as error:
         problems.append(Problem(error.what, error.remedy))
     return problems
 
 
-def carry_out(action: str, command: Command, params: Params, multiplier: float = 1.0) -> int:
+def run_command(action: str, command: Command, params: Params, multiplier: float = 1.0) -> int:
     """Run `command` in its own process group and wait until it exits or times out. Return the process group ID."""
-    timeout_s = patience(action, params) * multiplier
-    pid = launch(command, params.user)
+    timeout_s = command_timeout_s(action, params) * multiplier
+    pid = spawn_shell(command, params.user)
     status = process.wait(pid, timeout_s)
     if status is None:
-        end_group(pid)
+        kill_process_group(pid)
         process.wait(pid)
         raise CommandStatus(
-            f"{action} command {program(command)} timed out after {timeout_s:g} s",
+            f"{action} command {program_name(command)} timed out after {timeout_s:g} s",
             "raise stop_timeout"
             if action == "stop"
             else "append '&' if it is a server that stays in the foreground, or raise timeout",
         )
     if status:
         if action == "start":
-            end_group(pid)
+            kill_process_group(pid)
         problem = f"was killed by signal {-status}" if status < 0 else f"failed with status {status}"
-        raise kind_of(status)(
-            f"{action} command {program(command)} {problem}",
+        raise error_class_for(status)(
+            f"{action} command {program_name(command)} {problem}",
             "see its output in the log of this instance: svcs -L",
         )
     return pid
 
 
-def program(command: str) -> str:
+def program_name(command: str) -> str:
     """Return the first word of a command for error messages. The arguments may contain secrets."""
     return (command.split() or [""])[0]
 
 
-def patience(action: str, params: Params) -> float:
+def command_timeout_s(action: str, params: Params) -> float:
     """Return the timeout of the start, stop or probe command."""
     stop_timeout = params.stop_timeout if action == "stop" else None
     timeout = stop_timeout or params.timeout
-    return timeout.seconds if timeout is not None else PATIENCE_S
+    return timeout.seconds if timeout is not None else DEFAULT_TIMEOUT_S
 
 
-def kind_of(status: int) -> type[CommandStatus]:
+def error_class_for(status: int) -> type[CommandStatus]:
     """Return the error class for an exit status. From 128 up, the shell reports that a signal killed its child."""
     if status in (126, 127):
         return CommandAbsent
     return CommandRefused if 0 < status < 128 else CommandStatus
 
 
-def end_group(pid: int) -> None:
+def kill_process_group(pid: int) -> None:
     """Kill a process group. illumos reports a group whose processes have all exited as missing."""
     with contextlib.suppress(ProcessLookupError):
         os.killpg(pid, signal.SIGKILL)
 
 
-def launch(command: str, user: Optional[str]) -> int:
+def spawn_shell(command: str, user: Optional[str]) -> int:
     """Start a shell that runs `command`, as `user` if one is given, and return its pid. Raises ConfigProblem."""
     argv = [SHELL, "-c", command]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
-    entry = account(user)
+    entry = look_up_user(user)
     if entry is None:
         return process.start(argv, environment)
     environment.update(HOME=entry.pw_dir, LOGNAME=entry.pw_name, USER=entry.pw_name)
     return start_as(entry, entry.pw_dir if os.path.isdir(entry.pw_dir) else "/", argv, environment)
 
 
-def account(user: Optional[str]):  # type: ignore[no-untyped-def]
+def look_up_user(user: Optional[str]):  # type: ignore[no-untyped-def]
     """Return the user's passwd entry, or None if no user is given. Raises ConfigProblem."""
     if user is None:
         return None

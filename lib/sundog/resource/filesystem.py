@@ -28,21 +28,21 @@ CARRIES = True
 FSCK = "/usr/sbin/fsck"
 FSTYP = "/usr/sbin/fstyp"
 VFSTAB = "/etc/vfstab"
-NEEDS_CHECK = 32
+FSCK_NEEDS_CHECK = 32
 DD = "/usr/bin/dd"
-LOOK_S = 60.0
-MOUNT_S = 300.0
-FSCK_S = 6800.0
-READ_S = 5.0
+QUERY_TIMEOUT_S = 60.0
+MOUNT_TIMEOUT_S = 300.0
+FSCK_TIMEOUT_S = 6800.0
+READ_TIMEOUT_S = 5.0
 DEV = "/dev/"
-MOST_LINKS = 8
+MAX_SYMLINKS = 8
 
 
 class NotRepaired(SundogError):
     """fsck found damage that it does not repair without confirmation."""
 
 
-class Device(AbsPath):
+class BlockDevice(AbsPath):
     """A block device with a file system on it."""
 
     kind = "the block device of a disk"
@@ -74,19 +74,19 @@ class FileSystemType(Field):
         return strangers(text, "") or ("" if 0 < len(text) <= 8 else "it must have 1 to 8 letters")
 
 
-class Repair(Word):
+class RepairMode(Word):
     """The repairs that fsck may make unattended: `safe` ones as at boot, or `all`, even if they discard data."""
 
     allowed = ("safe", "all")
 
 
 class Params(NamedTuple):
-    device: Annotated[Device, "the disk, as a block device"]
+    device: Annotated[BlockDevice, "the disk, as a block device"]
     mountpoint: Annotated[Mountpoint, "the mount point; the directory is created if it is missing"]
     fstype: Annotated[Optional[FileSystemType], "a file system type that `mount -F` supports", "`ufs`"] = None
     options: Annotated[Optional[MountOptions], "options of mount(8)", "the defaults of the file system type"] = None
     repair: Annotated[
-        Optional[Repair], "the repairs that fsck makes unattended: `safe` (lossless, as at boot) or `all`", "`safe`"
+        Optional[RepairMode], "the repairs that fsck makes unattended: `safe` (lossless, as at boot) or `all`", "`safe`"
     ] = None
 
 
@@ -97,22 +97,22 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     """
     if mounting.is_mounted(host, params.device, params.mountpoint):
         return
-    check(host, params)
+    run_fsck(host, params)
     result = mounting.mount(
-        host, params.fstype or "ufs", params.device, params.mountpoint, params.options or "", MOUNT_S
+        host, params.fstype or "ufs", params.device, params.mountpoint, params.options or "", MOUNT_TIMEOUT_S
     )
     if not result.ok:
         raise CommandFailed(result)
 
 
-def check(host: Host, params: Params) -> None:
+def run_fsck(host: Host, params: Params) -> None:
     """Run fsck if its sanity check (-m) asks for that. A file system type without that check is left to mount(8)."""
     command = [FSCK, "-F", params.fstype or "ufs"]
-    if host.run([*command, "-m", params.device.raw], timeout_s=LOOK_S).rc != NEEDS_CHECK:
+    if host.run([*command, "-m", params.device.raw], timeout_s=QUERY_TIMEOUT_S).rc != FSCK_NEEDS_CHECK:
         return
     log(f"sundog: {params.device} was not cleanly unmounted; running fsck")
     options = ["-y"] if params.repair == "all" else ["-o", "p"]
-    result = host.run([*command, *options, params.device.raw], timeout_s=FSCK_S)
+    result = host.run([*command, *options, params.device.raw], timeout_s=FSCK_TIMEOUT_S)
     if result.timed_out:
         raise CommandFailed(result)
     if not result.ok:
@@ -128,9 +128,9 @@ def stop(host: Host, params: Params) -> None:
 
     Raises FileSystemBusy, which names the blocking processes, or CommandFailed.
     """
-    for mount in here(host, params):
+    for mount in list_mounts(host, params):
         mounting.unmount(host, mount.source, mount.place)
-    remaining = places(host, params)
+    remaining = list_mountpoints(host, params)
     if remaining:  # the next host would write to it as well
         raise FileSystemBusy(
             f"cannot unmount {params.device}: another file system is mounted over it on {remaining[0]}",
@@ -138,23 +138,23 @@ def stop(host: Host, params: Params) -> None:
         )
 
 
-def places(host: Host, params: Params) -> list[str]:
-    return [mount.place for mount in here(host, params)]
+def list_mountpoints(host: Host, params: Params) -> list[str]:
+    return [mount.place for mount in list_mounts(host, params)]
 
 
-def here(host: Host, params: Params) -> list[mnttab.Mount]:
+def list_mounts(host: Host, params: Params) -> list[mnttab.Mount]:
     """Return the mounts of the device on this host, the latest first. Raises CommandFailed."""
-    return [mount for mount in reversed(mnttab.mounts(host.run)) if same_disk(mount.source, params.device)]
+    return [mount for mount in reversed(mnttab.mounts(host.run)) if is_same_disk(mount.source, params.device)]
 
 
-def same_disk(name: str, device: str) -> bool:
+def is_same_disk(name: str, device: str) -> bool:
     """Return whether two paths name one disk. A symbolic link may give a disk the same name on every host."""
-    return name == device or name.startswith(DEV) and node_of(name) == node_of(device)
+    return name == device or name.startswith(DEV) and resolve_device(name) == resolve_device(device)
 
 
-def node_of(name: str) -> str:
+def resolve_device(name: str) -> str:
     """Follow symbolic links below /dev. Unlike realpath, this avoids /devices, where a missing disk can block."""
-    for _ in range(MOST_LINKS):
+    for _ in range(MAX_SYMLINKS):
         if not name.startswith(DEV) or not os.path.islink(name):
             break
         name = os.path.normpath(os.path.join(os.path.dirname(name), os.readlink(name)))
@@ -166,13 +166,13 @@ def probe(host: Host, params: Params) -> State:
 
     UFS serves requests from memory long after the disk is gone.
     """
-    state = mounting.look(host, params.device, params.mountpoint)
+    state = mounting.check_mount(host, params.device, params.mountpoint)
     if state.condition is not Condition.ONLINE:
         return state
-    result = read(host, params)
+    result = read_first_block(host, params)
     if result.timed_out:
         return State(Condition.UNKNOWN, f"{params.device} does not respond")
-    return state if result.ok else unreadable(params)
+    return state if result.ok else unreadable_state(params)
 
 
 def second_look(host: Host, params: Params) -> State:
@@ -180,30 +180,30 @@ def second_look(host: Host, params: Params) -> State:
 
     A busy disk or a path change only delays the read; a silent disk has failed.
     """
-    result = read(host, params, mounting.SECOND_LOOK_S)
-    return State(Condition.UNKNOWN, f"{params.device} can be read") if result.ok else unreadable(params)
+    result = read_first_block(host, params, mounting.FALLBACK_CHECK_TIMEOUT_S)
+    return State(Condition.UNKNOWN, f"{params.device} can be read") if result.ok else unreadable_state(params)
 
 
-def read(host: Host, params: Params, timeout_s: float = READ_S) -> Done:
+def read_first_block(host: Host, params: Params, timeout_s: float = READ_TIMEOUT_S) -> Done:
     return host.run([DD, f"if={params.device.raw}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=timeout_s)
 
 
-def unreadable(params: Params) -> State:
+def unreadable_state(params: Params) -> State:
     return State(Condition.FAILED, f"this host cannot read {params.device}", MOVE)
 
 
 def holders(host: Host, params: Params) -> list[str]:
-    return mounting.holders(host, params.mountpoint)
+    return mounting.list_blockers(host, params.mountpoint)
 
 
 def came_up(host: Host, params: Params) -> bool:
     """Return whether this host mounted the file system at boot, without a permit."""
-    return bool(places(host, params))
+    return bool(list_mountpoints(host, params))
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether the disk is mounted anywhere on this host."""
-    mountpoints = places(host, params)
+    mountpoints = list_mountpoints(host, params)
     if not mountpoints:
         return None
     return Activity(
@@ -216,13 +216,13 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that this host sees the disk and its file system, and does not mount it at boot."""
-    problems = mounting.left_here(host, params.device, params.mountpoint)
+    problems = mounting.mountpoint_problems(host, params.device, params.mountpoint)
     problems += [
         Problem(
             f"{params.device} is mounted on {mountpoint} here although its group does not run here",
             f"umount {mountpoint}",
         )
-        for mountpoint in places(host, params)
+        for mountpoint in list_mountpoints(host, params)
         if mountpoint != params.mountpoint
     ]
     return problems + prerequisites(host, params, known, {})
@@ -231,7 +231,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
 def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     """Run the checks of `preflight` that concern the disk."""
     problems = []
-    if booted_with(params.device):
+    if is_mounted_at_boot(params.device):
         problems.append(
             Problem(
                 f"{VFSTAB} mounts {params.device} at boot, when another host may be writing to it",
@@ -248,7 +248,7 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
             ),
         ]
     fstype = params.fstype or "ufs"
-    result = host.run([FSTYP, params.device.raw], timeout_s=LOOK_S)
+    result = host.run([FSTYP, params.device.raw], timeout_s=QUERY_TIMEOUT_S)
     if not result.timed_out and result.out.strip() != fstype:
         problems.append(
             Problem(
@@ -259,11 +259,11 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     return problems
 
 
-def booted_with(device: str) -> bool:
+def is_mounted_at_boot(device: str) -> bool:
     """Return whether vfstab(5) mounts the device at boot."""
     try:
         with open(VFSTAB, encoding="utf-8", errors="replace") as file:
             rows = [line.split() for line in file if not line.startswith("#")]
     except OSError:
         return False
-    return any(len(row) > 5 and row[5] == "yes" and same_disk(row[0], device) for row in rows)
+    return any(len(row) > 5 and row[5] == "yes" and is_same_disk(row[0], device) for row in rows)

@@ -25,14 +25,14 @@ STOPPING = "is being removed"
 ON_NETWORK = CLUSTER_WIDE = STOP_MAY_MISS = True
 
 #: Duplicate address detection takes a few seconds, and longer on links with spanning tree (in.ndpd(8), ip(4P)).
-DETECTION_S = 30.0
-PAUSES_S = (0.01, 0.02, 0.05, 0.1)
+DUPLICATE_DETECTION_TIMEOUT_S = 30.0
+POLL_INTERVALS_S = (0.01, 0.02, 0.05, 0.1)
 #: A previous owner that is being reset may respond for a few more seconds. IP itself retries only after 300 s.
-HELD_S = 5.0
-ASK_AGAIN_S = 1.0
+DUPLICATE_GRACE_S = 5.0
+DUPLICATE_RETRY_INTERVAL_S = 1.0
 #: The second suffix is used if the first name is shown for another address: the kernel may reuse the number of an
 #: address that disappeared with its zone.
-ENDINGS = ("", "x")
+NAME_SUFFIXES = ("", "x")
 
 
 class AddressInUse(SundogError):
@@ -43,7 +43,7 @@ class AddressNotReady(SundogError):
     """The address did not become usable in time."""
 
 
-class Interface(Field):
+class InterfaceName(Field):
     """An IP interface: letters, digits and '_', beginning with a letter and ending with a digit."""
 
     kind = "the name of an interface"
@@ -60,7 +60,7 @@ class Interface(Field):
         return (("vnic", str(self)),)
 
 
-class InZone(ZoneName):
+class TargetZoneName(ZoneName):
     """The zone that gets an address. The name is not exclusive here, because the zone is another resource."""
 
     exclusive = ""
@@ -69,13 +69,15 @@ class InZone(ZoneName):
 class Params(NamedTuple):
     address: Annotated[Cidr, "the IPv4 or IPv6 address with its prefix length"]
     interface: Annotated[
-        Optional[Interface],
+        Optional[InterfaceName],
         "the IP interface for the address",
         "the first interface with an address in the same network; for a /32 or /128, the first whose network contains "
         "the address",
     ] = None
     zone: Annotated[
-        Optional[InZone], "the zone that gets the address, a resource of the same group in `needs`", "the global zone"
+        Optional[TargetZoneName],
+        "the zone that gets the address, a resource of the same group in `needs`",
+        "the global zone",
     ] = None
 
 
@@ -91,13 +93,13 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     if params.zone is not None:
         from sundog.resource.parts import zoneaddress  # imported late: most addresses are in the global zone
 
-        if zoneaddress.alone(host, params.zone, start=True):
-            zoneaddress.await_up(host, params.zone, params.address.address)
+        if zoneaddress.is_exclusive_ip(host, params.zone, start=True):
+            zoneaddress.wait_for_address(host, params.zone, params.address.address)
             return
     run_group_query = host.ahead(ipadm.GROUPS, timeout_s=ipadm.PATIENCE_S)
     addresses = ipadm.addresses(host.run)
-    refuse_foreign(params, addresses)
-    existing = ours(params, addresses)
+    refuse_unmanaged_address(params, addresses)
+    existing = find_address_object(params, addresses)
     is_in_right_zone = existing is not None and (
         params.zone is None or ipadm.zones_of(host.run).get(existing.name) == params.zone
     )
@@ -106,21 +108,21 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     if existing is None or not is_in_right_zone or existing.state != "tentative":
         if existing is not None:
             ipadm.delete_address(host.run, existing.name)
-        settle(host, create(host, params, addresses, run_group_query), params.address)
+        wait_until_usable(host, create_address_object(host, params, addresses, run_group_query), params.address)
     else:
-        settle(host, existing.name, params.address)
+        wait_until_usable(host, existing.name, params.address)
 
 
-def create(host: Host, params: Params, addresses: list[AddressObject], run_group_query: Run) -> str:
+def create_address_object(host: Host, params: Params, addresses: list[AddressObject], run_group_query: Run) -> str:
     """Create the address object, set its properties before it comes up, and return its name.
 
-    For `run_group_query`, see `carrier`.
+    For `run_group_query`, see `choose_interface`.
     """
-    interface, properties = carrier(params, addresses, run_group_query)
+    interface, properties = choose_interface(params, addresses, run_group_query)
     used_names = {entry.name for entry in addresses if not same(entry.address, params.address.address)}
     name = next(
         name
-        for name in (f"{interface}/{label(params.address.address)}{suffix}" for suffix in ENDINGS)
+        for name in (f"{interface}/{address_label(params.address.address)}{suffix}" for suffix in NAME_SUFFIXES)
         if name not in used_names
     )
     up = not properties
@@ -152,12 +154,14 @@ def create(host: Host, params: Params, addresses: list[AddressObject], run_group
     return name
 
 
-def carrier(params: Params, addresses: list[AddressObject], run_group_query: Run) -> tuple[str, dict[str, str]]:
+def choose_interface(
+    params: Params, addresses: list[AddressObject], run_group_query: Run
+) -> tuple[str, dict[str, str]]:
     """Return the interface, or its IPMP group, and the properties that the address needs there.
 
     `run_group_query` runs the command that lists the IPMP groups.
     """
-    interface = interface_for(params, addresses)
+    interface = find_interface(params, addresses)
     groups = ipadm.groups(run_group_query)
     interface = groups.get(interface, interface)
     if params.zone is not None:
@@ -166,24 +170,24 @@ def carrier(params: Params, addresses: list[AddressObject], run_group_query: Run
     return interface, {"deprecated": "on"} if interface in groups.values() else {}
 
 
-def settle(host: Host, name: str, cidr: Cidr) -> None:
+def wait_until_usable(host: Host, name: str, cidr: Cidr) -> None:
     """Wait until duplicate address detection ends. Delete the address and raise an error if it is not usable."""
     started_at = time.monotonic()
-    deadline = started_at + DETECTION_S
-    for pause_s in patience():
+    deadline = started_at + DUPLICATE_DETECTION_TIMEOUT_S
+    for pause_s in poll_intervals():
         state = next((entry.state for entry in ipadm.addresses(host.run, name)), "absent")
         if state == "ok":
             return
         if state == "tentative" and time.monotonic() < deadline:
             time.sleep(pause_s)
             continue
-        if state == "duplicate" and time.monotonic() < started_at + HELD_S:
-            time.sleep(ASK_AGAIN_S)
+        if state == "duplicate" and time.monotonic() < started_at + DUPLICATE_GRACE_S:
+            time.sleep(DUPLICATE_RETRY_INTERVAL_S)
             ipadm.up_address(host.run, name, again=True)
             continue
         ipadm.delete_address(host.run, name)
         if state == "duplicate":
-            arp_entry = holder(host, cidr)
+            arp_entry = describe_arp_entry(host, cidr)
             raise AddressInUse(
                 f"address {cidr} is in use by another machine on {name.partition('/')[0]}",
                 f"find that machine with 'arp {cidr.address}' and 'is using my IP address' in /var/adm/messages; a "
@@ -191,12 +195,12 @@ def settle(host: Host, name: str, cidr: Cidr) -> None:
                 arp_entry or None,
             )
         raise AddressNotReady(
-            f"address {cidr} is {state} on {name.partition('/')[0]} after {DETECTION_S:g} s",
+            f"address {cidr} is {state} on {name.partition('/')[0]} after {DUPLICATE_DETECTION_TIMEOUT_S:g} s",
             f"ipadm show-if {name.partition('/')[0]}; dladm show-link",
         )
 
 
-def holder(host: Host, cidr: Cidr) -> str:
+def describe_arp_entry(host: Host, cidr: Cidr) -> str:
     """Return the output of arp(8) for an IPv4 address, or "" if there is no entry."""
     if ":" in cidr:
         return ""
@@ -207,33 +211,33 @@ def holder(host: Host, cidr: Cidr) -> str:
         return error.what
 
 
-def patience() -> Iterator[float]:
+def poll_intervals() -> Iterator[float]:
     """Yield the intervals between polls, short ones first, because most addresses are usable at once."""
-    yield from PAUSES_S
+    yield from POLL_INTERVALS_S
     while True:
-        yield PAUSES_S[-1]
+        yield POLL_INTERVALS_S[-1]
 
 
 def stop(host: Host, params: Params) -> None:
     """Remove the address if it is present. An address that was configured outside the cluster is left alone."""
-    existing = ours(params, ipadm.addresses(host.run))
+    existing = find_address_object(params, ipadm.addresses(host.run))
     if existing is not None:
         ipadm.delete_address(host.run, existing.name)
 
 
 def probe(host: Host, params: Params) -> State:
     """Check the address's state, and whether another machine uses it. One ipadm command serves all addresses."""
-    existing = ours(params, ipadm.addresses(host.run))
+    existing = find_address_object(params, ipadm.addresses(host.run))
     if existing is None and params.zone is not None:
         from sundog.resource.parts import zoneaddress
 
-        return zoneaddress.probe(host, params.zone, params.address.address)
+        return zoneaddress.check_address(host, params.zone, params.address.address)
     if existing is None:
         return State(Condition.OFFLINE, f"address {params.address} is not on this host")
     if params.zone is not None and ipadm.zones_of(host.run).get(existing.name) != params.zone:
         return State(Condition.FAILED, f"address {params.address} is not in zone {params.zone}")
     if existing.state == "ok":
-        return State(Condition.ONLINE, f"{existing.name} is ok", warning=contested(host, existing, params))
+        return State(Condition.ONLINE, f"{existing.name} is ok", warning=duplicate_warning(host, existing, params))
     if existing.state == "tentative":
         return State(Condition.UNKNOWN, f"{existing.name} is tentative")
     if existing.state == "inaccessible":  # the interface has no link (ipadm_addr.c: IFF_RUNNING is off)
@@ -241,7 +245,7 @@ def probe(host: Host, params: Params) -> State:
             Condition.FAILED, f"address {params.address} is inaccessible: {existing.interface} has no link", MOVE
         )
     if existing.state == "duplicate":
-        arp_entry = holder(host, params.address)
+        arp_entry = describe_arp_entry(host, params.address)
         return State(
             Condition.FAILED,
             f"address {params.address} is in use by another machine{f': {arp_entry}' if arp_entry else ''}",
@@ -249,7 +253,7 @@ def probe(host: Host, params: Params) -> State:
     return State(Condition.FAILED, f"address {params.address} is {existing.state}")
 
 
-def contested(host: Host, existing: AddressObject, params: Params) -> str:
+def duplicate_warning(host: Host, existing: AddressObject, params: Params) -> str:
     """Return a warning if another machine also responds for an address that works here, or else ""."""
     from sundog.solaris.net import neighbours
 
@@ -268,10 +272,10 @@ def conflicts(host: Host, params: Params) -> list[Problem]:
     from sundog.solaris.net import neighbours
 
     addresses = ipadm.addresses(host.run)
-    refuse_foreign(params, addresses)
+    refuse_unmanaged_address(params, addresses)
     try:
-        interface = carrier(params._replace(interface=None), addresses, host.run)[0]
-        source = own_address(interface, params, addresses)
+        interface = choose_interface(params._replace(interface=None), addresses, host.run)[0]
+        source = local_address(interface, params, addresses)
         macs = (
             neighbours.answering(host.run, interface, params.address.address, most=1, source=source) if source else []
         )
@@ -290,18 +294,18 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     """Run the checks of `preflight` that also apply while the address is up under the previous configuration."""
     if params.zone is not None:
         return []
-    name, _ = carrier(params, ipadm.addresses(host.run), host.run)
-    return interface_problems(host, name, params) + missing_link(host, params, known)
+    name, _ = choose_interface(params, ipadm.addresses(host.run), host.run)
+    return interface_problems(host, name, params) + link_problems(host, params, known)
 
 
-def missing_link(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
+def link_problems(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
     """Check that the interface exists, or that the start can create it on a datalink or on a VNIC of the group."""
     from sundog.resource.parts import zoneneeds
     from sundog.solaris.net import dladm
 
     if (
         params.interface is None
-        or zoneneeds.link(params.interface) in known
+        or zoneneeds.link_key(params.interface) in known
         or params.interface in ipadm.interfaces(host.run)
         or params.interface in dladm.links(host.run)
     ):
@@ -316,7 +320,7 @@ def missing_link(host: Host, params: Params, known: Mapping[str, str]) -> list[P
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     """Check that the interface or its datalink exists. Raises ConfigProblem."""
-    for problem in missing_link(host, params, {}) if params.zone is None else ():
+    for problem in link_problems(host, params, {}) if params.zone is None else ():
         raise ConfigProblem(problem.what, problem.remedy)
 
 
@@ -339,7 +343,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
             return Activity(
                 f"address {params.address} is on {entry.name}",
                 f"ipadm delete-addr {entry.name}",
-                adoptable=entry is ours(params, addresses),
+                adoptable=entry is find_address_object(params, addresses),
             )
     return None
 
@@ -348,7 +352,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     """Check that a working interface exists for the address, and that the host will not remove the address."""
     from sundog.resource.parts import netprofile
 
-    problems = netprofile.problems(host)
+    problems = netprofile.profile_problems(host)
     addresses = ipadm.addresses(host.run)
     existing = next((entry for entry in addresses if same(entry.address, params.address.address)), None)
     if existing is not None:
@@ -362,10 +366,10 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     if params.zone is not None:
         from sundog.resource.parts import zoneaddress
 
-        if zoneaddress.will_be_alone(host, params.zone, known):
+        if zoneaddress.will_be_exclusive_ip(host, params.zone, known):
             return problems
     try:
-        name, _ = carrier(params, addresses, host.run)
+        name, _ = choose_interface(params, addresses, host.run)
     except ConfigProblem as error:
         return [*problems, Problem(error.what, error.remedy)]
     problems += interface_problems(host, name, params)
@@ -380,10 +384,10 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
                 f"ipadm create-addr -T static -a ADDRESS/PREFIX {name}/v4",
             )
         )
-    return [*problems, *taken(host, name, params, addresses)]
+    return [*problems, *duplicate_problems(host, name, params, addresses)]
 
 
-def own_address(interface: str, params: Params, addresses: list[AddressObject]) -> str:
+def local_address(interface: str, params: Params, addresses: list[AddressObject]) -> str:
     """Return an address of the same family that this host has on the interface, or "" if there is none."""
     return next(
         (
@@ -398,11 +402,11 @@ def own_address(interface: str, params: Params, addresses: list[AddressObject]) 
     )
 
 
-def taken(host: Host, interface: str, params: Params, addresses: list[AddressObject]) -> list[Problem]:
+def duplicate_problems(host: Host, interface: str, params: Params, addresses: list[AddressObject]) -> list[Problem]:
     """Check that no machine other than the group's owner responds for the address."""
     from sundog.solaris.net import neighbours
 
-    source = own_address(interface, params, addresses)
+    source = local_address(interface, params, addresses)
     if not source:
         return []
 
@@ -428,7 +432,7 @@ def taken(host: Host, interface: str, params: Params, addresses: list[AddressObj
 # ---- address objects and interfaces
 
 
-def label(address: str) -> str:
+def address_label(address: str) -> str:
     """Return the second part of the address object's name: a letter, then at most 30 letters and digits (ipadm(8))."""
     _, number = numeric(address)
     digits = ""
@@ -438,9 +442,9 @@ def label(address: str) -> str:
     return "sd" + digits
 
 
-def ours(params: Params, addresses: list[AddressObject]) -> Optional[AddressObject]:
+def find_address_object(params: Params, addresses: list[AddressObject]) -> Optional[AddressObject]:
     """Return the address object that the cluster created for this resource, or None."""
-    suffixes = tuple(f"/{label(params.address.address)}{suffix}" for suffix in ENDINGS)
+    suffixes = tuple(f"/{address_label(params.address.address)}{suffix}" for suffix in NAME_SUFFIXES)
     return next(
         (
             entry
@@ -451,9 +455,9 @@ def ours(params: Params, addresses: list[AddressObject]) -> Optional[AddressObje
     )
 
 
-def refuse_foreign(params: Params, addresses: list[AddressObject]) -> None:
+def refuse_unmanaged_address(params: Params, addresses: list[AddressObject]) -> None:
     """Raise ConfigProblem if the address was configured outside the cluster: it would stay after the group stops."""
-    existing = ours(params, addresses)
+    existing = find_address_object(params, addresses)
     for entry in addresses:
         if entry is not existing and same(entry.address, params.address.address):
             raise ConfigProblem(
@@ -462,14 +466,14 @@ def refuse_foreign(params: Params, addresses: list[AddressObject]) -> None:
             )
 
 
-def interface_for(params: Params, addresses: list[AddressObject]) -> str:
+def find_interface(params: Params, addresses: list[AddressObject]) -> str:
     """Return the configured interface, or the first one with an address in the same network. Raises ConfigProblem."""
     if params.interface is not None:
         return params.interface
     family, wanted = numeric(params.address.address)
     host_bits = (32 if family == socket.AF_INET else 128) - params.address.prefix
     for entry in addresses:
-        if not entry.address or entry.state != "ok" or entry.name.partition("/")[2] == label(entry.address):
+        if not entry.address or entry.state != "ok" or entry.name.partition("/")[2] == address_label(entry.address):
             continue
         entry_family, number = numeric(entry.address)
         # A /32 or /128 address goes on the interface whose own network contains it.

@@ -24,22 +24,24 @@ NEEDS = ("dns",)
 
 #: BIND's package installs nsupdate in the first location on Solaris 11.4, and in the second on other releases.
 NSUPDATE = ("/usr/sbin/nsupdate", "/usr/bin/nsupdate")
-UPDATE_S = 50.0
-TRY_S = 15
+UPDATE_TIMEOUT_S = 50.0
+NSUPDATE_TIMEOUT_S = 15
 ANSWER_S = 2.0
 TRIES = 2
 PORT = 53
 A = 1
 AAAA = 28
 NO_SUCH_NAME = 3
-COPY_KEY = "copy it from a host that has it; the cluster distributes only files that 'sundog secret set' has written"
+COPY_KEY_REMEDY = (
+    "copy it from a host that has it; the cluster distributes only files that 'sundog secret set' has written"
+)
 
 
 class NameNotChanged(SundogError):
     """The server did not apply the update."""
 
 
-class NoAnswer(SundogError):
+class DnsQueryFailed(SundogError):
     """The server gave no usable response to a query."""
 
 
@@ -77,9 +79,9 @@ class Params(NamedTuple):
 def start(host: Host, params: Params, permit: Permit) -> None:
     """Replace the name's addresses with the target address in one update.
 
-    Raises NameNotChanged, NoAnswer, ConfigProblem.
+    Raises NameNotChanged, DnsQueryFailed, ConfigProblem.
     """
-    address = target(params)
+    address = target_address(params)
     record_type = "AAAA" if ":" in address else "A"
     ttl_s = max(1, int(params.ttl.seconds)) if params.ttl is not None else 30
     name = params.name.rstrip(".") + "."
@@ -88,9 +90,9 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         f"{address}\nsend\n"
     )
     result = host.run(
-        [program(), "-t", str(TRY_S), *(["-k", params.key_file] if params.key_file else [])],
+        [find_nsupdate(), "-t", str(NSUPDATE_TIMEOUT_S), *(["-k", params.key_file] if params.key_file else [])],
         input=update,
-        timeout_s=UPDATE_S,
+        timeout_s=UPDATE_TIMEOUT_S,
     )
     state = probe(host, params)
     # A server ignores an update of an alias, but reports success (RFC 2136, 3.4.2.2).
@@ -104,7 +106,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     elif not result.ok:
         # Without its key, nsupdate sends the update unsigned, and its last line shows only the server's refusal.
         if params.key_file is not None and not os.access(params.key_file, os.R_OK):
-            raise NameNotChanged(f"the key for {params.name}, {params.key_file}, cannot be read here", COPY_KEY)
+            raise NameNotChanged(f"the key for {params.name}, {params.key_file}, cannot be read here", COPY_KEY_REMEDY)
         raise NameNotChanged(
             f"{params.server} did not accept the update of {params.name} to {address}",
             "allow the update in the server's named.conf, with update-policy or allow-update and the key",
@@ -112,7 +114,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         )
 
 
-def program() -> str:
+def find_nsupdate() -> str:
     """Return the path of nsupdate. Raises ConfigProblem."""
     found = next((path for path in NSUPDATE if os.path.exists(path)), "")
     if not found:
@@ -120,21 +122,21 @@ def program() -> str:
     return found
 
 
-def target(params: Params) -> str:
-    """Return the address that the name should resolve to, without sending a packet. Raises NoAnswer."""
+def target_address(params: Params) -> str:
+    """Return the address that the name should resolve to, without sending a packet. Raises DnsQueryFailed."""
     if params.address is not None:
         return params.address.identity
-    with socket.socket(family(params.server), socket.SOCK_DGRAM) as sock:
+    with socket.socket(address_family(params.server), socket.SOCK_DGRAM) as sock:
         try:
             sock.connect((str(params.server), PORT))
         except OSError as error:
-            raise NoAnswer(
+            raise DnsQueryFailed(
                 f"this host has no route to {params.server}: {error.strerror}", "netstat -rn; ipadm show-addr"
             ) from None
         return str(sock.getsockname()[0])
 
 
-def family(address: str) -> int:
+def address_family(address: str) -> int:
     return socket.AF_INET6 if ":" in address else socket.AF_INET
 
 
@@ -145,24 +147,24 @@ def stop(host: Host, params: Params) -> None:
 def probe(host: Host, params: Params) -> State:
     """Query the server that accepts the updates, not a caching resolver."""
     try:
-        wanted = target(params)
-        resolved = asked(params.server, params.name, AAAA if ":" in wanted else A)
-    except NoAnswer as error:
+        wanted = target_address(params)
+        resolved = query_addresses(params.server, params.name, AAAA if ":" in wanted else A)
+    except DnsQueryFailed as error:
         return State(Condition.UNKNOWN, error.what)
     if resolved == [wanted]:
         return State(Condition.ONLINE, f"{params.name} is {wanted}")
     return State(Condition.OFFLINE, f"{params.name} is {' and '.join(resolved) or 'unknown'}, not {wanted}")
 
 
-def asked(server: str, name: str, kind: int) -> list[str]:
-    """Query a server and return the addresses that it has for a name. Raises NoAnswer."""
+def query_addresses(server: str, name: str, kind: int) -> list[str]:
+    """Query a server and return the addresses that it has for a name. Raises DnsQueryFailed."""
     from sundog import dns_messages
 
     try:
         packet = dns_messages.build_query(name, kind, recursive=False)
     except dns_messages.MalformedMessage:
-        raise NoAnswer(f"{server} does not respond to queries for {name}") from None
-    with socket.socket(family(server), socket.SOCK_DGRAM) as sock:
+        raise DnsQueryFailed(f"{server} does not respond to queries for {name}") from None
+    with socket.socket(address_family(server), socket.SOCK_DGRAM) as sock:
         sock.settimeout(ANSWER_S)
         for _ in range(TRIES):
             try:
@@ -173,33 +175,33 @@ def asked(server: str, name: str, kind: int) -> list[str]:
                 continue
             if dns_messages.is_reply_to(packet, answer) and len(answer) >= len(packet):
                 return addresses(answer, len(packet), kind, server)
-    raise NoAnswer(f"{server} does not respond to queries for {name}")
+    raise DnsQueryFailed(f"{server} does not respond to queries for {name}")
 
 
 def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
-    """Return the sorted addresses of type `kind` in an authoritative answer. `at` is ignored. Raises NoAnswer."""
+    """Return the sorted addresses of type `kind` in an authoritative answer. `at` is ignored. Raises DnsQueryFailed."""
     from sundog import dns_messages
 
     try:
         header = dns_messages.parse_header(answer)
         if header.rcode not in (0, NO_SUCH_NAME):
-            raise NoAnswer(f"{server} refused the query with response code {header.rcode}")
+            raise DnsQueryFailed(f"{server} refused the query with response code {header.rcode}")
         if header.is_truncated or not header.is_authoritative:
-            raise NoAnswer(f"{server} sent a truncated or non-authoritative response")
+            raise DnsQueryFailed(f"{server} sent a truncated or non-authoritative response")
         return sorted(dns_messages.parse_addresses(answer, kind))
     except dns_messages.MalformedMessage:
-        raise NoAnswer(f"{server} sent a malformed response") from None
+        raise DnsQueryFailed(f"{server} sent a malformed response") from None
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that this host could update the name."""
     problems = []
     try:
-        program()
-        asked(params.server, params.name, A)
+        find_nsupdate()
+        query_addresses(params.server, params.name, A)
     except ConfigProblem as wrong:
         problems.append(Problem(wrong.what, wrong.remedy))
-    except NoAnswer as query_error:
+    except DnsQueryFailed as query_error:
         problems.append(
             Problem(
                 f"{query_error.what}, when queried from this host",
@@ -213,7 +215,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
             return [
                 *problems,
                 Problem(
-                    f"the key for {params.name}, {params.key_file}, cannot be read here: {error.strerror}", COPY_KEY
+                    f"the key for {params.name}, {params.key_file}, cannot be read here: {error.strerror}",
+                    COPY_KEY_REMEDY,
                 ),
             ]
         if stat.S_IMODE(mode) & 0o077:

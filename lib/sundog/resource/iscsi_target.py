@@ -26,13 +26,13 @@ STARTING = "is being brought online"
 STOPPING = "is being taken offline"
 
 SERVICES = ("svc:/system/stmf:default", "svc:/network/iscsi/target:default")
-THERE = "already exists"
-CONFIGURED = "already configured"
-NONE = "not found"
-PAUSES_S = (0.1, 0.2, 0.5, 1.0, *[2.0] * 20)
+ALREADY_EXISTS = "already exists"
+ALREADY_CONFIGURED = "already configured"
+NOT_FOUND = "not found"
+RETRY_DELAYS_S = (0.1, 0.2, 0.5, 1.0, *[2.0] * 20)
 
 
-class OtherUnit(SundogError):
+class LogicalUnitMismatch(SundogError):
     """The volume's GUID differs from the one that the group's initiators know."""
 
 
@@ -65,7 +65,7 @@ class TargetName(IscsiName):
         return "it does not begin with 'iqn.YYYY-MM.', a year and a month"
 
 
-class Volume(Field):
+class VolumeName(Field):
     """A volume of a pool (zfs create -V)."""
 
     kind = "the name of a volume"
@@ -85,7 +85,7 @@ class Volume(Field):
         return (("pool", self.partition("/")[0]),)
 
 
-class Sync(Word):
+class SyncMode(Word):
     """A value of the ZFS property `sync`."""
 
     allowed = ("always", "standard")
@@ -93,18 +93,18 @@ class Sync(Word):
 
 class Params(NamedTuple):
     target: Annotated[TargetName, "the target's name, the same on every host"]
-    volumes: Annotated[tuple[Volume, ...], "the volumes to serve, as LUNs 0, 1, …"]
+    volumes: Annotated[tuple[VolumeName, ...], "the volumes to serve, as LUNs 0, 1, …"]
     initiators: Annotated[
         Optional[tuple[IscsiName, ...]], "the initiators that may access the volumes", "every initiator"
     ] = None
     sync: Annotated[
-        Optional[Sync],
+        Optional[SyncMode],
         "`always`: a write is on disk before it is acknowledged; `standard`: it may be cached",
         "`always`",
     ] = None
 
 
-class View(NamedTuple):
+class ViewEntry(NamedTuple):
     """The host group, target group and LUN of a view, as list-view prints them."""
 
     hosts: str
@@ -112,16 +112,16 @@ class View(NamedTuple):
     number: str
 
 
-def thing(volume: str) -> str:
+def identity_key(volume: str) -> str:
     """Return the volume's key among the group's resource identities."""
     return f"volume {volume}"
 
 
-def patient(host: Host) -> Host:
+def with_retries(host: Host) -> Host:
     """Return a Host that retries commands after transient errors, which occur when targets start or stop together."""
 
     def run(argv: Sequence[str], *, timeout_s: float) -> Done:
-        for pause_s in PAUSES_S:
+        for pause_s in RETRY_DELAYS_S:
             result = host.run(argv, timeout_s=timeout_s)
             if not any(message in result.err for message in units.PASSING):
                 return result
@@ -134,48 +134,48 @@ def patient(host: Host) -> Host:
 def start(host: Host, params: Params, permit: Permit) -> None:
     """Import the logical units, create their views and bring the target online.
 
-    Raises OtherUnit, ConfigProblem, CommandFailed.
+    Raises LogicalUnitMismatch, ConfigProblem, CommandFailed.
     """
     for name in SERVICES:
         service.start(host, service.Params(Fmri(name)), permit)
-    host = patient(host)
+    host = with_retries(host)
     # Being online is not enough: when COMSTAR starts, it restores the outdated configuration that a crash left.
     online = probe(host, params).condition is Condition.ONLINE
-    problems = in_other_groups(host, params)
+    problems = group_membership_problems(host, params)
     if problems:
         raise ConfigProblem(problems[0].what, problems[0].remedy)
     for volume in set(params.volumes) - set(units.served(host.run)):
-        bring(host, volume)
+        import_logical_unit(host, volume)
     served = units.served(host.run)
     for volume in params.volumes:
-        wanted = permit.known.get(thing(volume), "")
+        wanted = permit.known.get(identity_key(volume), "")
         if wanted and served.get(volume) != wanted:
-            raise OtherUnit(
+            raise LogicalUnitMismatch(
                 f"{volume} has the GUID {served.get(volume)}, and the group's initiators know {wanted}",
                 f"if it was replaced on purpose: {accept()}",
             )
     set_sync(host, params)
-    hide_others(host, params, [served[volume] for volume in params.volumes])
+    remove_stale_views(host, params, [served[volume] for volume in params.volumes])
     if online and all(
-        set(views(host, served[volume]).values()) == wanted_views(params, number)
+        set(list_views(host, served[volume]).values()) == wanted_views(params, number)
         for number, volume in enumerate(params.volumes)
     ):
         return
-    change(host.run, ITADM, "create-target", "-n", params.target, fine=CONFIGURED)
+    change(host.run, ITADM, "create-target", "-n", params.target, fine=ALREADY_CONFIGURED)
     # A target can join a target group only while offline. Without a group, it would serve other targets' units.
     if units.targets(host.run).get(params.target) != "Offline":
         change(host.run, STMFADM, "offline-target", params.target)
-    change(host.run, STMFADM, "create-tg", params.target, fine=THERE)
-    change(host.run, STMFADM, "add-tg-member", "-g", params.target, params.target, fine=THERE)
+    change(host.run, STMFADM, "create-tg", params.target, fine=ALREADY_EXISTS)
+    change(host.run, STMFADM, "add-tg-member", "-g", params.target, params.target, fine=ALREADY_EXISTS)
     for name in params.initiators or ():
-        change(host.run, STMFADM, "create-hg", name, fine=THERE)
-        change(host.run, STMFADM, "add-hg-member", "-g", name, name, fine=THERE)
+        change(host.run, STMFADM, "create-hg", name, fine=ALREADY_EXISTS)
+        change(host.run, STMFADM, "add-hg-member", "-g", name, name, fine=ALREADY_EXISTS)
     for number, volume in enumerate(params.volumes):
-        show(host, params, served[volume], number)
+        create_views(host, params, served[volume], number)
     change(host.run, STMFADM, "online-target", params.target)
 
 
-def in_other_groups(host: Host, params: Params) -> list[Problem]:
+def group_membership_problems(host: Host, params: Params) -> list[Problem]:
     """Check that the target and initiators are not in other COMSTAR groups.
 
     A name can be in only one group. Adding it to a second one also fails with "already exists", and its views would
@@ -193,7 +193,7 @@ def in_other_groups(host: Host, params: Params) -> list[Problem]:
     ]
 
 
-def bring(host: Host, volume: Volume) -> None:
+def import_logical_unit(host: Host, volume: VolumeName) -> None:
     try:
         change(host.run, STMFADM, "import-lu", volume.file)
     except CommandFailed as failed:
@@ -214,29 +214,29 @@ def set_sync(host: Host, params: Params) -> None:
             change(host.run, zfs.ZFS, "set", f"sync={wanted}", volume)
 
 
-def views(host: Host, unit: str) -> dict[str, View]:
+def list_views(host: Host, unit: str) -> dict[str, ViewEntry]:
     """Return the unit's views by entry number. For a unit without views the command fails, and the result is empty."""
     output = host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.LOOK_S).out
     entries = re.findall(r"View Entry: *(\d+)\s+Host group *: (.*)\s+Target group *: (.*)\s+LUN *: (.*)", output, re.I)
-    return {entry: View(*view) for entry, *view in entries}
+    return {entry: ViewEntry(*view) for entry, *view in entries}
 
 
-def wanted_views(params: Params, number: int) -> set[View]:
+def wanted_views(params: Params, number: int) -> set[ViewEntry]:
     return {
-        View(initiator, params.target, str(number))
+        ViewEntry(initiator, params.target, str(number))
         for initiator in (("All",) if params.initiators is None else params.initiators)
     }
 
 
-def hide_others(host: Host, params: Params, own_units: Sequence[str]) -> None:
+def remove_stale_views(host: Host, params: Params, own_units: Sequence[str]) -> None:
     """Remove the target's views of other units. After a crash, a view outlives its unit and keeps its LUN in use."""
     for unit in re.findall(r"LU Name: (\w+)", change(host.run, STMFADM, "list-lu").out):
-        for entry, view in ({} if unit in own_units else views(host, unit)).items():
+        for entry, view in ({} if unit in own_units else list_views(host, unit)).items():
             if view.targets == params.target:
                 change(host.run, STMFADM, "remove-view", "-l", unit, entry)
 
 
-def show(host: Host, params: Params, unit: str, number: int) -> None:
+def create_views(host: Host, params: Params, unit: str, number: int) -> None:
     """Replace the unit's views with those of the configured initiators. Views that a crash left may be outdated."""
     if host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.LOOK_S).ok:
         change(host.run, STMFADM, "remove-view", "-l", unit, "-a")
@@ -259,20 +259,20 @@ def stop(host: Host, params: Params) -> None:
     # Continue if the service is only disabled, as in a shutdown: its units are then offline, but keep the pool busy.
     if SERVICES[0] not in smf.states(host.run, SERVICES[0]):
         return
-    host = patient(host)
+    host = with_retries(host)
     if params.target in units.targets(host.run):
-        change(host.run, STMFADM, "offline-target", params.target, fine=NONE)
-        change(host.run, ITADM, "delete-target", "-f", params.target, fine=NONE)
+        change(host.run, STMFADM, "offline-target", params.target, fine=NOT_FOUND)
+        change(host.run, ITADM, "delete-target", "-f", params.target, fine=NOT_FOUND)
     served = units.served(host.run)
     for volume in params.volumes:
         if volume in served:
-            change(host.run, STMFADM, "delete-lu", served[volume], fine=NONE)
+            change(host.run, STMFADM, "delete-lu", served[volume], fine=NOT_FOUND)
 
 
-def runs(host: Host) -> bool:
+def is_comstar_running(host: Host) -> bool:
     """Return whether COMSTAR is running. If it is not, nothing is served."""
     instance = smf.states(host.run, SERVICES[0]).get(SERVICES[0])
-    return instance is not None and instance.state in service.RUNNING
+    return instance is not None and instance.state in service.RUNNING_STATES
 
 
 def probe(host: Host, params: Params) -> State:
@@ -292,19 +292,19 @@ def probe(host: Host, params: Params) -> State:
 def known(host: Host, params: Params) -> dict[str, str]:
     """Return the GUIDs by which initiators identify the volumes."""
     served = units.served(host.run)
-    return {thing(volume): served[volume] for volume in params.volumes if volume in served}
+    return {identity_key(volume): served[volume] for volume in params.volumes if volume in served}
 
 
 def came_up(host: Host, params: Params) -> bool:
     """Delete a target that a crash left in the host's configuration. It would accept logins but have no volumes."""
-    if runs(host) and params.target in units.targets(host.run):
-        change(host.run, ITADM, "delete-target", "-f", params.target, fine=NONE)
+    if is_comstar_running(host) and params.target in units.targets(host.run):
+        change(host.run, ITADM, "delete-target", "-f", params.target, fine=NOT_FOUND)
     return False
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether one of the volumes is served here. A target without volumes is only left over from a crash."""
-    served = units.served(host.run) if runs(host) else {}
+    served = units.served(host.run) if is_comstar_running(host) else {}
     volume = next((name for name in params.volumes if name in served), None)
     if volume is None:
         return None
@@ -319,7 +319,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         for fmri in SERVICES
         if fmri not in installed
     ]
-    return missing or (in_other_groups(host, params) if runs(host) else [])
+    return missing or (group_membership_problems(host, params) if is_comstar_running(host) else [])
 
 
 def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:

@@ -21,11 +21,11 @@ METHODS_S = (120, 300)
 STARTING = "is being mounted"
 STOPPING = "is being unmounted"
 
-MOUNT_S = 110.0
-UNMOUNT_S = 30.0  # a forced unmount follows, with the same timeout
-REACH_S = 8.0
+MOUNT_TIMEOUT_S = 110.0
+UNMOUNT_TIMEOUT_S = 30.0  # a forced unmount follows, with the same timeout
+CONNECT_TIMEOUT_S = 8.0
 #: Run as `python -c SCRIPT SERVER PORT TRIES`. It is a separate process because the name lookup can hang too.
-REACH = """import socket, sys, time
+CONNECT_SCRIPT = """import socket, sys, time
 for attempt in range(int(sys.argv[3])):
     time.sleep(min(attempt, 1))
     try:
@@ -36,7 +36,7 @@ for attempt in range(int(sys.argv[3])):
 sys.exit(1)"""
 
 
-class Export(Field):
+class NfsExport(Field):
     """An NFS export, written as HOST:/PATH."""
 
     kind = "an NFS export"
@@ -54,7 +54,7 @@ class Export(Field):
 
 
 class Params(NamedTuple):
-    source: Annotated[Export, "the server and the exported path"]
+    source: Annotated[NfsExport, "the server and the exported path"]
     mountpoint: Annotated[Mountpoint, "the mount point"]
     options: Annotated[Optional[MountOptions], "options of mount(8)", "hard, interruptible"] = None
 
@@ -63,18 +63,18 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     """Mount the export. Raises PlaceTaken, CommandFailed."""
     if mounting.is_mounted(host, params.source, params.mountpoint):
         return
-    result = mounting.mount(host, "nfs", params.source, params.mountpoint, params.options or "", MOUNT_S)
+    result = mounting.mount(host, "nfs", params.source, params.mountpoint, params.options or "", MOUNT_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result, f"ping {params.source.server}; showmount -e {params.source.server}")
 
 
 def stop(host: Host, params: Params) -> None:
     """Unmount the export, by force if the server does not respond. Raises FileSystemBusy, CommandFailed."""
-    mounting.unmount(host, params.source, params.mountpoint, UNMOUNT_S, deaf=True)
+    mounting.unmount(host, params.source, params.mountpoint, UNMOUNT_TIMEOUT_S, deaf=True)
 
 
 def probe(host: Host, params: Params) -> State:
-    return mounting.look(host, params.source, params.mountpoint)
+    return mounting.check_mount(host, params.source, params.mountpoint)
 
 
 def second_look(host: Host, params: Params) -> State:
@@ -83,39 +83,40 @@ def second_look(host: Host, params: Params) -> State:
     The attempts continue for the whole timeout of the health check, because a server that is failing over to its second
     controller is unreachable from all hosts alike.
     """
-    if reaches(host, params, mounting.SECOND_LOOK_S, tries=int(mounting.SECOND_LOOK_S)):
+    if can_reach_server(host, params, mounting.FALLBACK_CHECK_TIMEOUT_S, tries=int(mounting.FALLBACK_CHECK_TIMEOUT_S)):
         return State(
             Condition.UNKNOWN, f"{params.source.server} accepts connections, but {params.mountpoint} does not respond"
         )
     return State(Condition.FAILED, f"this host cannot reach {params.source.server}", MOVE)
 
 
-def reaches(host: Host, params: Params, timeout_s: float = REACH_S, tries: int = 1) -> bool:
+def can_reach_server(host: Host, params: Params, timeout_s: float = CONNECT_TIMEOUT_S, tries: int = 1) -> bool:
     return host.run(
-        [sys.executable, "-IS", "-c", REACH, params.source.server, port(params), str(tries)], timeout_s=timeout_s
+        [sys.executable, "-IS", "-c", CONNECT_SCRIPT, params.source.server, server_port(params), str(tries)],
+        timeout_s=timeout_s,
     ).ok
 
 
-def port(params: Params) -> str:
+def server_port(params: Params) -> str:
     match = re.search(r"(?:^|,)port=([1-9]\d*)", params.options or "")
     return match[1] if match else "2049"
 
 
 def holders(host: Host, params: Params) -> list[str]:
-    return mounting.holders(host, params.mountpoint)
+    return mounting.list_blockers(host, params.mountpoint)
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that the mount point is free and that this host can reach the server."""
-    return mounting.left_here(host, params.source, params.mountpoint) + prerequisites(host, params, known, {})
+    return mounting.mountpoint_problems(host, params.source, params.mountpoint) + prerequisites(host, params, known, {})
 
 
 def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
-    if reaches(host, params):
+    if can_reach_server(host, params):
         return []
     return [
         Problem(
-            f"this host cannot reach {params.source.server}, port {port(params)}",
+            f"this host cannot reach {params.source.server}, port {server_port(params)}",
             f"ping {params.source.server}; getent hosts {params.source.server}",
         )
     ]

@@ -14,7 +14,7 @@ from sundog.errors import SundogError
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.resource import service
 from sundog.resource.parts import sharing, smbserver
-from sundog.resource.parts.sharing import SharedFolder, ShareOptions
+from sundog.resource.parts.sharing import SharedDirectory, ShareOptions
 from sundog.solaris import lock, smf
 from sundog.solaris.host import Host
 from sundog.solaris.log import log
@@ -28,45 +28,49 @@ STOPPING = "is being unshared"
 SERVER = "svc:/network/nfs/server:default"
 INSTANCES = "svc:/system/sundog/resource/nfs-share:*"
 SHELL = "/sbin/sh"
-KNOWN = "/var/nfs/v4_state"
-GRACE = "/var/nfs/v4_oldstate"
-KEPT = ".nfs-clients"
+STATE_DIR = "/var/nfs/v4_state"
+OLD_STATE_DIR = "/var/nfs/v4_oldstate"
+CLIENTS_DIR_NAME = ".nfs-clients"
 LOCK = "/var/run/sundog/nfs.lock"
-COPY_S = 20.0
+COPY_TIMEOUT_S = 20.0
 #: Run as `sh -c SCRIPT sundog STATE OLD_STATE COPY`. The first two directories do not exist if the server has never
 #: run. During the grace period, a client that has not reconnected yet is only in OLD_STATE. Each client's file has a
 #: unique name (rfs4_ss_clid).
-KEEP = (
+SAVE_CLIENTS_SCRIPT = (
     'test -d "$1" && test -d "$2" || exit 0; test -d "$3" && '
     'test "$( (ls "$1"; ls "$2") | sort -u)" = "$(ls "$3")" && exit 0; rm -rf "$3.new"; mkdir -m 700 "$3.new" && '
     'for from in "$2" "$1"; do for one in "$from"/*; do test ! -f "$one" || cp -p "$one" "$3.new" || exit 1; done; '
     'done && rm -rf "$3" && mv "$3.new" "$3"'
 )
 #: Run as `sh -c SCRIPT sundog COPY OLD_STATE STATE`. A COPY directory that a client has created is ignored.
-BRING = (
+RESTORE_CLIENTS_SCRIPT = (
     'test -O "$1" && test -d "$2" || exit 0; cd "$1" || exit 1; for one in *; do '
     'test ! -f "$one" || test -e "$2/$one" || test -e "$3/$one" || { cp -p "$one" "$2" && echo "$one"; }; done'
 )
 
 
-class ClientsFolder(AbsPath):
+class ClientsDirectory(AbsPath):
     """The directory for client records. It is replaced as a whole, so a fixed name protects other data."""
 
     kind = "the path of a dedicated directory"
-    example = f"/shop/{KEPT}"
+    example = f"/shop/{CLIENTS_DIR_NAME}"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return super().objection(text) or ("" if text.endswith(f"/{KEPT}") else f"its last component must be {KEPT}")
+        return super().objection(text) or (
+            "" if text.endswith(f"/{CLIENTS_DIR_NAME}") else f"its last component must be {CLIENTS_DIR_NAME}"
+        )
 
 
 class Params(NamedTuple):
-    path: Annotated[SharedFolder, "the directory to share"]
+    path: Annotated[SharedDirectory, "the directory to share"]
     options: Annotated[Optional[ShareOptions], "options of share_nfs(8)", "read and write access for all clients"] = (
         None
     )
     clients: Annotated[
-        Optional[ClientsFolder], "the directory for the NFSv4 client records", "`.nfs-clients` in the shared directory"
+        Optional[ClientsDirectory],
+        "the directory for the NFSv4 client records",
+        "`.nfs-clients` in the shared directory",
     ] = None
 
 
@@ -76,23 +80,23 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     Raises ConfigProblem, CommandFailed, ServiceFailed.
     """
     check_start(host, params, {})  # before locking, so that a hung pool does not hold the lock
-    with turn():
+    with share_lock():
         # Do this even if the directory is shared: Solaris 11.4 stores a share in the pool, so after a crash the import
         # publishes it.
-        if bring(host, params):
-            begin_anew(host)
-        existing = sharing.found("nfs", params.path)
-        if existing is None or params.options and differ(existing.options, params.options):
-            share(host, params.path, params.options or "")
-        sharing.serve(host, SERVER)
+        if restore_clients(host, params):
+            restart_server(host)
+        existing = sharing.find_share("nfs", params.path)
+        if existing is None or params.options and has_different_options(existing.options, params.options):
+            share_directory(host, params.path, params.options or "")
+        sharing.start_server(host, SERVER)
 
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     """Check that the directory exists. Raises ConfigProblem."""
-    sharing.check_folder(params.path)
+    sharing.check_directory(params.path)
 
 
-def share(host: Host, path: str, options: str) -> None:
+def share_directory(host: Host, path: str, options: str) -> None:
     """Share a directory. NFS can nest with SMB only if it is shared first, so the cluster's SMB shares are redone.
 
     Raises NestedShare if another share conflicts, ShareUnchanged, CommandFailed.
@@ -101,7 +105,7 @@ def share(host: Host, path: str, options: str) -> None:
         shares.share(host.run, "nfs", path, options=options)
         return
     except shares.NestedShare:
-        nested = smbserver.nested_with(host.run, path)
+        nested = smbserver.nested_shares(host.run, path)
         if not nested:
             raise
     with contextlib.ExitStack() as afterwards:
@@ -111,24 +115,27 @@ def share(host: Host, path: str, options: str) -> None:
         shares.share(host.run, "nfs", path, options=options)
 
 
-def differ(listed: str, wanted: str) -> bool:
+def has_different_options(listed: str, wanted: str) -> bool:
     """Return whether two option lists differ, ignoring the default sec=sys that the share table adds."""
     return bool(({*listed.split(",")} ^ {*wanted.split(",")}) - {"sec=sys"})
 
 
-def turn() -> ContextManager[bool]:
+def share_lock() -> ContextManager[bool]:
     """Return the lock that serialises changes of shares. SMF runs their methods in parallel, on one server."""
     return lock.exclusive(LOCK, wait=True)
 
 
-def changing() -> bool:
+def is_share_changing() -> bool:
     """Return whether a share is being started or stopped."""
     return lock.is_locked(LOCK)
 
 
-def bring(host: Host, params: Params) -> bool:
+def restore_clients(host: Host, params: Params) -> bool:
     """Copy the saved client records that this host's server does not have. Return whether there were any."""
-    result = host.run([SHELL, "-c", BRING, "sundog", place(params), GRACE, KNOWN], timeout_s=COPY_S)
+    result = host.run(
+        [SHELL, "-c", RESTORE_CLIENTS_SCRIPT, "sundog", clients_directory(params), OLD_STATE_DIR, STATE_DIR],
+        timeout_s=COPY_TIMEOUT_S,
+    )
     if not result.ok:
         log(
             f"sundog: NFSv4 clients of {params.path} will lose their locks: "
@@ -137,11 +144,11 @@ def bring(host: Host, params: Params) -> bool:
     return bool(result.out.strip())
 
 
-def place(params: Params) -> str:
-    return params.clients or f"{params.path}/{KEPT}"
+def clients_directory(params: Params) -> str:
+    return params.clients or f"{params.path}/{CLIENTS_DIR_NAME}"
 
 
-def begin_anew(host: Host) -> None:
+def restart_server(host: Host) -> None:
     """Restart the server so that it reads the client records, and restore the temporary shares that its stop drops."""
     server = service.Params(Fmri(SERVER))
     if smf.states(host.run, SERVER).get(SERVER, smf.Seen(smf.DISABLED, "-")).state != smf.ONLINE:
@@ -150,26 +157,26 @@ def begin_anew(host: Host) -> None:
     cluster_paths = smf.each(host.run, "sundog/path", INSTANCES).values()
     service.stop(host, server)
     # A server that runs without a share would tell its clients that their files are gone.
-    share_again(host, [entry for entry in previous if entry.place in cluster_paths])
-    sharing.serve(host, SERVER)
+    restore_shares(host, [entry for entry in previous if entry.place in cluster_paths])
+    sharing.start_server(host, SERVER)
     # The host's own shares come last: the server restores the persistent ones, and share(8) would overwrite them.
-    share_again(host, previous)
+    restore_shares(host, previous)
 
 
-def share_again(host: Host, previous: list[shares.Share]) -> None:
+def restore_shares(host: Host, previous: list[shares.Share]) -> None:
     """Recreate the shares that are missing. A failure is logged, and blocks neither other shares nor the server."""
     for entry in previous:
-        if sharing.found("nfs", entry.place) is None:
+        if sharing.find_share("nfs", entry.place) is None:
             try:
-                share(host, entry.place, entry.options)
+                share_directory(host, entry.place, entry.options)
             except SundogError as error:
                 log(f"sundog: cannot share {entry.place} again: {error}")
 
 
 def stop(host: Host, params: Params) -> None:
     """Save the client records and unshare the directory. Raises CommandFailed."""
-    with turn():
-        if sharing.found("nfs", params.path) is None:
+    with share_lock():
+        if sharing.find_share("nfs", params.path) is None:
             return
         error = keep(host, params)
         if error:
@@ -180,24 +187,27 @@ def stop(host: Host, params: Params) -> None:
 def keep(host: Host, params: Params) -> str:
     """Save the current client records with the shared directory. Return an error message, or "" on success."""
     try:
-        result = host.run([SHELL, "-c", KEEP, "sundog", KNOWN, GRACE, place(params)], timeout_s=COPY_S)
+        result = host.run(
+            [SHELL, "-c", SAVE_CLIENTS_SCRIPT, "sundog", STATE_DIR, OLD_STATE_DIR, clients_directory(params)],
+            timeout_s=COPY_TIMEOUT_S,
+        )
     except SundogError as error:
         return error.what
     return "" if result.ok else result.last_line or "the copy timed out"
 
 
 def probe(host: Host, params: Params) -> State:
-    state = sharing.look(host, "nfs", SERVER, params.path)
-    if state.condition is not Condition.ONLINE and changing():
+    state = sharing.check_share(host, "nfs", SERVER, params.path)
+    if state.condition is not Condition.ONLINE and is_share_changing():
         return State(Condition.UNKNOWN, f"{state.detail} while another share starts or stops")
     return state
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    if sharing.found("nfs", params.path) is None:
+    if sharing.find_share("nfs", params.path) is None:
         return None
     return Activity(f"{params.path} is shared by NFS", f"unshare -F nfs {params.path}", adoptable=True)
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    return sharing.lacking(host, SERVER, "service/file-system/nfs")
+    return sharing.server_problems(host, SERVER, "service/file-system/nfs")

@@ -16,10 +16,10 @@ TITLE = "SMF service"
 EXAMPLE = "{type: service, fmri: 'svc:/network/http:apache24'}"
 
 #: Longer than any method of the service should take; the resource's own method has 600 s.
-WITHIN_S = 570.0
-PAUSES_S = (0.02, 0.05, 0.1, 0.2)
-RUNNING = (smf.ONLINE, smf.DEGRADED)
-SERVICES = "svc:/system/sundog/resource/service:*"
+TRANSITION_TIMEOUT_S = 570.0
+POLL_INTERVALS_S = (0.02, 0.05, 0.1, 0.2)
+RUNNING_STATES = (smf.ONLINE, smf.DEGRADED)
+SERVICE_INSTANCES = "svc:/system/sundog/resource/service:*"
 #: Shares and iSCSI targets enable these on any host that they run on, and never disable them.
 STARTED_BY_OTHER_TYPES = (
     "svc:/network/nfs/server:default",
@@ -68,7 +68,7 @@ def before_start(host: Host, params: Params) -> None:
     """
     holds.Holds().lift(params.fmri)
     try:
-        if not holds.has_dependency(host.run, params.fmri) and settled(seen(host, params), smf.DISABLED):
+        if not holds.has_dependency(host.run, params.fmri) and is_settled(read_state(host, params), smf.DISABLED):
             holds.add_dependency(host.run, params.fmri)
     except CommandFailed as error:
         log(f"sundog: SMF may restart {params.fmri} for a moment while it is suspended: {error}")
@@ -76,22 +76,22 @@ def before_start(host: Host, params: Params) -> None:
 
 def start(host: Host, params: Params, permit: Permit) -> None:
     """Enable the service until the next boot and wait until it is online. Raises ConfigProblem, ServiceFailed."""
-    if not settled(seen(host, params), *RUNNING):
+    if not is_settled(read_state(host, params), *RUNNING_STATES):
         smf.enable(host.run, [params.fmri])
-        wait(host, params, *RUNNING)
+        wait_for_state(host, params, *RUNNING_STATES)
 
 
 def stop(host: Host, params: Params) -> None:
     """Disable the service until the next boot and wait until it has stopped. Raises ServiceFailed."""
     instance = smf.states(host.run, params.fmri).get(params.fmri)
-    if instance is not None and not settled(instance, smf.DISABLED):
+    if instance is not None and not is_settled(instance, smf.DISABLED):
         with contextlib.suppress(SundogError):  # a stopped process cannot handle SIGTERM
             contract.go_on(host.run, [params.fmri])
         smf.disable(host.run, [params.fmri])
-        wait(host, params, smf.DISABLED)
+        wait_for_state(host, params, smf.DISABLED)
 
 
-def seen(host: Host, params: Params) -> smf.Seen:
+def read_state(host: Host, params: Params) -> smf.Seen:
     instance = smf.states(host.run, params.fmri).get(params.fmri)
     if instance is None:
         raise ConfigProblem(
@@ -100,33 +100,33 @@ def seen(host: Host, params: Params) -> smf.Seen:
     return instance
 
 
-def settled(instance: smf.Seen, *states: str) -> bool:
+def is_settled(instance: smf.Seen, *states: str) -> bool:
     return instance.state in states and not instance.moving
 
 
-def wait(host: Host, params: Params, *states: str) -> None:
-    deadline = time.monotonic() + WITHIN_S * host.stretch
+def wait_for_state(host: Host, params: Params, *states: str) -> None:
+    deadline = time.monotonic() + TRANSITION_TIMEOUT_S * host.stretch
     polls = 0
-    instance = seen(host, params)
-    while not settled(instance, *states):
+    instance = read_state(host, params)
+    while not is_settled(instance, *states):
         # A service that is disabled while in maintenance needs a moment to leave that state.
-        stuck = settled(instance, smf.MAINTENANCE) and (smf.DISABLED not in states or polls >= len(PAUSES_S))
+        stuck = is_settled(instance, smf.MAINTENANCE) and (smf.DISABLED not in states or polls >= len(POLL_INTERVALS_S))
         if stuck or time.monotonic() > deadline:
             raise ServiceFailed(f"service {params.fmri} is {instance.state}, not {states[0]}", f"svcs -x {params.fmri}")
-        time.sleep(PAUSES_S[min(polls, len(PAUSES_S) - 1)])
+        time.sleep(POLL_INTERVALS_S[min(polls, len(POLL_INTERVALS_S) - 1)])
         polls += 1
-        instance = seen(host, params)
+        instance = read_state(host, params)
 
 
 def probe(host: Host, params: Params) -> State:
     """Check the service's SMF state, and that its processes are not stopped. Four commands serve all services."""
-    names = {params.fmri, *smf.each(host.run, "sundog/fmri", SERVICES).values()}
+    names = {params.fmri, *smf.each(host.run, "sundog/fmri", SERVICE_INSTANCES).values()}
     instance = smf.states(host.run, *sorted(names)).get(params.fmri)
     if instance is None:
         return State(Condition.FAILED, f"there is no service {params.fmri} on this host", MOVE)
     if instance.moving:  # SMF enforces the methods' timeouts and retries them
         return State(Condition.UNKNOWN, f"{params.fmri} is {instance.state}, in transition to {instance.next_state}")
-    if instance.state not in RUNNING:
+    if instance.state not in RUNNING_STATES:
         conditions = {smf.DISABLED: Condition.OFFLINE, smf.MAINTENANCE: Condition.FAILED}
         return State(conditions.get(instance.state, Condition.UNKNOWN), f"{params.fmri} is {instance.state}")
     pids = contract.stopped(host.run, params.fmri)
@@ -138,10 +138,10 @@ def probe(host: Host, params: Params) -> State:
 
 def second_look(host: Host, params: Params) -> State:
     """Check the service again. One that still waits for a dependency will not start by itself, and has failed."""
-    instance = seen(host, params)
+    instance = read_state(host, params)
     if instance.moving:
         return State(Condition.UNKNOWN, f"{params.fmri} is {instance.state}, in transition to {instance.next_state}")
-    if instance.state not in RUNNING:
+    if instance.state not in RUNNING_STATES:
         return State(Condition.FAILED, f"{params.fmri} is {instance.state}: svcs -x {params.fmri}")
     pids = contract.stopped(host.run, params.fmri)
     return State(Condition.FAILED, contract.halted(pids)) if pids else State(Condition.ONLINE, instance.state)
@@ -154,9 +154,9 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     """
     if params.fmri in STARTED_BY_OTHER_TYPES:
         return None
-    names = {params.fmri, *smf.each(host.run, "sundog/fmri", SERVICES).values()}
+    names = {params.fmri, *smf.each(host.run, "sundog/fmri", SERVICE_INSTANCES).values()}
     instance = smf.states(host.run, *sorted(names)).get(params.fmri)
-    if instance is None or not (instance.state in RUNNING or instance.moving):
+    if instance is None or not (instance.state in RUNNING_STATES or instance.moving):
         return None
     is_persistent = smf.values(host.run, params.fmri, "general/enabled", current=True) == "true"
     return Activity(

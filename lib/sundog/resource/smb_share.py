@@ -11,7 +11,7 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.resource import nfs_share, service
 from sundog.resource.parts import sharing, smbserver
-from sundog.resource.parts.sharing import SharedFolder, ShareOptions
+from sundog.resource.parts.sharing import SharedDirectory, ShareOptions
 from sundog.solaris.host import Host
 from sundog.solaris.storage import shares
 
@@ -48,14 +48,14 @@ class ShareName(Field):
         return self.lower()
 
 
-class SmbFolder(SharedFolder):
+class SmbDirectory(SharedDirectory):
     """A directory with only one share name: illumos lists a directory once, and unshare removes all its names."""
 
     exclusive = "SMB folder"
 
 
 class Params(NamedTuple):
-    path: Annotated[SmbFolder, "the directory to share"]
+    path: Annotated[SmbDirectory, "the directory to share"]
     name: Annotated[ShareName, "the share name that clients use"]
     options: Annotated[Optional[ShareOptions], "options of share_smb(8)", "none"] = None
 
@@ -64,19 +64,19 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     """Start the server and share the directory. Raises ConfigProblem, ShareUnchanged, CommandFailed, ServiceFailed."""
     check_start(host, params, {})
     # The server comes first: without it share(8) does nothing, with status 0 (libshare_smb.c, smb_enable_resource).
-    sharing.serve(host, SERVER)
-    with nfs_share.turn():
-        listed = sharing.found("smb", params.path, params.name)
+    sharing.start_server(host, SERVER)
+    with nfs_share.share_lock():
+        listed = sharing.find_share("smb", params.path, params.name)
         if listed is None or not listed.name:
-            server_started_at = smbserver.started_at(host.run)
+            server_started_at = smbserver.server_start_time(host.run)
             shares.share(host.run, "smb", params.path, params.name, params.options or "")
             if is_transient(params):
-                smbserver.record(params.name, server_started_at)
+                smbserver.save_start_time(params.name, server_started_at)
 
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     """Check the directory and the share name. Raises ConfigProblem."""
-    sharing.check_folder(params.path)
+    sharing.check_directory(params.path)
     refusal = ShareName(params.name).refusal
     if refusal:
         raise ConfigProblem(f"the share cannot be called {params.name}: {refusal}", "give it another name")
@@ -84,41 +84,41 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
 
 def is_transient(params: Params) -> bool:
     """Return whether the share is listed without a name, as illumos lists one that is only in the server's memory."""
-    listed = sharing.found("smb", params.path, params.name)
+    listed = sharing.find_share("smb", params.path, params.name)
     return listed is not None and not listed.name
 
 
 def stop(host: Host, params: Params) -> None:
     """Remove the share from the share table and from the server. Raises ShareUnchanged, CommandFailed."""
-    with nfs_share.turn():
-        in_server = is_transient(params) or bool(smbserver.recorded(params.name))
-        if sharing.found("smb", params.path, params.name) is not None:
+    with nfs_share.share_lock():
+        in_server = is_transient(params) or bool(smbserver.load_start_time(params.name))
+        if sharing.find_share("smb", params.path, params.name) is not None:
             shares.unshare(host.run, "smb", params.path)
-        if in_server and service.seen(host, service.Params(Fmri(SERVER))).state in service.RUNNING:
-            smbserver.withdraw(host.run, params.path, params.name)
-        smbserver.forget(params.name)
+        if in_server and service.read_state(host, service.Params(Fmri(SERVER))).state in service.RUNNING_STATES:
+            smbserver.remove_from_server(host.run, params.path, params.name)
+        smbserver.delete_start_time(params.name)
 
 
 def probe(host: Host, params: Params) -> State:
-    state = sharing.look(host, "smb", SERVER, params.path, params.name)
-    if state.condition is Condition.ONLINE and smbserver.has_lost(host.run, params.name):
+    state = sharing.check_share(host, "smb", SERVER, params.path, params.name)
+    if state.condition is Condition.ONLINE and smbserver.has_lost_share(host.run, params.name):
         return State(Condition.OFFLINE, f"the SMB server has restarted, and no longer has the share {params.name}")
-    if state.condition is not Condition.ONLINE and nfs_share.changing():
+    if state.condition is not Condition.ONLINE and nfs_share.is_share_changing():
         return State(Condition.UNKNOWN, f"{state.detail} while another share starts or stops")
     return state
 
 
 def keep(host: Host, params: Params) -> None:
     """Record the server's start time for a share that an earlier version created."""
-    if is_transient(params) and not smbserver.recorded(params.name):
-        smbserver.record(params.name, smbserver.started_at(host.run))
+    if is_transient(params) and not smbserver.load_start_time(params.name):
+        smbserver.save_start_time(params.name, smbserver.server_start_time(host.run))
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    if sharing.found("smb", params.path, params.name) is None:
+    if sharing.find_share("smb", params.path, params.name) is None:
         return None
     return Activity(f"{params.path} is shared by SMB", f"unshare -F smb {params.path}", adoptable=True)
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    return sharing.lacking(host, SERVER, "service/file-system/smb")
+    return sharing.server_problems(host, SERVER, "service/file-system/smb")

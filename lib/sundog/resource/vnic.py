@@ -9,7 +9,7 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
-from sundog.resource.floating_ip import Interface, label
+from sundog.resource.floating_ip import InterfaceName, address_label
 from sundog.solaris.columns import fields
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
@@ -23,14 +23,14 @@ STARTING = "is being created"
 STOPPING = "is being deleted"
 ON_NETWORK = True
 
-LOOK_S = 30.0
+DLADM_TIMEOUT_S = 30.0
 
 
 class VnicInUse(SundogError):
     """An address or a zone still uses the VNIC."""
 
 
-class VnicName(Interface):
+class VnicName(InterfaceName):
     """The name of a VNIC, which only one resource may use."""
 
     kind = "the name of a VNIC"
@@ -43,7 +43,7 @@ class VnicName(Interface):
         return "dladm refuses a number with a leading zero at its end" if number != str(int(number)) else ""
 
 
-class Mac(Field):
+class MacAddress(Field):
     """A MAC address as Solaris writes it."""
 
     kind = "a MAC address"
@@ -66,7 +66,7 @@ class Mac(Field):
         return ":".join(f"{int(part, 16):x}" for part in self.split(":"))
 
 
-class Vlan(Field):
+class VlanId(Field):
     """A VLAN ID."""
 
     kind = "a VLAN ID"
@@ -79,12 +79,12 @@ class Vlan(Field):
 
 class Params(NamedTuple):
     vnic: Annotated[VnicName, "the name of the VNIC"]
-    over: Annotated[Interface, "the underlying datalink, which has the same name on every host"]
-    mac: Annotated[Optional[Mac], "the MAC address", "a different one on each host"] = None
-    vlan: Annotated[Optional[Vlan], "the VLAN ID", "the VLAN of the underlying datalink"] = None
+    over: Annotated[InterfaceName, "the underlying datalink, which has the same name on every host"]
+    mac: Annotated[Optional[MacAddress], "the MAC address", "a different one on each host"] = None
+    vlan: Annotated[Optional[VlanId], "the VLAN ID", "the VLAN of the underlying datalink"] = None
 
 
-class Link(NamedTuple):
+class Datalink(NamedTuple):
     kind: str
     state: str
     over: str
@@ -92,7 +92,7 @@ class Link(NamedTuple):
 
 def start(host: Host, params: Params, permit: Permit) -> None:
     """Create the VNIC. Raises ConfigProblem if another datalink has its name, or CommandFailed."""
-    listed = links(host)
+    listed = list_links(host)
     existing = listed.get(params.vnic)
     if existing is not None and (existing.kind, existing.over) != ("vnic", params.over):
         raise ConfigProblem(
@@ -100,7 +100,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
             "give the VNIC a name that no host has yet",
         )
     if existing is None:
-        result = dladm(
+        result = run_dladm(
             host,
             "create-vnic",
             "-t",
@@ -111,21 +111,21 @@ def start(host: Host, params: Params, permit: Permit) -> None:
             params.vnic,
         )
         # Only the attempt shows whether a zone's link of that name is this VNIC.
-        if not result.ok and not ("already exists" in result.said and find(listed, params)):
+        if not result.ok and not ("already exists" in result.said and find_vnic(listed, params)):
             raise CommandFailed(result, "dladm show-link; dladm show-vnic: is the MAC address in use?")
 
 
 def stop(host: Host, params: Params) -> None:
     """Delete the VNIC and the IP interface that its addresses have left behind. Raises VnicInUse, CommandFailed."""
-    listed = links(host)
-    existing = find(listed, params)
+    listed = list_links(host)
+    existing = find_vnic(listed, params)
     # A stop also follows a start that refused one of the host's own links, which must stay.
     if existing is None or (existing.kind, existing.over) != ("vnic", params.over):
         return
     blockers = holders(host, params, everybody=True)
     if not blockers and params.vnic in ipadm.interfaces(host.run):
         ipadm.delete_interface(host.run, params.vnic)
-    result = dladm(host, "delete-vnic", "-t", params.vnic)
+    result = run_dladm(host, "delete-vnic", "-t", params.vnic)
     if not result.ok and "busy" in result.said:
         raise VnicInUse(
             f"{params.vnic} is in use: {', '.join(blockers) or 'a zone may have it'}",
@@ -135,20 +135,20 @@ def stop(host: Host, params: Params) -> None:
         raise CommandFailed(result)
 
 
-def dladm(host: Host, *args: str) -> Done:
-    return host.run([DLADM, *args], timeout_s=LOOK_S)
+def run_dladm(host: Host, *args: str) -> Done:
+    return host.run([DLADM, *args], timeout_s=DLADM_TIMEOUT_S)
 
 
-def links(host: Host) -> dict[str, Link]:
+def list_links(host: Host) -> dict[str, Datalink]:
     """Return all datalinks of the host by name. Raises CommandFailed."""
-    result = dladm(host, "show-link", "-p", "-o", "link,class,state,over")
+    result = run_dladm(host, "show-link", "-p", "-o", "link,class,state,over")
     if not result.ok:
         raise CommandFailed(result)
     rows = [fields(line) for line in result.out.splitlines()]
-    return {row[0]: Link(*row[1:4]) for row in rows if len(row) == 4}
+    return {row[0]: Datalink(*row[1:4]) for row in rows if len(row) == 4}
 
 
-def find(listed: Mapping[str, Link], params: Params) -> Optional[Link]:
+def find_vnic(listed: Mapping[str, Datalink], params: Params) -> Optional[Datalink]:
     """Return the VNIC's link.
 
     One that is lent to a zone keeps its name on illumos (link_is_visible), but is ZONE/NAME on Solaris 11.4.
@@ -163,8 +163,8 @@ def find(listed: Mapping[str, Link], params: Params) -> Optional[Link]:
 
 def probe(host: Host, params: Params) -> State:
     """Check that the VNIC exists and that the underlying link is up. One dladm command serves all VNICs."""
-    datalinks = links(host)
-    own_link = find(datalinks, params)
+    datalinks = list_links(host)
+    own_link = find_vnic(datalinks, params)
     if own_link is None:
         return State(Condition.OFFLINE, f"there is no {params.vnic} on this host")
     if "down" in (own_link.state, datalinks[params.over].state if params.over in datalinks else "down"):
@@ -185,7 +185,7 @@ def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:
     return [
         f"address {entry.address} is on {params.vnic}"
         for entry in addresses
-        if everybody or not entry.name.endswith(f"/{label(entry.address)}")
+        if everybody or not entry.name.endswith(f"/{address_label(entry.address)}")
     ]
 
 
@@ -193,12 +193,12 @@ def brings(host: Host, params: Params) -> dict[str, str]:
     """Return the datalink that the start creates, which a zone of the group may use."""
     from sundog.resource.parts import zoneneeds
 
-    return {zoneneeds.link(params.vnic): params.over}
+    return {zoneneeds.link_key(params.vnic): params.over}
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether the VNIC exists on this host. Another kind of link with its name does not count."""
-    existing = links(host).get(params.vnic)
+    existing = list_links(host).get(params.vnic)
     if existing is None or (existing.kind, existing.over) != ("vnic", params.over):
         return None
     return Activity(f"VNIC {params.vnic} exists", f"dladm delete-vnic {params.vnic}", adoptable=True)
@@ -206,7 +206,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that the VNIC's name is free and that the underlying link works."""
-    datalinks = links(host)
+    datalinks = list_links(host)
     if params.vnic in datalinks:
         return [
             Problem(
@@ -219,7 +219,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
 
 def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     """Check that the underlying link exists, can carry a VNIC and is up."""
-    datalinks = links(host)
+    datalinks = list_links(host)
     if params.over not in datalinks:
         return [
             Problem(

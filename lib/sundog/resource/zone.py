@@ -11,7 +11,14 @@ from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CARRIED, Activity, Condition, Permit, Problem, State
 from sundog.resource.parts import zoneedits, zonefile, zonevnics
-from sundog.resource.parts.zoneattach import ATTACH_S, MARK_S, attach, has_files, let_go, without_files
+from sundog.resource.parts.zoneattach import (
+    ATTACH_TIMEOUT_S,
+    MARK_TIMEOUT_S,
+    attach_zone,
+    has_files,
+    not_installed_error,
+    release_zone,
+)
 from sundog.resource.parts.zonefile import ZoneFile
 from sundog.solaris import lock, smf
 from sundog.solaris.host import Host
@@ -27,25 +34,25 @@ METHODS_S = (2400, 1800)
 STARTING = "is booting"
 STOPPING = "is shutting down"
 
-CONFIGURED = "/var/sundog/zones"  # copies of the files from which this host's zones were configured
-LOCKS = "/var/run/sundog"
-BRANDS = "/usr/lib/brand"
+CONFIG_COPIES_DIR = "/var/sundog/zones"  # copies of the files from which this host's zones were configured
+LOCK_DIR = "/var/run/sundog"
+BRANDS_DIR = "/usr/lib/brand"
 PKILL = "/usr/bin/pkill"
-BOOT_S = 300.0
-HALT_S = 120.0
+BOOT_TIMEOUT_S = 300.0
+HALT_TIMEOUT_S = 120.0
 #: zoneadmd waits for a zone to shut down for this service's stop/timeout_seconds (zone_wait_shutdown). The second
 #: constant is the default of that property.
-ZONES = "svc:/system/zones:default"
-ZONES_STOP_S = 100
+ZONES_SERVICE = "svc:/system/zones:default"
+DEFAULT_ZONES_STOP_TIMEOUT_S = 100
 #: Together with the halt that may follow, this fits in the timeout of the stop method.
-SHUTDOWN_MOST_S = 420.0
-LOOK_AGAIN_S = 0.5
+MAX_SHUTDOWN_S = 420.0
+POLL_INTERVAL_S = 0.5
 #: The same delays as for a busy pool.
-BUSY_PAUSES_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0, 2.0)
+BUSY_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0, 2.0)
 #: A zone is unavailable (Solaris 11.4) if this host crashed while it ran the zone, and booted without the pool.
-AT_REST = ("configured", "installed", "unavailable")
+INACTIVE_STATES = ("configured", "installed", "unavailable")
 #: A zone passes through these states when it reboots or is halted.
-PASSING = ("ready", "shutting_down", "down")
+TRANSIENT_STATES = ("ready", "shutting_down", "down")
 MULTI_USER = "svc:/milestone/multi-user:default"
 
 
@@ -59,44 +66,44 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
     Raises ConfigProblem, ZoneNotInstalled, ZoneFailed, RootUnknown.
     """
-    with turn(params.zone, wait=True):
+    with zone_lock(params.zone, wait=True):
         bring_up(host, params, permit)
 
 
-def turn(zone: str, wait: bool) -> ContextManager[bool]:
+def zone_lock(zone: str, wait: bool) -> ContextManager[bool]:
     """Return the lock that keeps a zone's configuration from being deleted during a start.
 
     The context yields whether the caller may proceed. A full /var/run does not fail a start.
     """
-    return lock.exclusive(f"{LOCKS}/zone.{zone}.lock", wait)
+    return lock.exclusive(f"{LOCK_DIR}/zone.{zone}.lock", wait)
 
 
 def bring_up(host: Host, params: Params, permit: Permit) -> None:
     existing = zones.zones(host.run).get(params.zone)
     state = existing.state if existing is not None else "configured"
-    problem = other(params, existing)
+    problem = mismatch_problem(params, existing)
     if problem is not None:
         raise ConfigProblem(problem.what, problem.remedy)
     if state == "running":
         return
-    if existing is not None and state == "installed" and left_behind(host, existing):
-        state = let_go(host, params.zone, brand(existing.brand))
-    if state == "unavailable" and changed(params):
+    if existing is not None and state == "installed" and needs_reattach(host, existing):
+        state = release_zone(host, params.zone, brand(existing.brand))
+    if state == "unavailable" and has_config_changed(params):
         # Its configuration can only be deleted when it is detached (zonecfg(8)).
-        attach(host, params.zone, permit)
-        zones.act(host.run, params.zone, "detach", timeout_s=ATTACH_S)
+        attach_zone(host, params.zone, permit)
+        zones.act(host.run, params.zone, "detach", timeout_s=ATTACH_TIMEOUT_S)
         state = "configured"
     if state == "configured":
-        configure(host, params, existing)
-    if state not in (*AT_REST, "ready"):
-        raise ZoneFailed(f"zone {params.zone} is {state}", ending(params.zone, state))
-    with zoneedits.by_zoneadm(host, params.zone, os.path.join(CONFIGURED, params.zone)):
+        configure_zone(host, params, existing)
+    if state not in (*INACTIVE_STATES, "ready"):
+        raise ZoneFailed(f"zone {params.zone} is {state}", state_remedy(params.zone, state))
+    with zoneedits.accept_brand_changes(host, params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone)):
         if state in ("configured", "unavailable"):
-            attach(host, params.zone, permit)
-        zones.act(host.run, params.zone, "boot", timeout_s=BOOT_S)
+            attach_zone(host, params.zone, permit)
+        zones.act(host.run, params.zone, "boot", timeout_s=BOOT_TIMEOUT_S)
 
 
-def ending(zone: str, state: str) -> str:
+def state_remedy(zone: str, state: str) -> str:
     """Return the remedy for a state in which the cluster cannot use a zone.
 
     An incomplete zone cannot be halted (zoneadmd.c).
@@ -108,7 +115,7 @@ def ending(zone: str, state: str) -> str:
     return f"zoneadm -z {zone} halt; uninstall would delete its files"
 
 
-def left_behind(host: Host, existing: zones.Zone) -> bool:
+def needs_reattach(host: Host, existing: zones.Zone) -> bool:
     """Return whether an installed zone that a crash left here must be attached again.
 
     Another host may have run the zone since, and only an attach finds its newest root.
@@ -117,70 +124,76 @@ def left_behind(host: Host, existing: zones.Zone) -> bool:
     return rules.let_go == brand("solaris").let_go or rules.roots and bool(zoneroot.roots(host.run, existing.path))
 
 
-def carried(params: Params) -> str:
+def config_path(params: Params) -> str:
     """Return the path of the zone's file on this host."""
     return os.path.join(CARRIED, params.config)
 
 
-def wanted(params: Params) -> Optional[str]:
+def read_config(params: Params) -> Optional[str]:
     """Return the text of the zone's file, normalised for zonecfg, or None if the file is not on this host."""
-    text = zonefile.text_of(carried(params))
-    return None if text is None else zonefile.normalized(text)
+    text = zonefile.read_text(config_path(params))
+    return None if text is None else zonefile.normalize(text)
 
 
-def versions(params: Params) -> list[str]:
+def config_versions(params: Params) -> list[str]:
     """Return the text of the zone's file, and the text from which this host's zone was configured."""
-    return [text for text in (wanted(params), zonefile.text_of(os.path.join(CONFIGURED, params.zone))) if text]
+    return [
+        text for text in (read_config(params), zonefile.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))) if text
+    ]
 
 
-def other(params: Params, existing: Optional[zones.Zone]) -> Optional[Problem]:
+def mismatch_problem(params: Params, existing: Optional[zones.Zone]) -> Optional[Problem]:
     """Return a problem if this host's zone of that name is not the group's, unless it is about to be reconfigured."""
-    text = wanted(params)
-    if existing is None or text is None or zonefile.text_of(os.path.join(CONFIGURED, params.zone)) not in (None, text):
+    text = read_config(params)
+    if (
+        existing is None
+        or text is None
+        or zonefile.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone)) not in (None, text)
+    ):
         return None
-    return zonefile.objection(params.zone, text, existing)
+    return zonefile.mismatch_problem(params.zone, text, existing)
 
 
-def changed(params: Params) -> bool:
+def has_config_changed(params: Params) -> bool:
     """Return whether the zone's file differs from the one from which this host's zone was configured."""
-    previous = zonefile.text_of(os.path.join(CONFIGURED, params.zone))
-    return previous is not None and previous != wanted(params)
+    previous = zonefile.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))
+    return previous is not None and previous != read_config(params)
 
 
-def configure(host: Host, params: Params, existing: Optional[zones.Zone]) -> None:
+def configure_zone(host: Host, params: Params, existing: Optional[zones.Zone]) -> None:
     """Configure the zone from the cluster's file, unless it was configured by hand on this host."""
-    path = carried(params)
-    copy = os.path.join(CONFIGURED, params.zone)
-    text = wanted(params)
-    previous = zonefile.text_of(copy)
+    path = config_path(params)
+    copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
+    text = read_config(params)
+    previous = zonefile.read_text(copy)
     if text is None:
         raise ConfigProblem(f"zone {params.zone}: {path} does not exist", "run 'sundog apply' again")
     by_hand = existing is not None and previous is None
     if zonefile.sets_autoboot(text) or by_hand and zones.boots_by_itself(host.run, params.zone):
-        raise autoboot(params.zone)
+        raise autoboot_error(params.zone)
     if existing is not None and previous in (None, text):
         return
-    for what, remedy in zonefile.mistakes(text):
+    for what, remedy in zonefile.find_errors(text):
         raise ConfigProblem(f"zone {params.zone}: {what}", remedy)
-    zoneedits.forget(copy)
+    zoneedits.delete_baseline(copy)
     if existing is not None:
-        zonevnics.delete(
-            host, params.zone, versions(params)
+        zonevnics.delete_vnics(
+            host, params.zone, config_versions(params)
         )  # the brand would reuse a VNIC of the old configuration unchanged
         zones.forget(host.run, params.zone)
     try:
-        zones.configure(host.run, params.zone, file_with(text, path, f"{copy}~"))
+        zones.configure(host.run, params.zone, ensure_file_with_text(text, path, f"{copy}~"))
     except CommandFailed:
         # zonecfg(8) keeps the subcommands before the error. That partial configuration would look like a manual one.
         if params.zone in zones.zones(host.run):
             zones.forget(host.run, params.zone)
         raise
-    os.makedirs(CONFIGURED, 0o700, exist_ok=True)
+    os.makedirs(CONFIG_COPIES_DIR, 0o700, exist_ok=True)
     with open(copy, "w", encoding="utf-8") as file:
         file.write(text)
 
 
-def file_with(text: str, path: str, fallback_path: str) -> str:
+def ensure_file_with_text(text: str, path: str, fallback_path: str) -> str:
     """Return a file with exactly this text: `path` if it matches, so that zonecfg's errors name it, or else
     `fallback_path`.
     """
@@ -193,7 +206,7 @@ def file_with(text: str, path: str, fallback_path: str) -> str:
     return fallback_path
 
 
-def autoboot(zone: str) -> ConfigProblem:
+def autoboot_error(zone: str) -> ConfigProblem:
     return ConfigProblem(
         f"zone {zone} has autoboot=true, so the host would boot it on its own",
         f"set autoboot=false in the zone's file, or: zonecfg -z {zone} set autoboot=false",
@@ -205,7 +218,7 @@ def stop(host: Host, params: Params) -> None:
     existing = zones.zones(host.run).get(params.zone)
     if existing is not None and existing.state not in ("configured", "unavailable", "incomplete"):
         take_down(host, params, existing)
-    zonevnics.delete(host, params.zone, versions(params))
+    zonevnics.delete_vnics(host, params.zone, config_versions(params))
 
 
 def take_down(host: Host, params: Params, existing: zones.Zone) -> None:
@@ -217,20 +230,20 @@ def take_down(host: Host, params: Params, existing: zones.Zone) -> None:
         try:
             # Halt even after a shutdown: a zone counts as installed before its brand's last script has ended
             # (zoneadmd.c).
-            patiently(host, params, existing.path, "halt", HALT_S)
+            retry_while_busy(host, params, existing.path, "halt", HALT_TIMEOUT_S)
         except ZoneFailed:
             if is_up(host, params.zone):
                 raise
     if empty:
-        let_go(host, params.zone, rules)
+        release_zone(host, params.zone, rules)
         return
     try:
-        patiently(host, params, existing.path, "detach", ATTACH_S)
+        retry_while_busy(host, params, existing.path, "detach", ATTACH_TIMEOUT_S)
     except ZoneFailed as failed:
         if failed.busy:
             raise
         # A detach writes to the zone's pool, which may be full. The next owner can attach the zone without it.
-        let_go(host, params.zone, rules)
+        release_zone(host, params.zone, rules)
 
 
 def shut_down(host: Host, zone: str, rules: Brand) -> None:
@@ -238,8 +251,8 @@ def shut_down(host: Host, zone: str, rules: Brand) -> None:
 
     After that time the caller may halt it, because the group must be able to move.
     """
-    service_timeout_s = zones_stop_s(host)
-    timeout_s = min(rules.stop_s + max(service_timeout_s - ZONES_STOP_S, 0), SHUTDOWN_MOST_S)
+    service_timeout_s = zones_stop_timeout_s(host)
+    timeout_s = min(rules.stop_s + max(service_timeout_s - DEFAULT_ZONES_STOP_TIMEOUT_S, 0), MAX_SHUTDOWN_S)
     deadline = time.monotonic() + timeout_s * host.stretch
     try:
         zones.act(host.run, zone, "shutdown", timeout_s=timeout_s)
@@ -247,33 +260,33 @@ def shut_down(host: Host, zone: str, rules: Brand) -> None:
     except ZoneFailed as failed:
         # svc:/system/zones shuts all zones down with the host. If its timeout is 0, zoneadmd does not wait at all.
         while (failed.ending or not service_timeout_s) and time.monotonic() < deadline and is_up(host, zone):
-            time.sleep(LOOK_AGAIN_S)
+            time.sleep(POLL_INTERVAL_S)
     if rules.machine and is_up(host, zone):
-        host.run([PKILL, "-KILL", "-z", zone, rules.machine], timeout_s=MARK_S)
+        host.run([PKILL, "-KILL", "-z", zone, rules.machine], timeout_s=MARK_TIMEOUT_S)
 
 
-def zones_stop_s(host: Host) -> int:
+def zones_stop_timeout_s(host: Host) -> int:
     """Return this host's timeout for a zone's shutdown, which an administrator may have raised for databases."""
     try:
-        output = smf.values(host.run, ZONES, "stop/timeout_seconds")
+        output = smf.values(host.run, ZONES_SERVICE, "stop/timeout_seconds")
     except SundogError:
         output = ""
-    return int(output) if output.isdigit() else ZONES_STOP_S
+    return int(output) if output.isdigit() else DEFAULT_ZONES_STOP_TIMEOUT_S
 
 
 def is_up(host: Host, zone: str) -> bool:
     existing = zones.zones(host.run).get(zone)
-    return existing is not None and existing.state not in AT_REST
+    return existing is not None and existing.state not in INACTIVE_STATES
 
 
-def is_at_rest(zone: str, existing: Optional[zones.Zone]) -> bool:
+def is_inactive(zone: str, existing: Optional[zones.Zone]) -> bool:
     """Return whether the zone is neither up nor booting here. A booting zone counts as installed until it is ready."""
-    return existing is None or existing.state in AT_REST and not zones.attended(zone)
+    return existing is None or existing.state in INACTIVE_STATES and not zones.attended(zone)
 
 
-def patiently(host: Host, params: Params, path: str, command: str, timeout_s: float) -> None:
+def retry_while_busy(host: Host, params: Params, path: str, command: str, timeout_s: float) -> None:
     """Run a zoneadm command, and retry while the zone is busy: processes that were just signalled may still exist."""
-    for pause_s in (*BUSY_PAUSES_S, None):
+    for pause_s in (*BUSY_RETRY_DELAYS_S, None):
         try:
             zones.act(host.run, params.zone, command, timeout_s=timeout_s)
             return
@@ -281,7 +294,7 @@ def patiently(host: Host, params: Params, path: str, command: str, timeout_s: fl
             if pause_s is None:
                 from sundog.resource.parts import holding
 
-                failed.what += holding.sentence(host, holding.below(host, path))
+                failed.what += holding.format_blocking_processes(host, holding.zfs_mountpoints_below(host, path))
             if pause_s is None or not failed.busy:
                 raise
         time.sleep(pause_s)
@@ -298,15 +311,15 @@ def came_up(host: Host, params: Params) -> bool:
     On illumos, a host that crashed with the zone still shows it as installed, which makes `pkg update` fail.
     """
     existing = zones.zones(host.run).get(params.zone)
-    if is_at_rest(params.zone, existing):
-        zonevnics.delete(host, params.zone, versions(params))
+    if is_inactive(params.zone, existing):
+        zonevnics.delete_vnics(host, params.zone, config_versions(params))
     if (
         existing is not None
         and existing.state == "installed"
         and brand(existing.brand).files
         and not has_files(existing.path)
     ):
-        let_go(host, params.zone, brand(existing.brand))
+        release_zone(host, params.zone, brand(existing.brand))
     return False
 
 
@@ -315,19 +328,19 @@ def tidy(host: Host, params: Params) -> None:
 
     zonecfg(8) stores their authorisations on the host.
     """
-    text = wanted(params)
-    previous = zonefile.text_of(os.path.join(CONFIGURED, params.zone))
+    text = read_config(params)
+    previous = zonefile.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))
     new_admins = text is not None and previous is not None and zonefile.admins(text) != zonefile.admins(previous)
-    if not new_admins and not zonevnics.existing(host, params.zone, versions(params)):
+    if not new_admins and not zonevnics.find_vnics(host, params.zone, config_versions(params)):
         return
-    with turn(params.zone, wait=False) as has_lock:
+    with zone_lock(params.zone, wait=False) as has_lock:
         if not has_lock:
             return
         existing = zones.zones(host.run).get(params.zone)
-        if is_at_rest(params.zone, existing):
-            zonevnics.delete(host, params.zone, versions(params))
+        if is_inactive(params.zone, existing):
+            zonevnics.delete_vnics(host, params.zone, config_versions(params))
         if new_admins and existing is not None and existing.state == "configured":
-            configure(host, params, existing)
+            configure_zone(host, params, existing)
 
 
 def probe(host: Host, params: Params) -> State:
@@ -335,30 +348,30 @@ def probe(host: Host, params: Params) -> State:
     existing = zones.zones(host.run).get(params.zone)
     if existing is not None and existing.state == "installed" and zones.attended(params.zone):
         return State(Condition.UNKNOWN, f"zone {params.zone} is halted or rebooting")
-    if existing is None or existing.state in AT_REST:
+    if existing is None or existing.state in INACTIVE_STATES:
         return State(Condition.OFFLINE, f"zone {params.zone} is {existing.state if existing else 'not configured'}")
-    if existing.state in PASSING:
+    if existing.state in TRANSIENT_STATES:
         return State(Condition.UNKNOWN, f"zone {params.zone} is {existing.state}")
     if existing.state != "running":
         return State(Condition.FAILED, f"zone {params.zone} is {existing.state}")
-    if brand(existing.brand).smf and lowered(host, params.zone):
+    if brand(existing.brand).smf and is_below_multi_user(host, params.zone):
         return State(Condition.FAILED, f"zone {params.zone} runs without its services: {MULTI_USER} is disabled in it")
-    return State(Condition.ONLINE, existing.state, warning=edits(host, params))
+    return State(Condition.ONLINE, existing.state, warning=manual_edit_warning(host, params))
 
 
-def edits(host: Host, params: Params) -> str:
+def manual_edit_warning(host: Host, params: Params) -> str:
     """Return a warning if the zone was changed by hand with zonecfg, or else ""."""
-    copy = os.path.join(CONFIGURED, params.zone)
-    if not zoneedits.edited(host, params.zone, copy):
+    copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
+    if not zoneedits.is_edited(host, params.zone, copy):
         return ""
     return (
         f"zone {params.zone} was changed with zonecfg on this host, and would move without the change: add it to "
         f"{params.config} and run 'sundog apply', or undo it; 'zonecfg -z {params.zone} export | diff "
-        f"{copy}{zoneedits.EXPORT} -' shows it"
+        f"{copy}{zoneedits.EXPORT_SUFFIX} -' shows it"
     )
 
 
-def lowered(host: Host, zone: str) -> bool:
+def is_below_multi_user(host: Host, zone: str) -> bool:
     """Return whether the zone was taken below multi-user, as by `init s`.
 
     A configured boot milestone does not count.
@@ -373,8 +386,8 @@ def lowered(host: Host, zone: str) -> bool:
 
 def second_look(host: Host, params: Params) -> State:
     """Query the zone's own SMF, for the case that zoneadm gave no result."""
-    text = zonefile.text_of(carried(params)) or ""
-    if not brand(zonefile.settings(text).get("brand", "")).smf:
+    text = zonefile.read_text(config_path(params)) or ""
+    if not brand(zonefile.global_properties(text).get("brand", "")).smf:
         return State(Condition.UNKNOWN, "a zone of this brand has no SMF to query")
     responding = services.is_responding(host.run, params.zone)
     if responding is None:
@@ -389,7 +402,9 @@ def holders(host: Host, params: Params) -> list[str]:
     from sundog.resource.parts import holding
 
     existing = zones.zones(host.run).get(params.zone)
-    return [] if existing is None else holding.processes(host, holding.below(host, existing.path))
+    return (
+        [] if existing is None else holding.blocking_processes(host, holding.zfs_mountpoints_below(host, existing.path))
+    )
 
 
 def known(host: Host, params: Params) -> dict[str, str]:
@@ -399,7 +414,11 @@ def known(host: Host, params: Params) -> dict[str, str]:
     existing = zones.zones(host.run).get(params.zone)
     if existing is None or existing.state != "running":
         return {}
-    return {zoneneeds.thing(params.zone): zoneneeds.told(host, existing, zonefile.text_of(carried(params)) or "")}
+    return {
+        zoneneeds.identity_key(params.zone): zoneneeds.describe_requirements(
+            host, existing, zonefile.read_text(config_path(params)) or ""
+        )
+    }
 
 
 def brings(host: Host, params: Params) -> dict[str, str]:
@@ -407,18 +426,18 @@ def brings(host: Host, params: Params) -> dict[str, str]:
     from sundog.resource.parts import zoneaddress
 
     existing = zones.zones(host.run).get(params.zone)
-    text = wanted(params) or ""
-    ip_type = existing.ip if existing is not None and not changed(params) else zonefile.ip_type(text)
+    text = read_config(params) or ""
+    ip_type = existing.ip if existing is not None and not has_config_changed(params) else zonefile.ip_type(text)
     ip_type = ip_type or zones.template_ip_type(zonefile.template(text))
-    return {zoneaddress.stack(params.zone): ip_type or ("exclusive" if is_solaris(host.run) else "shared")}
+    return {zoneaddress.ip_type_key(params.zone): ip_type or ("exclusive" if is_solaris(host.run) else "shared")}
 
 
 def links_down(host: Host, params: Params) -> list[str]:
     """Return the datalinks of this host that the zone uses and that are down. Raises CommandFailed."""
     from sundog.resource import vnic
 
-    wanted = zonefile.links(zonefile.text_of(carried(params)) or "")
-    present = vnic.links(host) if wanted else {}
+    wanted = zonefile.links(zonefile.read_text(config_path(params)) or "")
+    present = vnic.list_links(host) if wanted else {}
     return [name for name in wanted if name in present and present[name].state == "down"]
 
 
@@ -431,41 +450,41 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     """Check the zone's new file, the datalinks that it names, and any manually created zone of the same name."""
     from sundog.resource.parts import zoneneeds
 
-    text = zonefile.normalized(files[params.config])
+    text = zonefile.normalize(files[params.config])
     existing = zones.zones(host.run).get(params.zone)
-    links = [link for link in zonefile.links(text) if zoneneeds.link(link) not in known]
-    problems = [Problem(f"zone {params.zone}: {what}", remedy) for what, remedy in zonefile.mistakes(text)]
-    problems += zoneneeds.lacking_links(host, params.zone, links)
-    if existing is not None and zonefile.text_of(os.path.join(CONFIGURED, params.zone)) is None:
-        problems += filter(None, [zonefile.objection(params.zone, text, existing)])
+    links = [link for link in zonefile.links(text) if zoneneeds.link_key(link) not in known]
+    problems = [Problem(f"zone {params.zone}: {what}", remedy) for what, remedy in zonefile.find_errors(text)]
+    problems += zoneneeds.missing_link_problems(host, params.zone, links)
+    if existing is not None and zonefile.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone)) is None:
+        problems += filter(None, [zonefile.mismatch_problem(params.zone, text, existing)])
     if (
         not zonefile.zonepath(params.zone, text)
         and zonefile.template(text).startswith("SUNW")
         and not is_solaris(host.run)
     ):
         problems.append(
-            Problem(f"zone {params.zone}: its file sets no zonepath, which illumos requires", zonefile.EXPORT)
+            Problem(f"zone {params.zone}: its file sets no zonepath, which illumos requires", zonefile.EXPORT_REMEDY)
         )
     return problems
 
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     """Check that the zone has been installed at the zonepath in its file. Raises ZoneNotInstalled."""
-    text = zonefile.normalized(files[params.config])
+    text = zonefile.normalize(files[params.config])
     path = zonefile.zonepath(params.zone, text)
     if (
         path.startswith("/")
         and "%" not in path
-        and brand(zonefile.settings(text).get("brand", "")).files
+        and brand(zonefile.global_properties(text).get("brand", "")).files
         and not has_files(path)
     ):
-        raise without_files(params.zone, path, None)
+        raise not_installed_error(params.zone, path, None)
 
 
 def brand_problem(zone: str, text: str) -> Optional[Problem]:
     """Return a problem if the brand in the zone's file is not installed. A plain `create` uses the host's default."""
-    name = zonefile.settings(text).get("brand", "")
-    if not name or not os.path.isdir(BRANDS) or os.path.isdir(os.path.join(BRANDS, name)):
+    name = zonefile.global_properties(text).get("brand", "")
+    if not name or not os.path.isdir(BRANDS_DIR) or os.path.isdir(os.path.join(BRANDS_DIR, name)):
         return None
     return Problem(
         f"zone {zone}: this host has no brand {name}",
@@ -476,7 +495,11 @@ def brand_problem(zone: str, text: str) -> Optional[Problem]:
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether the zone is up or in transition here. Another zone with the same name does not count."""
     existing = zones.zones(host.run).get(params.zone)
-    if existing is None or existing.state in (*AT_REST, "incomplete") or other(params, existing) is not None:
+    if (
+        existing is None
+        or existing.state in (*INACTIVE_STATES, "incomplete")
+        or mismatch_problem(params, existing) is not None
+    ):
         return None
     return Activity(
         f"zone {params.zone} is {existing.state}",
@@ -489,28 +512,30 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     """Check that the zone could be configured and attached here, and that the host will not boot it by itself."""
     from sundog.resource.parts import zoneneeds
 
-    text = zonefile.text_of(carried(params))
+    text = zonefile.read_text(config_path(params))
     if text is None:
-        return [Problem(f"zone {params.zone}: {carried(params)} does not exist", "run 'sundog apply' again")]
+        return [Problem(f"zone {params.zone}: {config_path(params)} does not exist", "run 'sundog apply' again")]
     problems = []
     existing = zones.zones(host.run).get(params.zone)
     if zonefile.sets_autoboot(text) or existing is not None and zones.boots_by_itself(host.run, params.zone):
-        refused = autoboot(params.zone)
+        refused = autoboot_error(params.zone)
         problems.append(Problem(refused.what, refused.remedy))
     problems += [
-        problem for problem in (brand_problem(params.zone, text), other(params, existing)) if problem is not None
+        problem
+        for problem in (brand_problem(params.zone, text), mismatch_problem(params, existing))
+        if problem is not None
     ]
     if not problems:  # it can be configured here, so the attach comes next
         parent = zoneneeds.parent_problem(host, params.zone, known, text)
         problems += [parent] if parent is not None else []
-    problems += zoneneeds.problems(host, params.zone, known, text)
-    if is_at_rest(params.zone, existing):
-        problems += zonevnics.problems(host, params.zone, versions(params))
-    if existing is not None and existing.state not in AT_REST:
+    problems += zoneneeds.requirement_problems(host, params.zone, known, text)
+    if is_inactive(params.zone, existing):
+        problems += zonevnics.leftover_problems(host, params.zone, config_versions(params))
+    if existing is not None and existing.state not in INACTIVE_STATES:
         problems.append(
             Problem(
                 f"zone {params.zone} is {existing.state} here although its group does not run here",
-                ending(params.zone, existing.state),
+                state_remedy(params.zone, existing.state),
             )
         )
     return problems

@@ -19,7 +19,7 @@ from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import pooldisks, zfs, zpool
 
 if TYPE_CHECKING:
-    from sundog.resource.parts.poolcheck import PoolCheck
+    from sundog.resource.parts.poolcheck import StaleDeviceCheck
 
 TITLE = "ZFS pool"
 EXAMPLE = "{type: zpool, pool: shopweb}"
@@ -29,36 +29,36 @@ STOPPING = "is being exported"
 CARRIES = CLUSTER_WIDE = True
 
 #: An import may wait for the activity check of multihost (25 s a pool and more) and mount a thousand file systems.
-IMPORT_S = 1700.0
+IMPORT_TIMEOUT_S = 1700.0
 #: The time allowed for a stop (daemon/groups/doing.py), less the time to report why it failed. An export removes shares
 #: and mounts one by one.
-STOP_S = 580.0
-BUSY_PAUSES_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0, 2.0)
+EXPORT_TIMEOUT_S = 580.0
+BUSY_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0, 2.0)
 WORKING = zpool.WORKING
 #: Oracle's advice: below 90 %, up to 95 % where data is mostly added (Storage Pool Practices for Performance, 11.4).
-FULL = (98, 95, 90)
+FULL_WARNING_PERCENTS = (98, 95, 90)
 DD = "/usr/bin/dd"
-READ_S = 5.0
-READ_MOST = 4  # disks of a pool that are read directly when ZFS does not respond
+READ_TIMEOUT_S = 5.0
+MAX_DISKS_READ = 4  # disks of a pool that are read directly when ZFS does not respond
 
 
 class Params(NamedTuple):
     pool: Annotated[PoolName, "the pool, on disks that all nodes of the group can access"]
 
 
-def thing(params: Params) -> str:
+def identity_key(params: Params) -> str:
     """Return the pool's key among the group's resource identities."""
     return f"pool {params.pool}"
 
 
-def device_check(host: Host, params: Params, known: Mapping[str, str]) -> Optional["PoolCheck"]:
+def make_device_check(host: Host, params: Params, known: Mapping[str, str]) -> Optional["StaleDeviceCheck"]:
     """Return the check for stale devices, or None if the ledger records no current devices (core/ledger/devices.py)."""
-    if f"current {thing(params)}" not in known:
+    if f"current {identity_key(params)}" not in known:
         return None
     # imported late, so that a pool without redundancy starts sooner
-    from sundog.resource.parts.poolcheck import PoolCheck
+    from sundog.resource.parts.poolcheck import StaleDeviceCheck
 
-    return PoolCheck(host.run, params.pool, known)
+    return StaleDeviceCheck(host.run, params.pool, known)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:
@@ -67,41 +67,41 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     Raises PoolInUse, PoolNotFound, PoolForeign, PoolSuspended, PoolStale, PoolDiverged, PlaceTaken, CommandFailed.
     """
     permit = restored.checked_permit(host, params.pool, permit)
-    guid = permit.known.get(thing(params), "")
+    guid = permit.known.get(identity_key(params), "")
     imported = zpool.pools(host.run).get(params.pool)
     if imported is None:
-        brought(host, params, permit, guid)
+        import_from_known_disks(host, params, permit, guid)
     elif guid and imported.guid not in ("", guid):
-        raise foreign(params, imported.guid, guid)
+        raise wrong_guid_error(params, imported.guid, guid)
     else:
         refuse_broken(
             params.pool, "SUSPENDED" if is_suspended(host, params, zpool.trouble(host.run)) else imported.health
         )
         # The pool is still imported from its creation, or from an import that was interrupted or only partly mounted.
         zpool.uncache_pool(host.run, params.pool)
-    check = device_check(host, params, permit.known)
+    check = make_device_check(host, params, permit.known)
     if check is not None:
         check.verify_imported()
-    unlocked(host, params)
+    load_encryption_keys(host, params)
     mount_all(host, params)
 
 
-def unlocked(host: Host, params: Params) -> bool:
+def load_encryption_keys(host: Host, params: Params) -> bool:
     """Load the pool's encryption keys. Return True if this makes more datasets mountable."""
     if not zpool.encrypts(host.run, params.pool):
         return False
     from sundog.resource.parts import poolkeys  # imported late: most pools are not encrypted
 
-    return poolkeys.load(host, params.pool)
+    return poolkeys.load_keys(host, params.pool)
 
 
 def mount_all(host: Host, params: Params) -> None:
     """Mount and share the pool's file systems. A failed share is only logged, because the data is still available."""
-    poolmounts.forget(params.pool)
-    mounted = mounts.complete(host.run, params.pool)
+    poolmounts.delete_expected(params.pool)
+    mounted = mounts.mount_missing(host.run, params.pool)
     try:
         wanted = zfs.wanted_shares(host.run, params.pool)
-        poolmounts.record(params.pool, poolmounts.Expected(mounted, wanted))
+        poolmounts.save_expected(params.pool, poolmounts.ExpectedMounts(mounted, wanted))
         errors = zfs.share_missing(host.run, wanted)
     except SundogError as error:
         errors = [str(error)]
@@ -109,15 +109,15 @@ def mount_all(host: Host, params: Params) -> None:
         log(f"sundog: pool {params.pool} is mounted, but not all of its file systems are shared: {text}")
 
 
-def brought(host: Host, params: Params, permit: Permit, guid: str) -> None:
+def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: str) -> None:
     """Import the pool from the disks on which this host last saw it, or else search all disks."""
     known_disks = pooldisks.folder(guid)
-    check = device_check(host, params, permit.known)
+    check = make_device_check(host, params, permit.known)
     pooldisks.forget(params.pool)
     if known_disks and (check is None or check.is_complete_in(known_disks)):
         try:
             zpool.import_pool(
-                host.run, params.pool, force=permit.force, timeout_s=IMPORT_S, guid=guid, folder=known_disks
+                host.run, params.pool, force=permit.force, timeout_s=IMPORT_TIMEOUT_S, guid=guid, folder=known_disks
             )
             pooldisks.imported(guid)
             return
@@ -128,17 +128,17 @@ def brought(host: Host, params: Params, permit: Permit, guid: str) -> None:
                 raise
     try:
         if check is None:
-            zpool.import_pool(host.run, params.pool, force=permit.force, timeout_s=IMPORT_S, guid=guid)
+            zpool.import_pool(host.run, params.pool, force=permit.force, timeout_s=IMPORT_TIMEOUT_S, guid=guid)
         else:
-            check.import_pool(permit.force, IMPORT_S)
+            check.import_pool(permit.force, IMPORT_TIMEOUT_S)
     except zpool.PoolNotFound:
         other = next((entry for entry in zpool.found(host.run) if entry.name == params.pool), None) if guid else None
         if other is None:
             raise
-        raise foreign(params, other.guid, guid) from None
+        raise wrong_guid_error(params, other.guid, guid) from None
 
 
-def foreign(params: Params, guid: str, wanted: str) -> zpool.PoolForeign:
+def wrong_guid_error(params: Params, guid: str, wanted: str) -> zpool.PoolForeign:
     return zpool.PoolForeign(
         f"the pool {params.pool} that this host sees is a different pool: its GUID is {guid}, the group's is {wanted}",
         f"connect the disks of the right pool; if it was replaced on purpose: {accept()}",
@@ -183,20 +183,20 @@ def stop(host: Host, params: Params) -> None:
         return
     if is_suspended(host, params, zpool.trouble(host.run)) or health == "SUSPENDED":
         refuse_broken(params.pool, "SUSPENDED")
-    deadline = time.monotonic() + STOP_S
-    for pause_s in (*BUSY_PAUSES_S, None):
+    deadline = time.monotonic() + EXPORT_TIMEOUT_S
+    for pause_s in (*BUSY_RETRY_DELAYS_S, None):
         try:
             zpool.export_pool(host.run, params.pool, timeout_s=deadline - time.monotonic())
             return
         except zpool.PoolBusy as busy:
             if pause_s is None:
-                busy.what += held_by(host, params)
+                busy.what += format_blockers(host, params)
                 raise
         # Processes that were just signalled may not have exited yet.
         time.sleep(pause_s)
 
 
-def held_by(host: Host, params: Params) -> str:
+def format_blockers(host: Host, params: Params) -> str:
     """Return the blocking processes and mounts as a suffix for an error message, or "" if there are none."""
     try:
         blockers = holders(host, params, everybody=True)
@@ -219,14 +219,14 @@ def probe(host: Host, params: Params) -> State:
     if health not in WORKING:
         # Even an export cannot succeed then: it waits for a write that never completes.
         return State(Condition.FAILED, f"pool {params.pool} is {health} on this host", RESET)
-    mount_health = poolmounts.check(host.run, params.pool)
+    mount_health = poolmounts.check_mounts(host.run, params.pool)
     if mount_health.failure:
         return State(Condition.FAILED, mount_health.failure)
-    warnings = (mount_health.warning, warning(host, params, health, bool(trouble.suspended)))
+    warnings = (mount_health.warning, health_warning(host, params, health, bool(trouble.suspended)))
     return State(Condition.ONLINE, health, warning="; ".join(filter(None, warnings)))
 
 
-def warning(host: Host, params: Params, health: str, others_hang: bool) -> str:
+def health_warning(host: Host, params: Params, health: str, others_hang: bool) -> str:
     """Return a warning if the pool is nearly full or degraded, or else "".
 
     Usage is reported in steps, so a pool that fills up causes three warnings instead of one for each percent.
@@ -235,7 +235,7 @@ def warning(host: Host, params: Params, health: str, others_hang: bool) -> str:
     if not others_hang:  # `zfs get` goes through all pools, and would wait for them
         with contextlib.suppress(SundogError):
             percent = zfs.filled(host.run).get(params.pool, 0)
-    level = next((level for level in FULL if percent >= level), 0)
+    level = next((level for level in FULL_WARNING_PERCENTS if percent >= level), 0)
     if level:
         return (
             f"pool {params.pool} is {f'more than {level} % ' if percent < 100 else ''}full: free space, or add a disk"
@@ -259,14 +259,14 @@ def lost(host: Host, params: Params) -> str:
 def second_look(host: Host, params: Params) -> State:
     """Read the pool's disks directly. ZFS does not respond while any pool of the host hangs in an export."""
     disks: Sequence[str] = pooldisks.raw(params.pool)
-    step = max(1, len(disks) // READ_MOST)
-    sample = disks[::step][:READ_MOST]
+    step = max(1, len(disks) // MAX_DISKS_READ)
+    sample = disks[::step][:MAX_DISKS_READ]
     if not sample:
         return State(Condition.UNKNOWN, f"the disks of pool {params.pool} are unknown")
     unreadable = [
         disk
         for disk in sample
-        if not host.run([DD, f"if={disk}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=READ_S).ok
+        if not host.run([DD, f"if={disk}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=READ_TIMEOUT_S).ok
     ]
     if 2 * len(unreadable) > len(sample):
         return State(Condition.FAILED, f"pool {params.pool}: this host cannot read {', '.join(unreadable)}", RESET)
@@ -286,34 +286,34 @@ def known(host: Host, params: Params) -> dict[str, str]:
             imported.guid,
             [file_system.mountpoint for file_system in zfs.file_systems(host.run, params.pool) if file_system.wanted],
         )
-    return {thing(params): imported.guid, **poolkeys.told(host, params.pool)}
+    return {identity_key(params): imported.guid, **poolkeys.key_file_identities(host, params.pool)}
 
 
 def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:
     """Return whether the pool's GUID differs from the recorded one. This shares its command with the probe."""
     imported = zpool.pools(host.run).get(params.pool)
-    return imported is not None and imported.guid not in ("", known.get(thing(params), imported.guid))
+    return imported is not None and imported.guid not in ("", known.get(identity_key(params), imported.guid))
 
 
 def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:
     """Describe the processes, mounts and logical units that block an export; with `everybody`, the cluster's too."""
     from sundog.resource.parts import holding
 
-    mountpoints = holding.of_pool(host, params.pool)
+    mountpoints = holding.pool_mountpoints(host, params.pool)
     return [
-        *holding.processes(host, mountpoints, everybody),
-        *holding.mounts(host, mountpoints, params.pool, everybody),
-        *holding.volumes(host, params.pool, everybody),
+        *holding.blocking_processes(host, mountpoints, everybody),
+        *holding.blocking_mounts(host, mountpoints, params.pool, everybody),
+        *holding.blocking_volumes(host, params.pool, everybody),
     ]
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether the group's pool is imported here, under any name. Another pool with its name does not count."""
-    guid = known.get(thing(params), "")
+    guid = known.get(identity_key(params), "")
     for name, imported in zpool.pools(host.run).items():
         if imported.guid == guid if guid and imported.guid else name == params.pool:
             try:
-                unusual = how_imported(host, params, name, imported.health, known)
+                unusual = adoption_blockers(host, params, name, imported.health, known)
             except SundogError:
                 unusual = ["and cannot be checked"]
             return Activity(
@@ -325,21 +325,21 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     return None
 
 
-def how_imported(host: Host, params: Params, name: str, health: str, known: Mapping[str, str]) -> list[str]:
+def adoption_blockers(host: Host, params: Params, name: str, health: str, known: Mapping[str, str]) -> list[str]:
     """Return the reasons why a start cannot adopt the pool that is imported as `name`. Raises SundogError."""
     renamed = [f"as {name}"] if name != params.pool else []
     if health not in WORKING:
         return [*renamed, f"and {health}"]
     unusual = [*renamed, *(f"with {option}" for option in zpool.import_options(host.run, name))]
-    check = None if unusual else device_check(host, params, known)
-    return ["from stale devices alone"] if check is not None and check.judge_imported().stale else unusual
+    check = None if unusual else make_device_check(host, params, known)
+    return ["from stale devices alone"] if check is not None and check.assess_imported().stale else unusual
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that this host sees the group's pool and has a hostid."""
     from sundog.resource.parts import poolkeys
 
-    problems = [*poolkeys.problems(params.pool, known)]
+    problems = [*poolkeys.key_file_problems(params.pool, known)]
     if int(host.hostid(), 16) == 0:
         problems.append(
             Problem(
@@ -356,11 +356,11 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
                 "host at once with 'uadmin 5 1'",
             ),
         ]
-    check = device_check(host, params, known)
+    check = make_device_check(host, params, known)
     try:
-        if check is not None and check.select().has_outsiders:
+        if check is not None and check.select_devices().has_outsiders:
             # A listing would show the pool as a former device remembers it.
-            return [*problems, *taken(host, params, known.get(thing(params), ""))]
+            return [*problems, *mountpoint_problems(host, params, known.get(identity_key(params), ""))]
     except ConfigProblem as refused:
         return [*problems, Problem(refused.what, refused.remedy)]
     try:
@@ -370,20 +370,20 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         if failed.done.timed_out:
             return problems
         raise
-    problems += restored.problems(params.pool, listed, known)
+    problems += restored.import_problems(params.pool, listed, known)
     return [
         *problems,
-        *unseen(params, listed, known.get(thing(params), "")),
-        *taken(host, params, known.get(thing(params), "")),
+        *listing_problems(params, listed, known.get(identity_key(params), "")),
+        *mountpoint_problems(host, params, known.get(identity_key(params), "")),
     ]
 
 
-def unseen(params: Params, listed: Sequence[zpool.Importable], guid: str) -> list[Problem]:
+def listing_problems(params: Params, listed: Sequence[zpool.Importable], guid: str) -> list[Problem]:
     """Return the pool's problems in the listing of `zpool import`, and record its disks."""
     named = [entry for entry in listed if entry.name == params.pool]
     matches = [entry for entry in listed if entry.guid == guid] if guid else named
     if not matches and named:
-        other = foreign(params, named[0].guid, guid)
+        other = wrong_guid_error(params, named[0].guid, guid)
         return [Problem(other.what, other.remedy)]
     if not matches:
         return [
@@ -428,12 +428,12 @@ def unseen(params: Params, listed: Sequence[zpool.Importable], guid: str) -> lis
     return []
 
 
-def taken(host: Host, params: Params, guid: str) -> list[Problem]:
+def mountpoint_problems(host: Host, params: Params, guid: str) -> list[Problem]:
     """Check that the mount points that the pool last had on this host are free."""
     problems = []
     for mountpoint in pooldisks.mounts(guid):
         try:
-            mounts.refuse_taken(host.run, params.pool, mountpoint)
-        except mounts.PlaceTaken as error:
+            mounts.refuse_occupied(host.run, params.pool, mountpoint)
+        except mounts.MountpointNotEmpty as error:
             problems.append(Problem(error.what, error.remedy))
     return problems

@@ -12,7 +12,7 @@ from sundog.config.fields import Cidr
 from sundog.errors import ConfigProblem
 from sundog.kinds import Permit
 from sundog.resource import floating_ip as resource
-from sundog.resource.floating_ip import InZone
+from sundog.resource.floating_ip import TargetZoneName
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm, neighbours
 from sundog.solaris.net.addresses import numeric, same
@@ -97,7 +97,7 @@ class Address:
         if any(same(existing.address, address) for existing in present):
             raise TrialFailed(f"this host has {address} itself", FREE)
         try:
-            interface = resource.interface_for(resource.Params(Cidr(cidr)), present)
+            interface = resource.find_interface(resource.Params(Cidr(cidr)), present)
         except ConfigProblem as error:
             raise TrialFailed(error.what, FREE) from None
         source = next(
@@ -135,7 +135,7 @@ class Address:
 
     def place(self) -> None:
         """Configure the address in the test zone."""
-        resource.start(self.host, self.params._replace(zone=InZone(NAME)), Permit(1, False, "a trial"))
+        resource.start(self.host, self.params._replace(zone=TargetZoneName(NAME)), Permit(1, False, "a trial"))
 
     def stop(self) -> None:
         resource.stop(self.host, self.params)

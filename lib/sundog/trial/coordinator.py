@@ -36,7 +36,7 @@ SERVICES = (
     instances.COORDINATOR,
     "svc:/system/sundog/failfast:default",
 )
-INSTANCES = (f"{instances.GROUPS}{NAME}", f"svc:/system/sundog/resource/*:{NAME}*")
+INSTANCES = (f"{instances.GROUP_PREFIX}{NAME}", f"svc:/system/sundog/resource/*:{NAME}*")
 #: The application appends its process ID at each start.
 STARTS = f"{PLACE}/starts"
 HEADER = "# Written by 'sundog trial'. To remove it, run 'sundog trial --clean'.\n"
@@ -154,7 +154,7 @@ class TrialCoordinator:
         self._wait_for_group("offline")
 
     def start_group_by_svcadm(self) -> None:
-        self._command(smf.SVCADM, "enable", "-rt", f"{instances.GROUPS}{NAME}")
+        self._command(smf.SVCADM, "enable", "-rt", f"{instances.GROUP_PREFIX}{NAME}")
         self._wait_for_group("online")
 
     def stop(self) -> None:
@@ -194,7 +194,7 @@ class TrialCoordinator:
         if found:
             smf.disable(self.run, found)
             self._wait("the group is not disabled", lambda: self._are_all("disabled", *INSTANCES), GROUP_TIMEOUT_S)
-            smf.configure(self.run, instances.deletion(set(found)))
+            smf.configure(self.run, instances.deletion_batch(set(found)))
 
     def _remove_files(self) -> None:
         existed = json.loads(self.made.things["coordinator"])

@@ -7,7 +7,7 @@ from typing import Any, Optional, Union
 
 from sundog.errors import SundogError
 from sundog.resource.floating_ip import AddressInUse
-from sundog.resource.parts.instances import running
+from sundog.resource.parts.instances import running_groups
 from sundog.solaris import release
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
@@ -75,7 +75,7 @@ class Player:
             "python": platform.python_version(),
             "sundog": VERSION,
             "hostid": self.host.hostid(),
-            "groups": running(self.run),
+            "groups": running_groups(self.run),
             "coordinator_obstacle": coordinator.obstacle(self.run),
         }
 

@@ -61,7 +61,7 @@ class Pool:
         if not os.path.lexists(f"{directory}/disk"):
             os.symlink(DISK, f"{directory}/disk")
         os.utime(directory)
-        resource.start(self.host, PARAMS, Permit(1, force, "a trial", {resource.thing(PARAMS): self.guid}))
+        resource.start(self.host, PARAMS, Permit(1, force, "a trial", {resource.identity_key(PARAMS): self.guid}))
 
     def link_as_device(self) -> None:
         """Make a plain `zpool import` find the pool."""
@@ -71,7 +71,7 @@ class Pool:
 
     def recognise(self) -> None:
         """Raise TrialFailed unless the resource type identifies the pool by its GUID."""
-        if resource.known(self.host, PARAMS) != {resource.thing(PARAMS): self.guid}:
+        if resource.known(self.host, PARAMS) != {resource.identity_key(PARAMS): self.guid}:
             raise TrialFailed(f"pool {NAME} is not known by its GUID {self.guid}")
 
     def stop(self) -> None:
@@ -160,7 +160,7 @@ class Pool:
             result = self.host.run([zpool.ZPOOL, "destroy", "-f", NAME], timeout_s=MAKE_S)
             if "busy" in result.said:
                 raise TrialFailed(
-                    f"pool {NAME} is in use{resource.held_by(self.host, PARAMS)}",
+                    f"pool {NAME} is in use{resource.format_blockers(self.host, PARAMS)}",
                     "stop the processes that use it",
                     result.last_line,
                 )
@@ -174,7 +174,7 @@ class Pool:
             if os.path.lexists(path):
                 os.unlink(path)
         if os.path.isdir(PLACE):
-            mounts.clear(PLACE)  # left behind if the host was reset and booted without the pool
+            mounts.clear_mountpoint(PLACE)  # left behind if the host was reset and booted without the pool
             os.rmdir(PLACE)
         self.made.gone("pool")
 

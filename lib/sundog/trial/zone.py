@@ -14,7 +14,7 @@ from sundog.folders import is_own_file
 from sundog.kinds import Condition, Permit
 from sundog.resource import zone as resource
 from sundog.resource.parts import zoneedits
-from sundog.resource.parts.zoneattach import let_go
+from sundog.resource.parts.zoneattach import release_zone
 from sundog.resource.parts.zonefile import ZoneFile
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zones
@@ -54,7 +54,7 @@ BARE = 256 << 20  # the size of a pool without a zone
 def brands() -> list[str]:
     """Return the brands that are installed on this host."""
     try:
-        return sorted(os.listdir(resource.BRANDS))
+        return sorted(os.listdir(resource.BRANDS_DIR))
     except OSError:
         return []
 
@@ -121,7 +121,7 @@ class Zone:
 
     def crash(self) -> None:
         """Halt the zone without detaching it, which leaves the host in the same state as after a reset."""
-        zones.act(self.host.run, NAME, "halt", timeout_s=resource.HALT_S)
+        zones.act(self.host.run, NAME, "halt", timeout_s=resource.HALT_TIMEOUT_S)
 
     def remove(self) -> None:
         """Remove the zone if it belongs to the self-test, and its files. Raises TrialFailed, SundogError."""
@@ -131,17 +131,17 @@ class Zone:
                 raise TrialFailed(
                     f"zone {NAME} is at {existing.path}, so no trial has created it", f"zonecfg -z {NAME} info"
                 )
-            if existing.state not in (*resource.AT_REST, "incomplete"):
-                zones.act(self.host.run, NAME, "halt", timeout_s=resource.HALT_S)
+            if existing.state not in (*resource.INACTIVE_STATES, "incomplete"):
+                zones.act(self.host.run, NAME, "halt", timeout_s=resource.HALT_TIMEOUT_S)
             if existing.state != "configured":
                 try:
                     zones.act(self.host.run, NAME, "uninstall", "-F", timeout_s=UNINSTALL_S)
                 except SundogError:  # the pool is destroyed next, with the zone's files
-                    let_go(self.host, NAME, brand(existing.brand))
+                    release_zone(self.host, NAME, brand(existing.brand))
             zones.forget(self.host.run, NAME)
         logs = [path for pattern in LOGS for path in glob.glob(pattern) if is_own_file(path)]
-        zoneedits.forget(f"{resource.CONFIGURED}/{NAME}")
-        for path in (FILE, f"{resource.CONFIGURED}/{NAME}", *logs):
+        zoneedits.delete_baseline(f"{resource.CONFIG_COPIES_DIR}/{NAME}")
+        for path in (FILE, f"{resource.CONFIG_COPIES_DIR}/{NAME}", *logs):
             if os.path.lexists(path):
                 os.unlink(path)
         self.made.gone("zone")

@@ -13,8 +13,8 @@ from lab.groups.methods_site import METHOD, Site
 from lab.two_hosts import write_fsynced
 from sundog.config.load import parse
 from sundog.resource import parameters
-from sundog.resource.parts.instances import batch, deletion, method_line, of_group
-from sundog.resource.parts.layout import OURS, Layout
+from sundog.resource.parts.instances import cluster_batch, deletion_batch, group_fmris, method_line
+from sundog.resource.parts.layout import INSTANCE_PATTERNS, SmfSync
 from sundog.solaris.run import Done
 from sundog.solaris.smf import SVCCFG, configure, states
 from sunlab.lab import Lab
@@ -407,7 +407,7 @@ def test_the_instances_of_a_configuration_work_under_smf_and_can_be_written_twic
     )
     for existing in (set(), {server, ip, group}):
         site.lab.exec(
-            "n2", ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"], input=batch(cluster, existing)
+            "n2", ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"], input=cluster_batch(cluster, existing)
         )
         assert site.sh("n2", f"svcs -H -o state {server} {ip} {group}").split() == ["disabled"] * 3
 
@@ -426,7 +426,9 @@ def test_the_instances_of_a_configuration_work_under_smf_and_can_be_written_twic
     assert site.lab.exec("n2", ["/bin/sh", "-c", "kill -0 $(cat /var/tmp/pid)"], check=False).returncode != 0
     empty = parse(CLUSTER[: CLUSTER.index("groups:")], name="test", types=parameters(), files={})
     site.lab.exec(
-        "n2", ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"], input=batch(empty, {server, ip, group})
+        "n2",
+        ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"],
+        input=cluster_batch(empty, {server, ip, group}),
     )
     assert "sundog/resource" not in site.sh("n2", "svcs -a -H -o fmri")
 
@@ -452,23 +454,23 @@ def test_instances_are_finished_wherever_svccfg_was_killed(site: Site, node: str
         # After `add`; after an empty property group; within `needs`; before the last general/enabled, and refresh.
         for lines_left in (0, 2, 15, -2, -1):  # noqa: B007
             with pytest.raises(Killed):
-                Layout().apply(killed, cluster)
-            Layout().apply(run, cluster)
-            made = states(run, *OURS)
+                SmfSync().apply(killed, cluster)
+            SmfSync().apply(run, cluster)
+            made = states(run, *INSTANCE_PATTERNS)
             assert [seen.state for seen in made.values()] == ["disabled"] * 3
             assert len(site.sh(node, f"svcprop -p needs/entities -p sundog/group {' '.join(made)}").splitlines()) == 6
-            assert run([SVCCFG, "-f", "-"], input=deletion(made.keys())).ok
+            assert run([SVCCFG, "-f", "-"], input=deletion_batch(made.keys())).ok
     finally:
         site.sh(node, f"rm {complete.FILE}")
-        run([SVCCFG, "-f", "-"], input=deletion(states(run, *OURS).keys()))
+        run([SVCCFG, "-f", "-"], input=deletion_batch(states(run, *INSTANCE_PATTERNS).keys()))
 
 
 def test_a_parameter_that_a_release_renames_reaches_a_running_instance_without_a_restart(site: Site) -> None:
     cluster = parse(CLUSTER, name="test", types=parameters(), files={})
     service = "svc:/system/sundog/resource/floating-ip"
-    server, ip, group = instances = of_group(cluster.groups["app"])
+    server, ip, group = instances = group_fmris(cluster.groups["app"])
     earlier = method_line("floating-ip", "stop").replace("address=%{sundog/address}", "cidr=%{sundog/cidr}")
-    Layout().apply(site.run_on_n2, cluster)
+    SmfSync().apply(site.run_on_n2, cluster)
     try:
         site.sh("n2", f"svcadm enable -ts {server} {ip} {group}")
         configure(
@@ -478,14 +480,14 @@ def test_a_parameter_that_a_release_renames_reaches_a_running_instance_without_a
         )
         started = f"svcprop -p restarter/start_method_timestamp {server} {ip} {group}"
         before = site.sh("n2", started)
-        Layout().apply(site.run_on_n2, cluster)
+        SmfSync().apply(site.run_on_n2, cluster)
         assert site.sh("n2", f"svcs -Ho state {server} {ip} {group}").split() == ["online"] * 3
         assert site.sh("n2", started) == before
         site.sh("n2", f"svcadm disable -ts {group} {ip}")
         assert "10.79.0.101" not in site.sh("n2", "ipadm show-addr")
     finally:
         site.sh("n2", f"svcadm disable -ts {group} {ip} {server}")
-        configure(site.run_on_n2, deletion(set(instances)))
+        configure(site.run_on_n2, deletion_batch(set(instances)))
 
 
 def test_commands_of_a_user_have_the_users_project_and_privileges_and_are_otherwise_as_roots(site: Site) -> None:
@@ -521,7 +523,7 @@ def test_a_server_with_a_session_of_its_own_is_ended_with_the_start_that_fails(s
     site.lab.exec(
         "n2",
         ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"],
-        input=batch(parse(text, name="test", types=parameters(), files={}), set()),
+        input=cluster_batch(parse(text, name="test", types=parameters(), files={}), set()),
     )
     site.sh("n2", f"svcadm enable -t {server}")
     site.until(lambda: site.sh("n2", f"svcs -H -o state {server}") == "maintenance")

@@ -18,7 +18,7 @@ from sundog.config.load import load, validate_file
 from sundog.control.asker import current_user_label
 from sundog.errors import SundogError
 from sundog.resource import names
-from sundog.resource.floating_ip import InZone
+from sundog.resource.floating_ip import TargetZoneName
 from sundog.support import host_check
 from sundog.support.host import table
 from unit.coordinator import Coordinator
@@ -26,7 +26,7 @@ from unit.coordinator import Coordinator
 
 class Ip(NamedTuple):
     address: Cidr
-    zone: Optional[InZone] = None
+    zone: Optional[TargetZoneName] = None
 
 
 class Zone(NamedTuple):

@@ -200,7 +200,7 @@ def test_only_what_the_groups_need_is_looked_at(monkeypatch: pytest.MonkeyPatch)
 
 
 def test_the_brand_of_a_zone_that_may_come_is_looked_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(system.os.path, "isdir", lambda path: path in (zone.BRANDS, f"{zone.BRANDS}/sparse"))
+    monkeypatch.setattr(system.os.path, "isdir", lambda path: path in (zone.BRANDS_DIR, f"{zone.BRANDS_DIR}/sparse"))
     web = Resource("z", "zone", (), SimpleNamespace(zone="web1", config="web1.cfg"))
     for text, wrong in (("create -t sparse", 0), ("create -t SYSsolaris-kz", 1), ("create -b; set brand=lx", 1)):
         cluster = Cluster("shop", "key", {}, {}, {"web": Group("web", ("n1",), (web,))}, files={"web1.cfg": text})

@@ -13,7 +13,7 @@ from sundog.config.fields import AbsPath, BadValue, Cidr, FileName, Fmri, Name, 
 from sundog.config.load import load, parse, validate
 from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
-from sundog.resource.floating_ip import InZone
+from sundog.resource.floating_ip import TargetZoneName
 
 
 class Pool(NamedTuple):
@@ -25,7 +25,7 @@ class Ip(NamedTuple):
     address: Cidr
     tries: int = 3
     interface: Optional[Name] = None
-    zone: Optional[InZone] = None
+    zone: Optional[TargetZoneName] = None
 
 
 class Zone(NamedTuple):
@@ -109,7 +109,7 @@ def test_the_whole_example_becomes_the_objects_that_it_says() -> None:
         ("ip", "floating-ip", ("zone",)),
     ]
     assert web.resources[0].params == Pool(PoolName("shopweb"), (AbsPath("/web"), AbsPath("/log")))
-    assert web.resources[2].params == Ip(Cidr("10.0.0.100/24"), zone=InZone("web1"))
+    assert web.resources[2].params == Ip(Cidr("10.0.0.100/24"), zone=TargetZoneName("web1"))
     assert (cluster.source, cluster.files) == (GOOD, FILES)
 
 

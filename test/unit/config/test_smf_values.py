@@ -8,7 +8,7 @@ from sundog.config.load import parse, validate
 from sundog.config.problems import ERROR, WARNING
 from sundog.errors import SundogError
 from sundog.resource import names, parameters
-from sundog.resource.parts.instances import batch, service_batch
+from sundog.resource.parts.instances import cluster_batch, service_batch
 from sundog.solaris.run import Done
 from sundog.solaris.svccfg import run_batch
 
@@ -43,10 +43,10 @@ def test_check_draws_the_line_where_svccfg_does(character, counts):
     fits = text(type="exec", start=command)
     over = text(type="exec", start=command + "x")
     assert too_long(fits) == []
-    run_batch(accepts, batch(parse(fits, name="test", types=parameters(), files={}), set()))
+    run_batch(accepts, cluster_batch(parse(fits, name="test", types=parameters(), files={}), set()))
     assert too_long(over) == [(ERROR, "groups.web.resources.app.start")]
     with pytest.raises(SundogError, match="'setprop sundog/start' of web,app is longer"):
-        run_batch(accepts, batch(parse(over, name="test", types=parameters(), files={}), set()))
+        run_batch(accepts, cluster_batch(parse(over, name="test", types=parameters(), files={}), set()))
 
 
 def test_a_list_counts_as_one_value():

@@ -92,7 +92,7 @@ def test_what_smf_gave_up_and_the_monitor_finds_too_is_one_failure_for_which_ano
 
 
 def test_a_command_with_a_long_timeout_is_on_trial_as_long_as_it_may_take_to_come_up() -> None:
-    slow = replace(DB, type="exec", params=exec_.Params(Command("/db &"), timeout=exec_.Patience("5m")))
+    slow = replace(DB, type="exec", params=exec_.Params(Command("/db &"), timeout=exec_.CommandTimeout("5m")))
     ills = LocalRecovery(2.0)
     web = replace(WEB, resources=(slow,))
     ills.record_smf_failure(0.0, GroupFailed("web", "db", "the process died"))

@@ -42,7 +42,7 @@ def within_s(machine):
 
 
 def test_the_stretch_of_a_group_reaches_its_monitors_and_methods_and_ends_by_itself(tmp_path, monkeypatch):
-    monkeypatch.setattr(instances, "names", lambda kind: Task._fields)
+    monkeypatch.setattr(instances, "param_names", lambda kind: Task._fields)
 
     async def scene(cluster):
         one = await ready(cluster)

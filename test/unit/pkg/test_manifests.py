@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from sundog import resource
-from sundog.resource.parts.instances import METHOD, method_line, names, service_batch
+from sundog.resource.parts.instances import METHOD, method_line, param_names, service_batch
 
 TOP = Path(__file__).parents[3]
 MANIFESTS = sorted((TOP / "manifests").glob("*.xml"))
@@ -49,7 +49,7 @@ def test_a_type_has_its_methods_with_every_parameter(type_name: str) -> None:
     assert service(name).attrib["name"] == "system/sundog/" + name.replace("-", "/", 1)
     for method in ("start", "stop"):
         assert execs(name)[method].attrib["exec"] == method_line(type_name, method)
-    keys = {"group", "resource", *(() if type_name == "group" else names(type_name))}
+    keys = {"group", "resource", *(() if type_name == "group" else param_names(type_name))}
     group = next(one for one in service(name).findall("property_group") if one.attrib["name"] == "sundog")
     assert {one.attrib["name"]: one.attrib["value"] for one in group} == dict.fromkeys(keys, "")
     assert service(name).find("create_default_instance") is None

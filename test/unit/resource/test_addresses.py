@@ -11,7 +11,7 @@ import pytest
 from sundog.config.fields import Cidr
 from sundog.kinds import MOVE, Condition, Permit
 from sundog.resource import floating_ip
-from sundog.resource.floating_ip import InZone
+from sundog.resource.floating_ip import TargetZoneName
 from sundog.resource.parts import netprofile, zoneaddress
 from sundog.solaris.net import neighbours
 from unit.scripted import Script, host
@@ -20,8 +20,8 @@ PERMIT = Permit(4, False, "first start")
 NOTHING = (0, "", "")
 OWN = "net1/v4:static:ok:192.168.7.1/24\nnet0/v4:static:ok:10.0.0.1/24\n"
 IP = floating_ip.Params(Cidr("10.0.0.100/24"))
-INSIDE = IP._replace(zone=InZone("web1"))
-LABEL = floating_ip.label("10.0.0.100")
+INSIDE = IP._replace(zone=TargetZoneName("web1"))
+LABEL = floating_ip.address_label("10.0.0.100")
 
 
 def shown(state: str = "ok", interface: str = "net0", name: str = LABEL, address: str = "10.0.0.100") -> str:
@@ -62,7 +62,7 @@ def test_an_address_that_its_zone_does_not_take_is_taken_away_again() -> None:
 
 @pytest.mark.parametrize("state", ["installed", "configured"])
 def test_a_zone_that_does_not_run_takes_no_address(state: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zoneaddress, "REBOOT_S", 0.0)
+    monkeypatch.setattr(zoneaddress, "REBOOT_TIMEOUT_S", 0.0)
     here, script = host(zoneadm_list=zone(state))
     with pytest.raises(zoneaddress.ZoneNotUp, match=f"zone web1 is {state}"):
         floating_ip.start(here, INSIDE, PERMIT)
@@ -80,7 +80,7 @@ def test_nobody_waits_for_a_zone_that_has_died(before: list, monkeypatch: pytest
 
 
 def test_a_zone_that_reboots_itself_gets_its_address_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zoneaddress, "LOOK_EACH_S", 0.0)
+    monkeypatch.setattr(zoneaddress, "POLL_INTERVAL_S", 0.0)
     here, script = host()
     script.answers = {"zoneadm list": zone("down"), "ipadm": NOTHING, "ipadm show-addr": (0, OWN, "")}
     assert floating_ip.probe(here, INSIDE).condition is Condition.UNKNOWN
@@ -109,7 +109,7 @@ def test_an_address_beside_its_zone_is_ill_and_placed_anew() -> None:
 
 
 def test_the_address_of_a_zone_with_its_own_stack_is_only_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zoneaddress, "LOOK_EACH_S", 0.0)
+    monkeypatch.setattr(zoneaddress, "POLL_INTERVAL_S", 0.0)
     here, script = host()
     script.answers = {
         "zoneadm list": zone(ip="excl"),
@@ -122,7 +122,7 @@ def test_the_address_of_a_zone_with_its_own_stack_is_only_looked_at(monkeypatch:
     assert not [line for line in script.asked if line.startswith("ipadm") and "show-addr" not in line]
     script.answers["zlogin web1"] = (0, shown("inaccessible", name="v4"), "")
     assert floating_ip.probe(here, INSIDE).cure == MOVE
-    monkeypatch.setattr(zoneaddress, "BOOT_S", 0.0)
+    monkeypatch.setattr(zoneaddress, "BOOT_TIMEOUT_S", 0.0)
     with pytest.raises(zoneaddress.ZoneNotUp, match="exclusive-IP zone"):
         floating_ip.start(here, INSIDE, PERMIT)
 
@@ -158,8 +158,8 @@ def test_on_a_host_with_ipmp_an_address_is_the_groups_and_no_source() -> None:
 
 def test_an_ipv6_address_has_its_interface_get_a_link_local_one() -> None:
     here, script = host()
-    six = floating_ip.Params(Cidr("fd00::100/64"), floating_ip.Interface("net0"))
-    up = f"net0/{floating_ip.label('fd00::100')}:static:ok:fd00\\:\\:100/64\n"
+    six = floating_ip.Params(Cidr("fd00::100/64"), floating_ip.InterfaceName("net0"))
+    up = f"net0/{floating_ip.address_label('fd00::100')}:static:ok:fd00\\:\\:100/64\n"
     refused = (1, "", "ipadm: Could not create address: Can't assign requested address\n")
     script.answers = {
         "ipadm": NOTHING,
@@ -171,7 +171,7 @@ def test_an_ipv6_address_has_its_interface_get_a_link_local_one() -> None:
 
 
 def test_a_last_owner_that_answers_a_moment_longer_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(floating_ip, "ASK_AGAIN_S", 0.0)
+    monkeypatch.setattr(floating_ip, "DUPLICATE_RETRY_INTERVAL_S", 0.0)
     here, script = host()
     script.answers = {
         "ipadm": NOTHING,
@@ -222,7 +222,7 @@ def test_a_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytes
     monkeypatch.setattr(neighbours, "watched", lambda *_: "")
     script.answers = {"zoneadm list": zone("configured"), "ipadm show-addr": (0, OWN, ""), "ipadm show-if": NOTHING}
     assert floating_ip.preflight(here, INSIDE) == []
-    bare = INSIDE._replace(interface=floating_ip.Interface("net3"))
+    bare = INSIDE._replace(interface=floating_ip.InterfaceName("net3"))
     assert "its first address cannot belong to a zone" in str(floating_ip.preflight(here, bare)[0])
 
 

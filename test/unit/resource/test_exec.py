@@ -52,7 +52,7 @@ def test_a_probe_command_speaks_by_its_status_and_its_first_line(
     command: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
-    patience = exec_.Patience("300ms" if "sleep" in command else "20s")
+    patience = exec_.CommandTimeout("300ms" if "sleep" in command else "20s")
     state = exec_.probe(host()[0], exec_.Params(Command("true"), probe=Command(command), timeout=patience))
     assert state.condition is condition
     assert re.search(said, state.detail)
@@ -62,7 +62,7 @@ def test_a_probe_command_runs_as_its_user_and_at_home(monkeypatch: pytest.Monkey
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     me = pwd.getpwuid(os.getuid())
     command = Command('echo "$(id -un) $LOGNAME $(pwd)"')
-    state = exec_.probe(host()[0], exec_.Params(Command("true"), probe=command, user=exec_.User(me.pw_name)))
+    state = exec_.probe(host()[0], exec_.Params(Command("true"), probe=command, user=exec_.CommandUser(me.pw_name)))
     assert state.detail == f"{me.pw_name} {me.pw_name} {os.path.realpath(me.pw_dir)}"
 
 
@@ -72,8 +72,8 @@ def test_no_error_repeats_what_a_command_was_given(ends: str, monkeypatch: pytes
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     command = Command(f"/bin/true --password sesame; {ends}")
     with pytest.raises(exec_.CommandStatus, match="start command /bin/true ") as failed:
-        exec_.start(host()[0], exec_.Params(command, timeout=exec_.Patience("200ms")), PERMIT)
-    state = exec_.probe(host()[0], exec_.Params(command, probe=command, timeout=exec_.Patience("200ms")))
+        exec_.start(host()[0], exec_.Params(command, timeout=exec_.CommandTimeout("200ms")), PERMIT)
+    state = exec_.probe(host()[0], exec_.Params(command, probe=command, timeout=exec_.CommandTimeout("200ms")))
     asked = Done((exec_.SHELL, "-c", command), 1, "", "", False, 0.1)
     assert "sesame" not in f"{failed.value} {state} {CommandFailed(asked)}"
 
@@ -152,7 +152,7 @@ def test_a_command_that_ends_as_its_time_is_over_is_told_as_such(monkeypatch: py
 
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     monkeypatch.setattr(os, "killpg", kill_and_report_missing)
-    p = exec_.Params(Command("true"), Command("exec sleep 20"), timeout=exec_.Patience("50ms"))
+    p = exec_.Params(Command("true"), Command("exec sleep 20"), timeout=exec_.CommandTimeout("50ms"))
     with pytest.raises(exec_.CommandStatus, match="timed out after"):
         exec_.stop(host()[0], p)
 
@@ -160,7 +160,7 @@ def test_a_command_that_ends_as_its_time_is_over_is_told_as_such(monkeypatch: py
 def test_a_start_command_that_stays_is_ended_in_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     pid = tmp_path / "pid"
-    p = exec_.Params(Command(f"echo $$ > {pid}; exec sleep 100"), timeout=exec_.Patience("300ms"))
+    p = exec_.Params(Command(f"echo $$ > {pid}; exec sleep 100"), timeout=exec_.CommandTimeout("300ms"))
     with pytest.raises(exec_.CommandStatus, match="append '&'"):
         exec_.start(host()[0], p, PERMIT)
     with pytest.raises(ProcessLookupError):
@@ -168,5 +168,5 @@ def test_a_start_command_that_stays_is_ended_in_time(tmp_path: Path, monkeypatch
 
 
 def test_an_unknown_user_is_found_before_the_start() -> None:
-    p = exec_.Params(Command("/bin/true"), user=exec_.User("no-such-user"))
+    p = exec_.Params(Command("/bin/true"), user=exec_.CommandUser("no-such-user"))
     assert "no user no-such-user" in str(exec_.preflight(host()[0], p)[0])

@@ -153,7 +153,7 @@ def test_a_start_waits_for_a_pid_file_that_appears_late(host: Host) -> None:
 )
 def test_a_start_without_its_pid_file_fails_and_leaves_nothing(host: Host, start: str, timeout: str, said: str) -> None:
     with pytest.raises(exec_.CommandStatus, match=f"does not exist, and {said}"):
-        exec_.start(host, with_pidfile(start, timeout=exec_.Patience(timeout)), PERMIT)
+        exec_.start(host, with_pidfile(start, timeout=exec_.CommandTimeout(timeout)), PERMIT)
     assert not exec_.members(host.run, APP)
 
 
@@ -161,7 +161,9 @@ def test_what_a_stop_command_leaves_is_ended_long_before_the_limit_if_it_takes_s
     host: Host, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(exec_, "GRACE_S", 0.05)
-    p = exec_.Params(Command("sleep 100 & echo $! >> members"), Command("true"), stop_timeout=exec_.Patience("1h"))
+    p = exec_.Params(
+        Command("sleep 100 & echo $! >> members"), Command("true"), stop_timeout=exec_.CommandTimeout("1h")
+    )
     exec_.start(host, p, PERMIT)
     began_at = time.monotonic()
     exec_.stop(host, p)
@@ -188,7 +190,7 @@ def examined(keys: str, more: str = "") -> Any:
 
 @pytest.mark.parametrize(("word", "duration"), [("true", "transient"), ("Yes", "transient"), ("off", "contract")])
 def test_a_one_shot_is_a_transient_instance(word: str, duration: str) -> None:
-    lines = instances.settings(examined(f"oneshot: {word}").cluster.groups["web"])[APP].lines
+    lines = instances.instance_definitions(examined(f"oneshot: {word}").cluster.groups["web"])[APP].lines
     assert f"setprop startd/duration = astring: {duration}" in lines
 
 
@@ -208,9 +210,9 @@ def test_bad_keys_are_refused_with_the_reason(keys: str, said: str) -> None:
 
 def test_every_wait_follows_long_limits() -> None:
     cluster = examined("stop: /opt/halt, timeout: 1h, stop_timeout: 2h").cluster
-    lines = instances.settings(cluster.groups["web"])[APP].lines
+    lines = instances.instance_definitions(cluster.groups["web"])[APP].lines
     assert {"setprop start/timeout_seconds = count: 3660", "setprop stop/timeout_seconds = count: 7210"} <= set(lines)
-    assert "setprop start/timeout_seconds = count: 7320\n" in instances.time_limits(cluster, {"web": 2})
+    assert "setprop start/timeout_seconds = count: 7320\n" in instances.timeouts_batch(cluster, {"web": 2})
     assert time_limits.ordered_restart_s(cluster, ["web"]) == 3 * 3600 + 2 * 120
     assert time_limits.shutdown_s(cluster) == 300 + 7200 + 120
     assert time_limits.shutdown_s(examined("timeout: 1h", "protection: {shutdown: 2m}\n").cluster) == 120

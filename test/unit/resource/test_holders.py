@@ -84,7 +84,7 @@ def test_a_zone_on_a_full_pool_is_let_go_without_writing_there(path: Path) -> No
 
 def test_a_zone_on_a_full_pool_starts_again_where_it_was(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zone, "CARRIED", str(path))
-    monkeypatch.setattr(zone, "CONFIGURED", str(path))
+    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(path))
     (path / "web1.cfg").write_text("create -b\n")
     here, script = host(
         zoneadm_list=listed("configured", path),
@@ -104,7 +104,7 @@ def test_a_zone_with_nothing_at_its_path_is_stopped(tmp_path: Path) -> None:
 
 
 def test_a_busy_zone_is_waited_for_and_says_who_holds_it(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zone, "BUSY_PAUSES_S", (0.0, 0.0))
+    monkeypatch.setattr(zone, "BUSY_RETRY_DELAYS_S", (0.0, 0.0))
     busy = (1, "", f"cannot unmount '{path}/root': Device busy\n")
     here, script = host(
         zoneadm_list=listed("installed", path),
@@ -129,7 +129,7 @@ def test_a_busy_zone_is_waited_for_and_says_who_holds_it(path: Path, monkeypatch
 @pytest.fixture
 def carried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
-    monkeypatch.setattr(zone, "CONFIGURED", str(tmp_path / "zones"))
+    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "zones"))
     (tmp_path / "web1.cfg").write_text(
         'create -b; set brand=sparse\nset zonepath="/shop/web1"\nadd fs\n'
         "set dir=/data\nset brand=other\nend\nset autoboot=false\n"

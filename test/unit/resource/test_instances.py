@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.resource import module, parameters
-from sundog.resource.parts.instances import batch, method_line
+from sundog.resource.parts.instances import cluster_batch, method_line
 from sundog.solaris.smf import quoted
 from sundog.words import build_params, decode_value, encode_value, parse_args
 
@@ -47,7 +47,7 @@ def section(text: str, fmri: str) -> list[str]:
 
 
 def test_a_new_instance_is_disabled_and_has_its_parameters_and_needs() -> None:
-    lines = section(batch(cluster(), set()), ZONE)
+    lines = section(cluster_batch(cluster(), set()), ZONE)
     assert lines[:3] == ["add web,zone", "select web,zone", "addpg general framework"]
     assert lines[-3:] == [
         f'setprop general/complete = astring: "{ZONE}"',
@@ -61,7 +61,7 @@ def test_a_new_instance_is_disabled_and_has_its_parameters_and_needs() -> None:
 
 
 def test_the_group_needs_all_its_resources_and_a_root_only_the_coordinator() -> None:
-    text = batch(cluster(), set())
+    text = cluster_batch(cluster(), set())
     assert f'setprop needs/entities = fmri: ("{DATA}" "{ZONE}" "{APP}")' in section(text, GROUP)
     root = section(text, DATA)
     assert 'setprop needs/entities = fmri: ("svc:/system/sundog/coordinator:default")' in root
@@ -75,33 +75,35 @@ def test_a_service_instance_is_restarted_when_the_service_it_stands_for_fails_an
         types=parameters(),
         files={"zones/web1.cfg": "create -b\n"},
     )
-    lines = section(batch(made, set()), "svc:/system/sundog/resource/service:web,www")
+    lines = section(cluster_batch(made, set()), "svc:/system/sundog/resource/service:web,www")
     assert "setprop service/grouping = astring: optional_all" in lines
     assert "setprop service/restart_on = astring: error" in lines
     assert 'setprop service/entities = fmri: "svc:/network/http:web"' in lines
 
 
 def test_an_instance_that_is_there_is_only_changed() -> None:
-    text = batch(cluster(), {DATA, ZONE, APP, GROUP})
+    text = cluster_batch(cluster(), {DATA, ZONE, APP, GROUP})
     assert not [line for line in text.splitlines() if line.startswith(("add", "delete", "delpg"))]
     assert "enabled" not in text
 
 
 def test_what_is_no_longer_configured_is_deleted_last_and_its_group_first() -> None:
     gone = {"svc:/system/sundog/group:old", "svc:/system/sundog/resource/zpool:old,data"}
-    lines = batch(cluster(), gone | {DATA, ZONE, APP, GROUP}).splitlines()
+    lines = cluster_batch(cluster(), gone | {DATA, ZONE, APP, GROUP}).splitlines()
     assert lines[-2:] == [f"delete {fmri}" for fmri in sorted(gone)]
 
 
 def test_a_command_without_stop_is_ended_by_smf_itself() -> None:
-    assert 'setprop stop/exec = astring: ":kill"' in section(batch(cluster(), set()), APP)
-    other = section(batch(cluster(more=", stop: /opt/app/stop"), {APP}), APP)
+    assert 'setprop stop/exec = astring: ":kill"' in section(cluster_batch(cluster(), set()), APP)
+    other = section(cluster_batch(cluster(more=", stop: /opt/app/stop"), {APP}), APP)
     assert f"setprop stop/exec = astring: {quoted(method_line('exec', 'stop'))}" in other
 
 
 def test_a_command_has_the_time_to_stop_that_it_was_given() -> None:
     for more, seconds in (("", 600), (", stop_timeout: 90s", 90), (", stop: /opt/app/stop, stop_timeout: 90s", 100)):
-        assert f"setprop stop/timeout_seconds = count: {seconds}" in section(batch(cluster(more=more), set()), APP)
+        assert f"setprop stop/timeout_seconds = count: {seconds}" in section(
+            cluster_batch(cluster(more=more), set()), APP
+        )
 
 
 def token_quoted(value: str) -> str:
@@ -139,16 +141,18 @@ def test_what_is_written_for_an_instance_makes_the_same_parameters_again() -> No
 def test_only_properties_that_differ_are_written() -> None:
     there = {DATA, ZONE, APP, GROUP}
     before = cluster().groups
-    assert batch(cluster(start="/bin/new"), there, before).splitlines() == [
+    assert cluster_batch(cluster(start="/bin/new"), there, before).splitlines() == [
         f"select {APP}",
         'setprop sundog/start = astring: "/bin/new"',
         "refresh",
     ]
-    assert section(batch(cluster(), there - {APP}, before), APP) == section(batch(cluster(), set()), APP)
+    assert section(cluster_batch(cluster(), there - {APP}, before), APP) == section(
+        cluster_batch(cluster(), set()), APP
+    )
 
 
 def test_the_administrator_of_all_zones_is_named_for_svcadm() -> None:
-    assert '"solaris.zone.manage/web1" "solaris.zone.manage"' in "".join(section(batch(cluster(), set()), ZONE))
+    assert '"solaris.zone.manage/web1" "solaris.zone.manage"' in "".join(section(cluster_batch(cluster(), set()), ZONE))
 
 
 def test_the_right_to_one_group_stops_and_moves_no_other_by_svcadm() -> None:
@@ -156,7 +160,7 @@ def test_the_right_to_one_group_stops_and_moves_no_other_by_svcadm() -> None:
     web = before.groups["web"]
     for rules in (replace(web.rules, before=("db",)), replace(web.rules, together=("db",))):
         tied = replace(before, groups={"web": replace(web, rules=rules)})
-        assert batch(tied, {DATA, ZONE, APP, GROUP}, before.groups).splitlines() == [
+        assert cluster_batch(tied, {DATA, ZONE, APP, GROUP}, before.groups).splitlines() == [
             f"select {GROUP}",
             'setprop general/action_authorization = astring: ("solaris.smf.manage.sundog" "solaris.sundog.configure")',
             "refresh",

@@ -12,7 +12,7 @@ BOTH = units("A1 tank/a", "B2 tank/b")
 
 def test_a_target_that_comes_up_by_itself_is_held_to_its_guids_and_its_initiators() -> None:
     script = Script(comstar(list_lu=BOTH, list_target=target("Online"), list_view=viewed("former", IQN, 0)))
-    with pytest.raises(iscsi_target.OtherUnit):
+    with pytest.raises(iscsi_target.LogicalUnitMismatch):
         iscsi_target.start(Host(script), TARGET, PERMIT._replace(known={"volume tank/a": "A9"}))
     iscsi_target.start(Host(script), TARGET, PERMIT)
     assert "remove-view -l A1 -a" in changes(script)

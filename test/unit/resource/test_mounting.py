@@ -13,7 +13,7 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import MOVE, Condition, Permit
 from sundog.resource import dataset, filesystem, nas
 from sundog.resource.parts import mounting
-from sundog.resource.parts.mounting import FileSystemBusy, Mountpoint, PlaceTaken
+from sundog.resource.parts.mounting import FileSystemBusy, Mountpoint, MountpointInUse
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed, Done
 from unit.scripted import Script, host
@@ -33,7 +33,7 @@ def table(*rows: str) -> Any:
 
 @pytest.fixture(autouse=True)
 def no_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(mounting, "BUSY_PAUSES_S", (0.0, 0.0))
+    monkeypatch.setattr(mounting, "BUSY_RETRY_DELAYS_S", (0.0, 0.0))
 
 
 @pytest.fixture
@@ -42,7 +42,7 @@ def place(tmp_path: Path) -> Mountpoint:
 
 
 def ufs(place: str, **more: Any) -> filesystem.Params:
-    return filesystem.Params(filesystem.Device(DISK), Mountpoint(place), **more)
+    return filesystem.Params(filesystem.BlockDevice(DISK), Mountpoint(place), **more)
 
 
 def test_a_file_system_is_mounted_once_and_its_folder_made(place: Mountpoint) -> None:
@@ -73,7 +73,7 @@ def test_what_its_last_host_left_unclean_is_checked_first(place: Mountpoint, rep
 
 def test_a_place_that_another_has_is_refused_and_left_alone(place: Mountpoint) -> None:
     here, script = host(mount=table(f"/dev/dsk/c9t9d9s0 {place} ufs"))
-    with pytest.raises(PlaceTaken, match="c9t9d9s0 is mounted on"):
+    with pytest.raises(MountpointInUse, match="c9t9d9s0 is mounted on"):
         filesystem.start(here, ufs(place), PERMIT)
     filesystem.stop(here, ufs(place))
     assert {line.split()[0] for line in script.asked} == {"mount"}
@@ -89,12 +89,12 @@ def test_a_link_is_named_by_where_it_leads(tmp_path: Path) -> None:
 def test_a_standby_tells_of_a_link_that_a_start_would_refuse(place: Mountpoint) -> None:
     os.symlink(f"{place}-real", place)
     here, _ = host(mount=table())
-    (problem,) = mounting.left_here(here, DISK, f"{place}/shop")
+    (problem,) = mounting.mountpoint_problems(here, DISK, f"{place}/shop")
     assert "contains a symbolic link" in problem.what and problem.remedy == f"write {place}-real/shop"
 
 
 def test_an_unmount_that_only_waits_to_tell_a_silent_server_is_done() -> None:
-    p = nas.Params(nas.Export("f:/x"), Mountpoint("/u"))
+    p = nas.Params(nas.NfsExport("f:/x"), Mountpoint("/u"))
     late = [(-9, "", ""), (1, "", "umount: /u not mounted\n")]
     nas.stop(host(mount=[table("f:/x /u nfs"), NOTHING], umount=list(late))[0], p)
     with pytest.raises(CommandFailed):
@@ -172,7 +172,7 @@ def test_a_standby_says_what_keeps_it_from_the_disk(tmp_path: Path, monkeypatch:
         "its group does not run here" in said and "mounts /dev/dsk/c0t1d0s0 at boot" in said and "has no disk" in said
     )
     assert filesystem.came_up(here, ufs("/u")) and not filesystem.came_up(host(mount=NOTHING)[0], ufs("/u"))
-    p = ufs("/u")._replace(device=filesystem.Device("/dev/null"))
+    p = ufs("/u")._replace(device=filesystem.BlockDevice("/dev/null"))
     assert filesystem.preflight(host(mount=NOTHING, fstyp=(0, "ufs\n", ""))[0], p) == []
     assert "no ufs file system" in str(
         filesystem.preflight(host(mount=NOTHING, fstyp=(1, "", "unknown_fstyp (no matches)\n"))[0], p)
@@ -204,9 +204,9 @@ def test_a_disk_is_known_by_its_other_name(tmp_path: Path, monkeypatch: pytest.M
     (tmp_path / "c1").symlink_to("../devices/disk@1:a")
     (tmp_path / "shop").symlink_to("c1")
     (tmp_path / "vfstab").write_text(f"{tmp_path}/c1 - /mnt ufs 2 yes -\n")
-    p = ufs("/u")._replace(device=filesystem.Device(tmp_path / "shop"))
+    p = ufs("/u")._replace(device=filesystem.BlockDevice(tmp_path / "shop"))
     mounted = table(f"{tmp_path}/c1 /mnt ufs")
-    assert filesystem.booted_with(p.device) and not filesystem.booted_with(f"{tmp_path}/c2")
+    assert filesystem.is_mounted_at_boot(p.device) and not filesystem.is_mounted_at_boot(f"{tmp_path}/c2")
     here, script = host(mount=[mounted, mounted, NOTHING], umount=NOTHING)
     filesystem.stop(here, p)
     assert "umount /mnt" in script.asked
@@ -216,7 +216,7 @@ def test_a_disk_is_known_by_its_other_name(tmp_path: Path, monkeypatch: pytest.M
 
 
 def far(place: str = "/far") -> nas.Params:
-    return nas.Params(nas.Export("filer:/export/db"), Mountpoint(place))
+    return nas.Params(nas.NfsExport("filer:/export/db"), Mountpoint(place))
 
 
 def test_an_nfs_mount_is_made_and_its_server_named_when_it_fails(place: Mountpoint) -> None:
@@ -262,13 +262,13 @@ def test_a_server_is_asked_at_the_port_of_the_mount() -> None:
     with socket.socket() as server:
         server.bind(("127.0.0.1", 0))
         p = nas.Params(
-            nas.Export("127.0.0.1:/x"),
+            nas.NfsExport("127.0.0.1:/x"),
             Mountpoint("/far"),
             mounting.MountOptions(f"hard,port={server.getsockname()[1]}"),
         )
-        assert not nas.reaches(Host(), p, 60)
+        assert not nas.can_reach_server(Host(), p, 60)
         server.listen()
-        assert nas.reaches(Host(), p, 60)
+        assert nas.can_reach_server(Host(), p, 60)
 
 
 def test_a_host_that_does_not_reach_the_server_lets_another_one_try() -> None:
@@ -292,10 +292,10 @@ def test_a_host_that_does_not_reach_the_server_lets_another_one_try() -> None:
 )
 def test_an_export_names_server_and_path(text: str, server: str) -> None:
     if server:
-        assert nas.Export.parse(text).server == server
+        assert nas.NfsExport.parse(text).server == server
     else:
         with pytest.raises(BadValue):
-            nas.Export.parse(text)
+            nas.NfsExport.parse(text)
 
 
 # ---- dataset

@@ -13,12 +13,12 @@ from sundog.config.fields import AbsPath, Address, BadValue, Duration
 from sundog.errors import ConfigProblem
 from sundog.kinds import MOVE, Condition, Permit
 from sundog.resource import hostname, vnic
-from sundog.resource.floating_ip import Interface, label
+from sundog.resource.floating_ip import InterfaceName, address_label
 from unit.scripted import host
 
 PERMIT = Permit(4, False, "first start")
 NOTHING = (0, "", "")
-NIC = vnic.Params(vnic.VnicName("shop0"), Interface("net0"), vnic.Mac("2:8:20:1:2:3"), vnic.Vlan("12"))
+NIC = vnic.Params(vnic.VnicName("shop0"), InterfaceName("net0"), vnic.MacAddress("2:8:20:1:2:3"), vnic.VlanId("12"))
 BARE = "net0:phys:up:\n"
 MADE = "net0:phys:up:\nshop0:vnic:up:net0\n"
 
@@ -54,7 +54,7 @@ def test_a_vnic_goes_with_its_interface_unless_an_address_is_on_it() -> None:
     with pytest.raises(vnic.VnicInUse, match=r"address 10\.0\.0\.9 is on shop0"):
         vnic.stop(here, NIC)
     assert vnic.holders(here, NIC) == ["address 10.0.0.9 is on shop0"]
-    script.answers["ipadm show-addr"] = (0, f"shop0/{label('10.0.0.9')}:static:ok:10.0.0.9/24\n", "")
+    script.answers["ipadm show-addr"] = (0, f"shop0/{address_label('10.0.0.9')}:static:ok:10.0.0.9/24\n", "")
     assert vnic.holders(here, NIC) == []
     script.answers["dladm show-link"] = (0, BARE, "")
     vnic.stop(here, NIC)
@@ -129,10 +129,10 @@ def test_a_stop_leaves_another_link_of_that_name_alone() -> None:
 
 
 def test_two_ways_to_write_a_mac_address_are_one() -> None:
-    assert vnic.Mac.parse("02:08:20:01:02:0A").identity == vnic.Mac.parse("2:8:20:1:2:a").identity
+    assert vnic.MacAddress.parse("02:08:20:01:02:0A").identity == vnic.MacAddress.parse("2:8:20:1:2:a").identity
     for wrong in ("2:8:20:1:2", "1:8:20:1:2:3", "2:8:20:1:2:g", "2:8:20:1:2:333"):
         with pytest.raises(BadValue):
-            vnic.Mac.parse(wrong)
+            vnic.MacAddress.parse(wrong)
 
 
 # ---- DNS
@@ -203,7 +203,7 @@ def test_a_host_without_a_way_to_the_server_says_so(monkeypatch: pytest.MonkeyPa
 
     monkeypatch.setattr(socket.socket, "connect", unreachable)
     assert hostname.probe(host()[0], SHOP._replace(address=None)).condition is Condition.UNKNOWN
-    with pytest.raises(hostname.NoAnswer, match="no route to"):
+    with pytest.raises(hostname.DnsQueryFailed, match="no route to"):
         hostname.start(host()[0], SHOP._replace(address=None), PERMIT)
 
 

@@ -11,7 +11,7 @@ from sundog.daemon.groups.host import LocalHostOperations
 from sundog.resource import exec as exec_
 from sundog.resource import parameters, zone, zpool
 from sundog.resource.parts import zoneneeds
-from sundog.resource.parts.preflight import problems_of
+from sundog.resource.parts.preflight import run_preflight
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import units
 from sundog.support.host import system
@@ -40,15 +40,15 @@ def mounted(root: str, kind: str, answer: Any) -> Any:
 @pytest.mark.parametrize("kind", ["ufs", "nfs"])
 def test_what_a_resource_mounts_is_not_the_hosts_own(root: str, kind: str) -> None:
     here = mounted(root, kind, (0, f"{OURS}filesystem:web,disk/:properties/sundog/mountpoint astring /shop%7E1\n", ""))
-    assert zoneneeds.own(here, ["/shop~1/www", "/local/www", "/opt/www"]) == ["/local/www", "/opt/www"]
+    assert zoneneeds.local_paths(here, ["/shop~1/www", "/local/www", "/opt/www"]) == ["/local/www", "/opt/www"]
     shop = exec_.Params(Command("/shop~1/start"))
     assert exec_.preflight(here, shop, exec_.known(here, shop)) == []
 
 
 def test_nothing_is_told_of_a_place_while_smf_does_not_say_who_mounts_it() -> None:
-    assert zoneneeds.own(mounted("zfs", "ufs", NO_PROPERTY), ["/shop~1/www"]) == ["/shop~1/www"]
+    assert zoneneeds.local_paths(mounted("zfs", "ufs", NO_PROPERTY), ["/shop~1/www"]) == ["/shop~1/www"]
     with pytest.raises(CommandFailed):
-        zoneneeds.own(mounted("zfs", "ufs", (-9, "", "")), ["/shop~1/www"])
+        zoneneeds.local_paths(mounted("zfs", "ufs", (-9, "", "")), ["/shop~1/www"])
 
 
 def test_a_volume_of_the_groups_own_target_holds_up_no_move(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -82,7 +82,7 @@ IP = "ip: {type: floating-ip, address: 10.7.0.100/24, zone: web1, needs: [zone]}
 @pytest.fixture
 def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
-    monkeypatch.setattr(zone, "CONFIGURED", str(tmp_path / "configured"))
+    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
     return tmp_path / "web1.cfg"
 
 
@@ -109,7 +109,7 @@ def standby(release: str = "omnios-r151050-1a", zones: str = "") -> Any:
 @pytest.mark.parametrize(("link", "unfit"), [("shop0", []), ("shop1", ["zone"])])
 def test_a_standby_needs_no_link_that_the_group_makes(file: Path, link: str, unfit: list[str]) -> None:
     file.write_text(f"create -b; set ip-type=exclusive; add net; set physical={link}; end")
-    assert [name for name, _ in problems_of(standby(), read(NIC, "").cluster.groups["web"])] == unfit
+    assert [name for name, _ in run_preflight(standby(), read(NIC, "").cluster.groups["web"])] == unfit
 
 
 @pytest.mark.parametrize(
@@ -135,7 +135,7 @@ def test_a_zone_with_its_own_stack_needs_no_address_of_the_standby(
     cluster = read(IP, "set ip-type=exclusive").cluster
     this = LocalHostOperations()
     this._check_host = standby(release, zones)
-    assert (not problems_of(this._check_host, cluster.groups["web"])) is fits
+    assert (not run_preflight(this._check_host, cluster.groups["web"])) is fits
     assert (not this.find_groups_without_network(cluster, "n2", ())) is fits
 
 
@@ -184,13 +184,13 @@ def test_a_former_owner_follows_the_administrators_in_the_zones_file(
 ) -> None:
     file.write_text(now)
     if before is not None:
-        Path(zone.CONFIGURED).mkdir()
-        Path(zone.CONFIGURED, "web1").write_text(before)
+        Path(zone.CONFIG_COPIES_DIR).mkdir()
+        Path(zone.CONFIG_COPIES_DIR, "web1").write_text(before)
     this = LocalHostOperations()
     this._check_host = standby(zones=f"-:web1:{state}:/tank/web1::ipkg:excl\n")
     cluster = read("", "").cluster
     asked = this._check_host.run.asked
-    with zone.turn("web1", wait=True):  # as a start does
+    with zone.zone_lock("web1", wait=True):  # as a start does
         this.find_unready_groups(cluster, "n2", ())
     this.find_unready_groups(cluster, "n2", ("web",))
     assert not [line for line in asked if "delete" in line]

@@ -29,8 +29,10 @@ LISTED = """   pool: {}
 def test_a_pool_that_shares_a_spare_with_another_is_unfit() -> None:
     text = LISTED.format("tank", 1, "tank") + LISTED.format("db", 2, "db")
     assert [(one.disks, one.spares) for one in listing(text)] == [(("c0t1d0",), ("c0t9d0",))] * 2
-    assert "disk c0t9d0 is a spare of pool tank and of pool db" in str(zpool.unseen(POOL, listing(text), "")[0])
-    assert zpool.unseen(POOL, listing(text)[:1], "") == []
+    assert "disk c0t9d0 is a spare of pool tank and of pool db" in str(
+        zpool.listing_problems(POOL, listing(text), "")[0]
+    )
+    assert zpool.listing_problems(POOL, listing(text)[:1], "") == []
     behind = listing(text + "\tlogs\t\n\t  c0t3d0    ONLINE\n")[1]
     assert (behind.disks, behind.spares) == (("c0t1d0", "c0t3d0"), ("c0t9d0",))
 
@@ -47,7 +49,7 @@ def test_a_pool_that_shares_a_spare_with_another_is_unfit() -> None:
 )
 def test_a_pool_that_was_upgraded_on_a_later_release_makes_older_hosts_unfit(status: str) -> None:
     text = LISTED.format("tank", 1, "tank").replace("  state: ONLINE\n", f"  state: UNAVAIL\n{status}")
-    assert "upgraded, and the ZFS of this host is too old" in str(zpool.unseen(POOL, listing(text), "")[0])
+    assert "upgraded, and the ZFS of this host is too old" in str(zpool.listing_problems(POOL, listing(text), "")[0])
 
 
 def test_a_volume_that_is_served_is_named_with_what_ends_that(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -59,7 +61,7 @@ def test_a_volume_that_is_served_is_named_with_what_ends_that(monkeypatch: pytes
     )
     here, script = host()
     script.answers = {"sh list-lu -v": (0, said, "")}
-    assert holding.volumes(here, "tank", everybody=True) == [
+    assert holding.blocking_volumes(here, "tank", everybody=True) == [
         "tank/a is served as logical unit 600144F00 (to release it: stmfadm delete-lu -k 600144F00)"
     ]
 
@@ -72,4 +74,4 @@ def test_an_export_has_as_long_as_the_stop_and_says_what_a_spare_does() -> None:
     here, script = host(zpool_export=(1, "", said))
     with pytest.raises(PoolBusy, match=re.escape("uses a spare that another pool has too")):
         zpool.zpool.export_pool(here.run, "tank", timeout_s=1)
-    assert zpool.STOP_S > 500
+    assert zpool.EXPORT_TIMEOUT_S > 500

@@ -199,7 +199,7 @@ def test_what_omnios_says_of_a_zone_at_a_boot_without_its_pool_is_no_obstacle(tm
         zfs_unmount=NOTHING,
         mount=NOTHING,
     )
-    mounts.refuse_taken(here.run, "tank", str(place))
+    mounts.refuse_occupied(here.run, "tank", str(place))
     zpool.start(here, POOL, PERMIT)
     assert list(place.iterdir()) == []
 
@@ -209,7 +209,9 @@ def test_what_is_in_the_place_of_a_pool_is_named_and_left_alone(tmp_path: Path) 
     (place / "old").mkdir(parents=True)
     (place / "old/notes.txt").write_text("x")
     here, script = host(zpool_list=[AWAY, HERE], zpool_import=FAILED, zfs_list=mounted(place, "no"), mount=NOTHING)
-    with pytest.raises(mounts.PlaceTaken, match=f"{place}, .* is not empty on this host: it contains old/notes.txt"):
+    with pytest.raises(
+        mounts.MountpointNotEmpty, match=f"{place}, .* is not empty on this host: it contains old/notes.txt"
+    ):
         zpool.start(here, POOL, PERMIT)
     assert (place / "old/notes.txt").exists() and not any("unmount" in line for line in script.asked)
 
@@ -237,7 +239,7 @@ def test_a_pool_that_was_faster_is_mounted_again_below_the_one_that_it_belongs_i
         "zfs mount other",
     ]
     script.answers.update({"zpool list": [AWAY, HERE], "svcprop": NOTHING})
-    with pytest.raises(mounts.PlaceTaken, match="contains the mount .*/tank/b of pool other"):
+    with pytest.raises(mounts.MountpointNotEmpty, match="contains the mount .*/tank/b of pool other"):
         zpool.start(here, POOL, PERMIT)
 
 

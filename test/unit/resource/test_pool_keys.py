@@ -65,7 +65,7 @@ def test_what_is_received_in_part_keeps_no_pool_from_its_next_start() -> None:
             '-s", which can be resumed with "zfs send -t"\n',
         ),
     )
-    mounts.complete(here.run, "tank")
+    mounts.mount_missing(here.run, "tank")
 
 
 def test_a_standby_without_the_file_of_a_key_says_so_before_a_move(tmp_path: Path) -> None:
@@ -76,10 +76,10 @@ def test_a_standby_without_the_file_of_a_key_says_so_before_a_move(tmp_path: Pat
             "mount": (0, "rpool/ROOT/be - / zfs - no rw\n", ""),
         }
     )
-    known = poolkeys.told(here, "tank")
-    assert [one.what for one in poolkeys.problems("tank", known)] == [
+    known = poolkeys.key_file_identities(here, "tank")
+    assert [one.what for one in poolkeys.key_file_problems("tank", known)] == [
         f"this host has no {key}, an encryption key of pool tank"
     ]
     key.touch()
-    assert not list(poolkeys.problems("tank", known))
-    assert poolkeys.told(host()[0], "tank") == {}
+    assert not list(poolkeys.key_file_problems("tank", known))
+    assert poolkeys.key_file_identities(host()[0], "tank") == {}

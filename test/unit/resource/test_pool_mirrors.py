@@ -105,7 +105,7 @@ def test_a_half_is_stale_at_once_and_current_only_some_time_after_a_clean_resilv
     assert after(1, both("resilvered 1G in 0h1m with 0 errors on Sat")) == tags(A)
     assert after(poolsurvey.SETTLE_S, both("resilvered 1G in 0h1m with 0 errors on Sat")) == tags(A, B)
     write_label(disks / "c0t2d0s0", C, (A, C))
-    assert after(poolsurvey.HEALTHY_EACH_S, both("resilvered 1G in 0h1m with 0 errors on Sun")) == tags(A, C)
+    assert after(poolsurvey.HEALTHY_INTERVAL_S, both("resilvered 1G in 0h1m with 0 errors on Sun")) == tags(A, C)
 
 
 def test_a_status_that_hangs_on_a_disk_does_not_keep_its_failure_from_being_recorded(disks):

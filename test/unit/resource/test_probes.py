@@ -46,7 +46,7 @@ def test_a_pool_is_as_zfs_says(row: str, status: str, condition: Condition, cure
     here, script = host(
         zpool_list=(0, f"other\tONLINE\t2\ntank\t{row}\t1\n", ""), zpool_status=(0, status, ""), zfs_get=NOTHING
     )
-    poolmounts.record("tank", poolmounts.Expected([], []))
+    poolmounts.save_expected("tank", poolmounts.ExpectedMounts([], []))
     state = zpool.probe(here, POOL)
     assert (state.condition, state.cure) == (condition, cure)
     assert state.warning.startswith(warning) and bool(state.warning) is bool(warning)
@@ -59,7 +59,7 @@ def test_a_pool_is_as_zfs_says(row: str, status: str, condition: Condition, cure
     [(89, 11, ""), (900, 100, "is more than 90 % full"), (97, 3, "is more than 95 % full"), (62445568, 0, "is full")],
 )
 def test_a_pool_that_fills_up_is_told_of_before_it_is_full(used: int, available: int, said: str) -> None:
-    poolmounts.record("tank", poolmounts.Expected([], []))
+    poolmounts.save_expected("tank", poolmounts.ExpectedMounts([], []))
     here, _ = host(
         zpool_list=(0, "tank\tONLINE\t1\n", ""),
         zpool_status=NOTHING,
@@ -123,7 +123,7 @@ def test_where_zfs_does_not_answer_the_disks_are_read_that_hold_the_data_now(
 # ---- addresses
 
 IP = floating_ip.Params(Cidr("10.0.0.100/24"))
-NAME = "net0/" + floating_ip.label("10.0.0.100")
+NAME = "net0/" + floating_ip.address_label("10.0.0.100")
 
 
 @pytest.mark.parametrize(
@@ -161,14 +161,14 @@ def test_another_machine_that_answers_for_an_address_is_a_warning(monkeypatch: p
 
 def test_an_address_of_the_hosts_own_may_be_called_sdlan() -> None:
     here, _ = host(ipadm=(0, "net0/sdlan:static:ok:10.0.0.1/24\n", ""))
-    assert floating_ip.interface_for(IP, floating_ip.ipadm.addresses(here.run)) == "net0"
+    assert floating_ip.find_interface(IP, floating_ip.ipadm.addresses(here.run)) == "net0"
 
 
 @pytest.mark.parametrize(("wanted", "own"), [("10.0.0.100/32", "10.0.0.1/24"), ("fd00::100/128", "fd00\\:\\:1/64")])
 def test_an_address_without_a_network_goes_where_the_host_has_one_for_it(wanted: str, own: str) -> None:
     here, _ = host(ipadm=(0, f"net1/v4:static:ok:192.168.7.1/24\nnet2/x:static:ok:?\nnet0/v4:static:ok:{own}\n", ""))
     given = floating_ip.Params(Cidr(wanted))
-    assert floating_ip.interface_for(given, floating_ip.ipadm.addresses(here.run)) == "net0"
+    assert floating_ip.find_interface(given, floating_ip.ipadm.addresses(here.run)) == "net0"
 
 
 MINE = bytes(range(6))
@@ -407,7 +407,7 @@ def test_a_server_that_is_stopped_is_not_asked_by_its_probe_command(
         ctstat=(0, contract(7, "svc:/system/sundog/resource/exec:web,app", 41), ""), ps=(0, " 41 T\n", "")
     )
     here.fmri = "svc:/system/sundog/resource/exec:web,app"
-    assert exec_.probe(here, app) == exec_.alive(here, app)
+    assert exec_.probe(here, app) == exec_.check_processes(here, app)
     assert "41" in exec_.probe(here, app).detail
     assert not (tmp_path / "asked").exists()
     for answer in ((0, " 41 S\n", ""), (1, "", "ps: no memory\n")):
@@ -417,6 +417,8 @@ def test_a_server_that_is_stopped_is_not_asked_by_its_probe_command(
 
 
 def test_a_stop_command_may_have_a_time_of_its_own() -> None:
-    app = exec_.Params(Command("/a"), Command("/b"), timeout=exec_.Patience("5s"), stop_timeout=exec_.Patience("5m"))
-    assert [exec_.patience(what, app) for what in ("start", "stop", "probe")] == [5, 300, 5]
-    assert exec_.patience("stop", app._replace(stop_timeout=None)) == 5
+    app = exec_.Params(
+        Command("/a"), Command("/b"), timeout=exec_.CommandTimeout("5s"), stop_timeout=exec_.CommandTimeout("5m")
+    )
+    assert [exec_.command_timeout_s(what, app) for what in ("start", "stop", "probe")] == [5, 300, 5]
+    assert exec_.command_timeout_s("stop", app._replace(stop_timeout=None)) == 5

@@ -15,8 +15,8 @@ UNEXPORTED = WHOLE[1].replace(" config:", " status: The pool was last accessed b
 
 @pytest.fixture(autouse=True)
 def pending(tmp_path, monkeypatch):
-    monkeypatch.setattr(restored, "FOLDER", str(tmp_path / "restored"))
-    restored.record({"tank": OURS})
+    monkeypatch.setattr(restored, "DIRECTORY", str(tmp_path / "restored"))
+    restored.mark_pending({"tank": OURS})
 
 
 def imports(listing, permit=FORCED):
@@ -46,4 +46,4 @@ def test_a_doubtful_pool_is_refused(listing):
 
 def test_a_pool_that_the_new_ledger_knows_is_like_any_other():
     assert imports((0, UNEXPORTED, ""), FORCED._replace(known={"pool tank": OURS})) == [f"-f {OURS} tank"]
-    assert restored.pending() == {}
+    assert restored.pending_pools() == {}

@@ -13,7 +13,7 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import iscsi_target, nfs_share, parameters, smb_share
 from sundog.resource.parts import smbserver
-from sundog.resource.parts.sharing import SharedFolder, ShareOptions
+from sundog.resource.parts.sharing import SharedDirectory, ShareOptions
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed, Done
 from sundog.solaris.storage import shares
@@ -76,17 +76,17 @@ class Server:
 def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Server:
     """A host with its directories below tmp_path: its /var/nfs, and the pool's file system."""
     monkeypatch.setattr(shares, "TABLE", str(tmp_path / "sharetab"))
-    monkeypatch.setattr(nfs_share, "KNOWN", str(tmp_path / "var/v4_state"))
-    monkeypatch.setattr(nfs_share, "GRACE", str(tmp_path / "var/v4_oldstate"))
+    monkeypatch.setattr(nfs_share, "STATE_DIR", str(tmp_path / "var/v4_state"))
+    monkeypatch.setattr(nfs_share, "OLD_STATE_DIR", str(tmp_path / "var/v4_oldstate"))
     monkeypatch.setattr(nfs_share, "LOCK", str(tmp_path / "lock"))
-    monkeypatch.setattr(smbserver, "FOLDER", str(tmp_path / "smb"))
+    monkeypatch.setattr(smbserver, "DIRECTORY", str(tmp_path / "smb"))
     for name in ("var/v4_state", "var/v4_oldstate", "shop"):
         (tmp_path / name).mkdir(parents=True)
     return Server(tmp_path / "sharetab")
 
 
 def test_a_folder_is_shared_once_and_its_server_begun(server: Server, tmp_path: Path) -> None:
-    p = nfs_share.Params(SharedFolder(f"{tmp_path}/shop"))
+    p = nfs_share.Params(SharedDirectory(f"{tmp_path}/shop"))
     assert nfs_share.probe(Host(server), p).condition is Condition.OFFLINE
     nfs_share.start(Host(server), p, PERMIT)
     nfs_share.start(Host(server), p, PERMIT)
@@ -98,11 +98,11 @@ def test_a_folder_is_shared_once_and_its_server_begun(server: Server, tmp_path: 
     nfs_share.stop(Host(server), p)
     assert server.asked[2:] == [f"unshare -F nfs {tmp_path}/shop"] and shares.shares() == []
     with pytest.raises(ConfigProblem, match="no directory"):
-        nfs_share.start(Host(server), nfs_share.Params(SharedFolder("/nowhere")), PERMIT)
+        nfs_share.start(Host(server), nfs_share.Params(SharedDirectory("/nowhere")), PERMIT)
 
 
 def test_the_next_server_knows_the_clients_before_it_begins(server: Server, tmp_path: Path) -> None:
-    p = nfs_share.Params(SharedFolder(f"{tmp_path}/shop"))
+    p = nfs_share.Params(SharedDirectory(f"{tmp_path}/shop"))
     known, grace, kept = (tmp_path / name for name in ("var/v4_state", "var/v4_oldstate", "shop/.nfs-clients"))
     (known / "10.0.0.7-1").write_text("ann's locks")
     nfs_share.start(Host(server), p, PERMIT)
@@ -130,8 +130,8 @@ def test_the_next_server_knows_the_clients_before_it_begins(server: Server, tmp_
         f"share -F nfs {tmp_path}/shop",
     ]
     # A second share with the same clients does not restart the server.
-    clients = nfs_share.ClientsFolder(str(kept))
-    nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/var"), clients=clients), PERMIT)
+    clients = nfs_share.ClientsDirectory(str(kept))
+    nfs_share.start(Host(server), nfs_share.Params(SharedDirectory(f"{tmp_path}/var"), clients=clients), PERMIT)
     assert server.asked[4:] == [f"share -F nfs {tmp_path}/var"]
 
 
@@ -143,7 +143,7 @@ def test_clients_keep_their_locks_where_the_import_of_the_pool_has_shared_the_fo
     server.table.write_text(f"{tmp_path}/shop\tshop\tnfs\trw\n")
     server.online.add(NFS)
     for _ in range(2):
-        nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/shop")), PERMIT)
+        nfs_share.start(Host(server), nfs_share.Params(SharedDirectory(f"{tmp_path}/shop")), PERMIT)
     assert (tmp_path / "var/v4_oldstate/10.0.0.7-1").exists()
     assert server.asked == [
         f"svcadm disable -t {NFS}",
@@ -157,17 +157,17 @@ def test_a_share_that_comes_has_the_server_alone_and_makes_no_other_ill(server: 
     (tmp_path / "shop/.nfs-clients/10.0.0.7-1").touch()
     server.table.write_text("/other\t-\tnfs\tro\n")
     server.online.add(NFS)
-    p = nfs_share.Params(SharedFolder(f"{tmp_path}/shop"))
+    p = nfs_share.Params(SharedDirectory(f"{tmp_path}/shop"))
     seen = set()
 
     def watched(argv: Sequence[str], **more: Any) -> Done:
-        assert nfs_share.changing()
-        seen.add(nfs_share.probe(Host(server), nfs_share.Params(SharedFolder("/other"))).condition)
+        assert nfs_share.is_share_changing()
+        seen.add(nfs_share.probe(Host(server), nfs_share.Params(SharedDirectory("/other"))).condition)
         return server(argv, **more)
 
     nfs_share.start(Host(watched), p, PERMIT)
     nfs_share.stop(Host(watched), p)
-    assert seen == {Condition.ONLINE, Condition.UNKNOWN} and not nfs_share.changing()
+    assert seen == {Condition.ONLINE, Condition.UNKNOWN} and not nfs_share.is_share_changing()
 
 
 @pytest.mark.parametrize(("listed", "again"), [("rw", True), ("rw=ann,root=bob", True), ("sec=sys,rw=ann", False)])
@@ -175,26 +175,26 @@ def test_a_share_that_the_pool_has_brought_gets_its_options(
     server: Server, tmp_path: Path, listed: str, again: bool
 ) -> None:
     server.table.write_text(f"{tmp_path}/shop\t-\tnfs\t{listed}\n")
-    nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/shop"), ShareOptions("rw=ann")), PERMIT)
+    nfs_share.start(Host(server), nfs_share.Params(SharedDirectory(f"{tmp_path}/shop"), ShareOptions("rw=ann")), PERMIT)
     assert (f"share -F nfs -o rw=ann {tmp_path}/shop" in server.asked) is again
 
 
 def test_a_folder_that_the_table_would_spell_otherwise_is_refused(server: Server, tmp_path: Path) -> None:
     with pytest.raises(BadValue, match="ends with '/'"):
-        SharedFolder.parse("/shop/")
+        SharedDirectory.parse("/shop/")
     (tmp_path / "link").symlink_to("shop")
     with pytest.raises(ConfigProblem, match="symbolic link"):
-        nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/link")), PERMIT)
+        nfs_share.start(Host(server), nfs_share.Params(SharedDirectory(f"{tmp_path}/link")), PERMIT)
 
 
 def test_a_folder_with_other_files_is_not_taken_for_the_clients() -> None:
-    assert nfs_share.ClientsFolder.parse("/shop/.nfs-clients") == "/shop/.nfs-clients"
+    assert nfs_share.ClientsDirectory.parse("/shop/.nfs-clients") == "/shop/.nfs-clients"
     with pytest.raises(BadValue, match="last component"):
-        nfs_share.ClientsFolder.parse("/shop")
+        nfs_share.ClientsDirectory.parse("/shop")
 
 
 def test_a_share_for_windows_has_a_name(server: Server, tmp_path: Path) -> None:
-    p = smb_share.Params(smb_share.SmbFolder(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
+    p = smb_share.Params(smb_share.SmbDirectory(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
     assert smb_share.preflight(Host(server), p) == []
     smb_share.start(Host(server), p, PERMIT)
     smb_share.start(Host(server), p, PERMIT)
@@ -210,7 +210,7 @@ def test_a_share_for_windows_has_a_name(server: Server, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("listed", ["-@smb", "-", "{}@smb"])
 def test_a_share_for_windows_is_found_as_illumos_lists_it(server: Server, tmp_path: Path, listed: str) -> None:
-    p = smb_share.Params(smb_share.SmbFolder(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
+    p = smb_share.Params(smb_share.SmbDirectory(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
     server.smb_listed = listed
     smb_share.start(Host(server), p, PERMIT)
     assert smb_share.probe(Host(server), p).condition is Condition.ONLINE
@@ -222,7 +222,7 @@ def test_a_share_for_windows_is_found_as_illumos_lists_it(server: Server, tmp_pa
 def test_only_a_share_that_is_listed_without_its_name_is_lost_when_the_server_restarts(
     server: Server, tmp_path: Path, listed: str, after: Condition
 ) -> None:
-    p = smb_share.Params(smb_share.SmbFolder(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
+    p = smb_share.Params(smb_share.SmbDirectory(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
     server.smb_listed = listed
     smb_share.start(Host(server), p, PERMIT)
     server.started_at = "2000.0"
@@ -232,7 +232,7 @@ def test_only_a_share_that_is_listed_without_its_name_is_lost_when_the_server_re
 
 
 def test_a_share_that_an_earlier_version_has_made_is_watched_from_its_first_health_check(server: Server) -> None:
-    p = smb_share.Params(smb_share.SmbFolder("/win"), smb_share.ShareName("win"))
+    p = smb_share.Params(smb_share.SmbDirectory("/win"), smb_share.ShareName("win"))
     server.table.write_text("/win\t-@smb\tsmb\t-\n")
     server.online.add(SMB)
     assert smb_share.probe(Host(server), p).condition is Condition.ONLINE
@@ -244,8 +244,8 @@ def test_a_share_that_an_earlier_version_has_made_is_watched_from_its_first_heal
 def test_a_start_fails_where_share_reports_success_and_does_nothing(server: Server, tmp_path: Path) -> None:
     server.ignores = True
     with pytest.raises(shares.ShareUnchanged):
-        nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/shop")), PERMIT)
-    p = smb_share.Params(smb_share.SmbFolder(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
+        nfs_share.start(Host(server), nfs_share.Params(SharedDirectory(f"{tmp_path}/shop")), PERMIT)
+    p = smb_share.Params(smb_share.SmbDirectory(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
     with pytest.raises(shares.ShareUnchanged):
         smb_share.start(Host(server), p, PERMIT)
     with pytest.raises(ConfigProblem, match="has a built-in share of that name"):
@@ -256,7 +256,7 @@ def test_shares_of_other_groups_are_back_before_the_server(server: Server) -> No
     server.table.write_text("/gone\t-\tnfs\trw\n/own\t-\tnfs\trw\n/mail\t-\tnfs\tro\n")
     server.paths = f"{nfs_share.INSTANCES[:-1]}mail.files/:properties/sundog/path astring /mail\n"
     server.online.add(NFS)
-    nfs_share.begin_anew(Host(server))
+    nfs_share.restart_server(Host(server))
     assert server.asked[1:3] == ["share -F nfs -o ro /mail", f"svcadm enable -rt {NFS}"]
     assert [one.place for one in shares.shares()] == ["/mail", "/own"]
 
@@ -269,7 +269,7 @@ def test_a_name_that_windows_does_not_take_is_refused(name: str) -> None:
 
 def test_a_host_without_the_server_is_unfit() -> None:
     absent = (1, "", f"svcs: Pattern '{NFS}' doesn't match any instances\n")
-    p = nfs_share.Params(SharedFolder("/shop"))
+    p = nfs_share.Params(SharedDirectory("/shop"))
     assert "pkg install" in str(nfs_share.preflight(host(svcs=absent)[0], p))
     assert "svcs -x" in str(nfs_share.preflight(host(svcs=(0, f"maintenance - {NFS}\n", ""))[0], p))
 
@@ -277,7 +277,7 @@ def test_a_host_without_the_server_is_unfit() -> None:
 # ---- iSCSI
 
 IQN = "iqn.2026-01.com.example:shop"
-DISKS = (iscsi_target.Volume("tank/a"), iscsi_target.Volume("tank/b"))
+DISKS = (iscsi_target.VolumeName("tank/a"), iscsi_target.VolumeName("tank/b"))
 TARGET = iscsi_target.Params(iscsi_target.TargetName(IQN), DISKS)
 ONLINE = (0, "".join(f"online - {one}\n" for one in iscsi_target.SERVICES), "")
 
@@ -354,7 +354,7 @@ def test_a_target_that_is_served_is_left_alone_and_one_that_is_not_is_withdrawn(
 
 def test_a_volume_of_another_guid_is_not_served_as_the_one_that_initiators_know() -> None:
     script = Script(comstar(list_lu=units("A1 tank/a", "B2 tank/b"), list_target=target("Offline")))
-    with pytest.raises(iscsi_target.OtherUnit, match="know A9") as refused:
+    with pytest.raises(iscsi_target.LogicalUnitMismatch, match="know A9") as refused:
         iscsi_target.start(Host(script), TARGET, PERMIT._replace(known={"volume tank/a": "A9"}))
     assert "group accept" in refused.value.remedy and changes(script) == []
 
@@ -397,7 +397,7 @@ def test_a_unit_that_is_offline_is_not_served() -> None:
 
 
 def test_a_stop_waits_for_other_commands_and_for_a_slow_target(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(iscsi_target, "PAUSES_S", (0.0, 0.0))
+    monkeypatch.setattr(iscsi_target, "RETRY_DELAYS_S", (0.0, 0.0))
     busy = (1, "", "stmfadm: resource busy\n")
     slow = (1, "", "stmfadm: Target state change request submitted. Waiting for completion timed out.\n")
     script = Script(

@@ -71,7 +71,7 @@ def test_a_suspended_pool_is_neither_started_nor_exported() -> None:
 
 
 def test_a_busy_pool_is_tried_again_and_in_the_end_says_who_holds_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zpool, "BUSY_PAUSES_S", (0.0, 0.0))
+    monkeypatch.setattr(zpool, "BUSY_RETRY_DELAYS_S", (0.0, 0.0))
     busy = (1, "", "cannot export 'tank': pool is busy\n")
     here, script = host(zpool_list=HERE, zpool_status=NOTHING, zpool_export=[busy, NOTHING])
     zpool.stop(here, POOL)
@@ -133,7 +133,7 @@ def test_a_listing_that_takes_too_long_says_nothing_against_a_host() -> None:
 
 IP = floating_ip.Params(Cidr("10.0.0.100/24"))
 OWN = "net1/v4:static:ok:192.168.7.1/24\nnet0/v4:static:ok:10.0.0.1/24\n"
-NAME = "net0/" + floating_ip.label(IP.address.address)
+NAME = "net0/" + floating_ip.address_label(IP.address.address)
 
 
 def shown(state: str) -> str:
@@ -141,7 +141,7 @@ def shown(state: str) -> str:
 
 
 def test_an_address_goes_to_the_interface_of_its_network_and_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(floating_ip, "PAUSES_S", (0.0,))
+    monkeypatch.setattr(floating_ip, "POLL_INTERVALS_S", (0.0,))
     here, script = host(ipadm_show_addr=NOTHING)
     script.answers = {
         "ipadm show-addr": [(0, OWN, ""), (0, shown("tentative"), ""), (0, shown("ok"), "")],
@@ -153,7 +153,7 @@ def test_an_address_goes_to_the_interface_of_its_network_and_is_waited_for(monke
 
 
 def test_an_address_that_another_machine_holds_is_taken_away_again_and_told(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(floating_ip, "HELD_S", 0.0)
+    monkeypatch.setattr(floating_ip, "DUPLICATE_GRACE_S", 0.0)
     here, script = host()
     script.answers = {
         "ipadm show-addr": [(0, OWN, ""), (0, shown("duplicate"), "")],
@@ -194,14 +194,14 @@ def test_without_an_interface_in_its_network_an_address_cannot_start() -> None:
 @pytest.mark.parametrize(("state", "problems"), [("ok", 0), ("down", 0), ("failed", 1), ("disabled", 1)])
 def test_an_interface_without_an_address_is_fit_and_one_that_has_failed_is_not(state: str, problems: int) -> None:
     here, script = host()
-    named = floating_ip.Params(Cidr("10.0.0.100/24"), floating_ip.Interface("net1"))
+    named = floating_ip.Params(Cidr("10.0.0.100/24"), floating_ip.InterfaceName("net1"))
     script.answers = {"ipadm show-addr": (0, OWN, ""), "ipadm show-if": (0, f"net0:ok\nnet1:{state}\n", "")}
     assert len(floating_ip.preflight(here, named)) == problems
 
 
 def test_an_interface_is_made_where_the_host_wants_it_made_first() -> None:
     here, script = host()
-    made = floating_ip.Params(Cidr("10.0.0.100/24"), floating_ip.Interface("net0"))
+    made = floating_ip.Params(Cidr("10.0.0.100/24"), floating_ip.InterfaceName("net0"))
     script.answers = {
         "ipadm show-addr": [(0, "", ""), (0, shown("ok"), "")],
         "ipadm create-ip": NOTHING,
@@ -217,7 +217,7 @@ def test_an_interface_is_made_where_the_host_wants_it_made_first() -> None:
 
 @pytest.mark.parametrize("cidr", ["10.0.0.100/24", "fd00::100/64", "ffff:ffff:ffff:ffff:ffff:ffff:ffff:fffe/64"])
 def test_the_name_of_an_address_object_is_one_that_ipadm_takes(cidr: str) -> None:
-    name = floating_ip.label(Cidr(cidr).address)
+    name = floating_ip.address_label(Cidr(cidr).address)
     assert name.isalnum() and name[0].isalpha() and len(name) <= 31
 
 
@@ -240,7 +240,7 @@ def changes(script: Script) -> list[str]:
 @pytest.fixture
 def carried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(zone, "CARRIED", str(tmp_path / "files"))
-    monkeypatch.setattr(zone, "CONFIGURED", str(tmp_path / "zones"))
+    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "zones"))
     file = tmp_path / "files/zones/web1.cfg"
     file.parent.mkdir(parents=True)
     file.write_text("create -b\nset zonepath=/shop/web1\nset autoboot=false\n")
@@ -292,7 +292,7 @@ def test_half_a_configuration_is_taken_away_again(carried: Path) -> None:
     with pytest.raises(CommandFailed, match="line 3"):
         zone.start(here, ZONE, PERMIT)
     assert script.asked[-1] == "zonecfg -z web1 delete -F"
-    assert not Path(zone.CONFIGURED, "web1").exists()
+    assert not Path(zone.CONFIG_COPIES_DIR, "web1").exists()
 
 
 @pytest.mark.parametrize(
@@ -314,7 +314,9 @@ def test_a_zone_that_the_host_would_boot_by_itself_is_refused(carried: Path, tex
 
 
 def test_a_comment_in_a_zones_file_sets_nothing() -> None:
-    assert zonefile.settings("# once: set brand=lx; set autoboot=true\nset brand=sparse\n") == {"brand": "sparse"}
+    assert zonefile.global_properties("# once: set brand=lx; set autoboot=true\nset brand=sparse\n") == {
+        "brand": "sparse"
+    }
 
 
 def test_a_zone_without_files_names_the_missing_path_and_needs_before_an_install(carried: Path, tmp_path: Path) -> None:
@@ -384,7 +386,7 @@ def svcs(state: str, after: str = "-") -> "tuple[int, str, str]":
 
 
 def test_a_service_is_enabled_until_the_boot_and_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(service, "PAUSES_S", (0.0,))
+    monkeypatch.setattr(service, "POLL_INTERVALS_S", (0.0,))
     here, script = host(
         svcs=[svcs("disabled"), svcs("offline*", "online"), svcs("online")], svcadm=NOTHING, ctstat=NOTHING
     )
@@ -410,7 +412,7 @@ def test_preflight_of_a_service_refuses_one_that_the_host_starts_by_itself() -> 
 
 
 def test_a_busy_pool_is_told_also_where_nobody_can_say_who_holds_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zpool, "BUSY_PAUSES_S", ())
+    monkeypatch.setattr(zpool, "BUSY_RETRY_DELAYS_S", ())
     here, _ = host(
         zpool_list=HERE,
         zpool_status=NOTHING,

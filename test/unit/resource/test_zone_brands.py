@@ -12,7 +12,7 @@ from sundog.kinds import Permit
 from sundog.resource import exec as exec_
 from sundog.resource import zone
 from sundog.resource.parts import zoneattach, zoneneeds
-from sundog.resource.parts.zonefile import ZoneFile, places
+from sundog.resource.parts.zonefile import ZoneFile, host_paths
 from sundog.solaris.release import is_later
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.zones import ZoneFailed
@@ -28,9 +28,9 @@ SAME = "attach -x attach-last-booted-zbe -x deny-zbe-clone"
 @pytest.fixture
 def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
-    monkeypatch.setattr(zone, "CONFIGURED", str(tmp_path / "configured"))
+    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
     monkeypatch.setattr(zones, "ATTACH_LOGS", str(tmp_path))
-    monkeypatch.setattr(zone, "LOOK_AGAIN_S", 0.0)
+    monkeypatch.setattr(zone, "POLL_INTERVAL_S", 0.0)
     (tmp_path / "web1/root").mkdir(parents=True)
     (tmp_path / "web1.cfg").write_text("create -b\n")
     return tmp_path / "web1"
@@ -118,8 +118,8 @@ def test_a_kernel_zone_is_taken_over_only_with_proof_that_its_last_host_is_off(p
 
 
 def test_a_zone_that_was_left_behind_is_configured_anew_when_its_file_has_changed(path: Path) -> None:
-    Path(zone.CONFIGURED).mkdir()
-    Path(zone.CONFIGURED, "web1").write_text("create -b; older\n")
+    Path(zone.CONFIG_COPIES_DIR).mkdir()
+    Path(zone.CONFIG_COPIES_DIR, "web1").write_text("create -b; older\n")
     here, script = world("unavailable", path, "solaris")
     zone.start(here, ZONE, FORCED)
     assert done(script) == [SAME, "detach", SAME, "boot"]
@@ -323,8 +323,10 @@ def test_a_program_whose_path_the_shell_expands_is_not_called_missing(command: s
 
 def test_what_is_on_the_groups_pool_is_not_the_hosts_own(path: Path) -> None:
     here, _ = host(mount=(0, f"rpool/ROOT/be - / zfs - no rw\ntank/x - {path} zfs - no rw\n", ""))
-    assert zoneneeds.own(here, [str(path / "root"), str(path.parent)]) == [str(path.parent)]
-    assert places("add fs; set type=zfs; set special=/x; end; add device; set match=/dev/null; end") == ["/dev/null"]
+    assert zoneneeds.local_paths(here, [str(path / "root"), str(path.parent)]) == [str(path.parent)]
+    assert host_paths("add fs; set type=zfs; set special=/x; end; add device; set match=/dev/null; end") == [
+        "/dev/null"
+    ]
 
 
 @pytest.mark.parametrize(
@@ -346,7 +348,7 @@ def test_a_check_says_what_a_brand_cannot_do(text: str, said: str) -> None:
 
 
 def test_time_for_all_ways_is_within_that_of_the_method() -> None:
-    assert zoneattach.TRY_S + zoneattach.ATTACH_S + zone.BOOT_S <= 2400
+    assert zoneattach.ATTACH_DEADLINE_S + zoneattach.ATTACH_TIMEOUT_S + zone.BOOT_TIMEOUT_S <= 2400
 
 
 def test_a_coordinator_that_begins_lets_go_of_zones_whose_pool_has_gone(path: Path) -> None:

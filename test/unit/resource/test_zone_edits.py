@@ -66,7 +66,7 @@ class Owner:
 def owner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Owner:
     for name in ("CARRIED", "LOCKS"):
         monkeypatch.setattr(zone, name, str(tmp_path))
-    monkeypatch.setattr(zone, "CONFIGURED", str(tmp_path / "configured"))
+    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
     monkeypatch.setattr(zones, "CONFIGURATIONS", str(tmp_path))
     (tmp_path / "web1.cfg").write_text(FILE)
     found = Owner(tmp_path)

@@ -31,8 +31,8 @@ ON_DEMAND = "create -t sparse\nadd net; set physical=web0; set global-nic=net0; 
 @pytest.fixture
 def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
-    monkeypatch.setattr(zone, "LOCKS", str(tmp_path))
-    monkeypatch.setattr(zone, "CONFIGURED", str(tmp_path / "configured"))
+    monkeypatch.setattr(zone, "LOCK_DIR", str(tmp_path))
+    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
     for name in ("ATTACH_LOGS", "CONFIGURATIONS", "DOORS"):
         monkeypatch.setattr(zones, name, str(tmp_path))
     (tmp_path / "web1/root").mkdir(parents=True)
@@ -80,14 +80,14 @@ def severities(resource: str, text: str = "", in_force: bool = False) -> "list[s
 def test_zonecfg_gets_plain_lines_that_all_end_with_a_newline(file: Path, saved: bytes) -> None:
     file.write_bytes(saved)
     here, script = world("configured", file.parent / "web1")
-    zone.configure(here, ZONE, None)
+    zone.configure_zone(here, ZONE, None)
     assert Path(script.asked[-1].partition(" -f ")[2]).read_bytes() == b"create -b\nset hostid=1\n"
-    assert not zone.changed(ZONE)
+    assert not zone.has_config_changed(ZONE)
 
 
 def test_a_zone_that_was_configured_without_its_last_line_is_configured_anew(file: Path) -> None:
-    Path(zone.CONFIGURED).mkdir()
-    for path in (file, Path(zone.CONFIGURED, "web1")):
+    Path(zone.CONFIG_COPIES_DIR).mkdir()
+    for path in (file, Path(zone.CONFIG_COPIES_DIR, "web1")):
         path.write_text("create -b\nset ip-type=exclusive")
     here, script = world("configured", file.parent / "web1")
     zone.start(here, ZONE, PERMIT)
@@ -139,7 +139,7 @@ def test_a_standby_takes_the_ip_type_from_the_template(file: Path, text: str, ki
     for name in ("site", "SUNWdefault"):
         (file.parent / f"{name}.xml").write_text('<zone name="default" brand="ipkg"\n    ip-type="exclusive">\n</zone>')
     file.write_text(f"{text}\n")
-    assert zone.brings(world("", "")[0], ZONE) == {zoneaddress.stack("web1"): kind}
+    assert zone.brings(world("", "")[0], ZONE) == {zoneaddress.ip_type_key("web1"): kind}
 
 
 # ---- attach
@@ -274,7 +274,7 @@ def test_a_vnics_number_has_no_leading_zero_unless_the_configuration_is_in_force
 @pytest.mark.parametrize(("kind", "fit"), [("phys", True), ("aggr", True), ("vnic", False), ("vlan", False)])
 def test_a_vnic_or_vlan_carries_no_vnic(kind: str, fit: bool) -> None:
     here, _ = host(dladm=(0, f"net0:{kind}:up:\n", ""))
-    assert (vnic.preflight(here, vnic.Params(vnic.VnicName("shop0"), vnic.Interface("net0"))) == []) is fit
+    assert (vnic.preflight(here, vnic.Params(vnic.VnicName("shop0"), vnic.InterfaceName("net0"))) == []) is fit
 
 
 # ---- Solaris

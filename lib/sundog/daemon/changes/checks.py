@@ -22,7 +22,7 @@ from sundog.daemon.loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 from sundog.resource import RESOURCES
-from sundog.resource.parts.precheck import Finding, Planned
+from sundog.resource.parts.precheck import PlannedResource, PrecheckProblem
 
 #: Listing the pools reads every disk of a host.
 CHECK_TIMEOUT_S = 60.0
@@ -81,7 +81,7 @@ async def check_local_node(daemon: Daemon, source: str, files: Mapping[str, str]
         return _unchecked_result(str(error))
     findings = [
         *precheck_findings,
-        *(Finding(group, text, False) for group, problems in preflight_problems.items() for text in problems),
+        *(PrecheckProblem(group, text, False) for group, problems in preflight_problems.items() for text in problems),
     ]
     is_error = {
         f"group {finding.group}: {finding.text}": finding.is_conflict or finding.group in active
@@ -146,7 +146,7 @@ def _groups_new_to_node(old: Cluster, new: Cluster, node: str) -> list[Group]:
     return groups
 
 
-def _plan_checks(daemon: Daemon, new: Cluster, groups: list[Group]) -> list[Planned]:
+def _plan_checks(daemon: Daemon, new: Cluster, groups: list[Group]) -> list[PlannedResource]:
     """Decide which checks can run on this node for each resource of `groups`."""
     old = daemon.rollout.cluster
     active = daemon.execution.active()
@@ -171,7 +171,7 @@ def _plan_checks(daemon: Daemon, new: Cluster, groups: list[Group]) -> list[Plan
                 argument in unwritten for argument in resource.param_values
             )
             plans.append(
-                Planned(
+                PlannedResource(
                     group,
                     resource,
                     has_preflight,
@@ -196,7 +196,7 @@ def _has_prerequisites_online(group: Group, resource: Resource, online: set[str]
     )
 
 
-def _filter_for_preflight(groups: list[Group], plans: list[Planned]) -> list[Group]:
+def _filter_for_preflight(groups: list[Group], plans: list[PlannedResource]) -> list[Group]:
     skipped = {(item.group.name, item.resource.name) for item in plans if not item.has_preflight}
     reduced = [
         replace(group, resources=tuple(item for item in group.resources if (group.name, item.name) not in skipped))

@@ -88,7 +88,9 @@ class ServiceManager(StopQueries):
         """Return, by group, the prerequisites that this host lacks to start and monitor it. Changes nothing."""
         return {}
 
-    def precheck(self, plans: Sequence[prechecks.Planned], files: Mapping[str, str]) -> list[prechecks.Finding]:
+    def precheck(
+        self, plans: Sequence[prechecks.PlannedResource], files: Mapping[str, str]
+    ) -> list[prechecks.PrecheckProblem]:
         """Return the problems, beyond those of `dry_start`, that would fail the starts of these resources.
 
         Changes nothing.

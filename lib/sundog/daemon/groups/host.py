@@ -20,8 +20,8 @@ from sundog.daemon.groups.findings import InstanceStatus
 from sundog.errors import SundogError
 from sundog.kinds import Activity, defect
 from sundog.resource.parts import activity, layout
-from sundog.resource.parts.precheck import Finding, Planned, findings
-from sundog.resource.parts.preflight import once, problems_of, tidy
+from sundog.resource.parts.precheck import PlannedResource, PrecheckProblem, check_planned_resources
+from sundog.resource.parts.preflight import cache_commands, run_preflight, tidy_standby
 from sundog.solaris.contract import end_all, go_on
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandNotRun, Done, Run, run
@@ -52,7 +52,7 @@ class HostOperations(ServiceManager):
         return ""
 
     def apply(self, cluster: Cluster) -> None:
-        """Make the SMF instances match `cluster`. Raises LayoutFailed if that fails for only some groups."""
+        """Make the SMF instances match `cluster`. Raises SmfSyncFailed if that fails for only some groups."""
         raise NotImplementedError
 
     def layout_fingerprint(self, cluster: Cluster) -> str:
@@ -92,7 +92,7 @@ class HostOperations(ServiceManager):
         """
         return set()
 
-    def check_activity(self, questions: Sequence[activity.Question]) -> dict[int, Optional[Activity]]:
+    def check_activity(self, questions: Sequence[activity.ActivityQuery]) -> dict[int, Optional[Activity]]:
         """Return the activity of these resources on this host, by position. A check that fails has no entry."""
         return dict.fromkeys(range(len(questions)))
 
@@ -117,7 +117,7 @@ class LocalHostOperations(HostOperations):
         self.host, self._check_host = Host(), Host(self._run_cancellable)
         self._check_lock = threading.Lock()
         self._cancelled = threading.Event()
-        self._layout = layout.Layout()
+        self._layout = layout.SmfSync()
         self._explain_lock = threading.Lock()
         self._being_killed: set[str] = set()  # instances that SMF was told to kill, and has not started since
         self._shared = self.host
@@ -139,7 +139,7 @@ class LocalHostOperations(HostOperations):
         # svc.startd has not loaded an unfinished instance, so none of its processes run.
         return {
             fmri: InstanceStatus(smf.DISABLED if seen.state in smf.UNFINISHED else seen.state, seen.moving)
-            for fmri, seen in smf.states(self.host.run, *layout.OURS).items()
+            for fmri, seen in smf.states(self.host.run, *layout.INSTANCE_PATTERNS).items()
         }
 
     def explanation(self, fmris: list[str]) -> str:
@@ -177,7 +177,7 @@ class LocalHostOperations(HostOperations):
         contracts.
         """
         if time.monotonic() >= self._shared_until:
-            self._shared = Host(once(self.host.run))
+            self._shared = Host(cache_commands(self.host.run))
             self._shared_until = time.monotonic() + _COMMAND_CACHE_S
         return self._shared
 
@@ -191,7 +191,7 @@ class LocalHostOperations(HostOperations):
         return not smf.enabled(self.host.run, COORDINATOR) or smf.milestone(self.host.run) != "all"
 
     def stretch(self, cluster: Cluster, factors: Mapping[str, float]) -> None:
-        self._layout.stretch(self.host.run, cluster, factors)
+        self._layout.set_timeout_multipliers(self.host.run, cluster, factors)
 
     def came_up(self, cluster: Cluster) -> tuple[str, ...]:
         candidates = [
@@ -202,7 +202,7 @@ class LocalHostOperations(HostOperations):
         ]
         if not candidates:
             return ()
-        host = Host(once(self.host.run, lambda: False))
+        host = Host(cache_commands(self.host.run, lambda: False))
         # Check in parallel: a check that hangs takes its whole timeout, and the coordinator waits for all of them.
         with ThreadPoolExecutor(min(len(candidates), _MAX_PARALLEL_CHECKS)) as executor:
             results = executor.map(partial(_was_started_at_boot, host), [one for _, one in candidates])
@@ -236,7 +236,7 @@ class LocalHostOperations(HostOperations):
     ) -> dict[str, str]:
         waiting = [group for group in cluster.groups.values() if node in group.nodes and group.name not in active]
         with self._check_lock:
-            tidy(self._check_host, waiting)
+            tidy_standby(self._check_host, waiting)
         problems_by_group = self._find_problems(cluster, node, waiting, known)
         return {name: "; ".join(problems) for name, problems in problems_by_group.items() if problems}
 
@@ -249,25 +249,25 @@ class LocalHostOperations(HostOperations):
             for group in groups
         }
 
-    def precheck(self, plans: Sequence[Planned], files: Mapping[str, str]) -> list[Finding]:
-        return findings(Host(once(self._check_host.run, self._cancelled.is_set)), plans, files)
+    def precheck(self, plans: Sequence[PlannedResource], files: Mapping[str, str]) -> list[PrecheckProblem]:
+        return check_planned_resources(Host(cache_commands(self._check_host.run, self._cancelled.is_set)), plans, files)
 
     def _find_problems(
         self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
     ) -> dict[str, list[str]]:
-        host = Host(once(self._check_host.run, self._cancelled.is_set))
+        host = Host(cache_commands(self._check_host.run, self._cancelled.is_set))
         with self._check_lock:
             unguarded = _find_unfenced_disks(host, cluster, node, groups)
             return {
                 group.name: [
                     f"{name}: {text}"
-                    for name, text in (*problems_of(host, group, known.get(group.name, {})), *unguarded[group.name])
+                    for name, text in (*run_preflight(host, group, known.get(group.name, {})), *unguarded[group.name])
                 ]
                 for group in groups
             }
 
     def find_groups_without_network(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
-        host = Host(once(self._check_host.run, self._cancelled.is_set))
+        host = Host(cache_commands(self._check_host.run, self._cancelled.is_set))
         reasons: dict[str, str] = {}
         for group in cluster.groups.values():
             addresses = tuple(
@@ -278,24 +278,24 @@ class LocalHostOperations(HostOperations):
                 )
             )
             if node in group.nodes and group.name not in active:
-                for name, text in problems_of(host, group, only=addresses)[:1]:
+                for name, text in run_preflight(host, group, only=addresses)[:1]:
                     reasons[group.name] = f"{name}: {text}"
         return reasons
 
     def find_failing_groups(
         self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
     ) -> set[str]:
-        host = Host(once(self._check_host.run, self._cancelled.is_set))
+        host = Host(cache_commands(self._check_host.run, self._cancelled.is_set))
         with self._check_lock:
             return {
                 name
                 for name, resources in asked.items()
-                if problems_of(host, cluster.groups[name], known[name], only=resources)
+                if run_preflight(host, cluster.groups[name], known[name], only=resources)
                 or obstacles.has_link_down(host, resources)
             }
 
-    def check_activity(self, questions: Sequence[activity.Question]) -> dict[int, Optional[Activity]]:
-        return activity.check_resources(Host(once(self._check_host.run, self._cancelled.is_set)), questions)
+    def check_activity(self, questions: Sequence[activity.ActivityQuery]) -> dict[int, Optional[Activity]]:
+        return activity.check_resources(Host(cache_commands(self._check_host.run, self._cancelled.is_set)), questions)
 
     def run_probe(self, one: Resource) -> Optional[bool]:
         return activity.run_probe(self._check_host.run, one)

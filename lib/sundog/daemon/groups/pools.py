@@ -17,7 +17,7 @@ from sundog.daemon.groups.execute import GroupExecutor
 from sundog.daemon.groups.findings import ONLINE
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.resource.parts.poolsurvey import PoolSurveyor, Survey, survey_pools
+from sundog.resource.parts.poolsurvey import DeviceSurvey, PoolSurveyor, survey_pools
 from sundog.solaris.run import Run
 
 CHECK_INTERVAL_S = 1.0
@@ -155,7 +155,7 @@ class PoolDeviceRecorder:
             if pool.surveyor.current and (is_overdue or pool.name in forced):
                 self._warn(pool, error.what)
 
-    def _apply_survey(self, pool: WatchedPool, survey: Survey) -> None:
+    def _apply_survey(self, pool: WatchedPool, survey: DeviceSurvey) -> None:
         pool.stale, pool.stale_since = survey.stale, (pool.stale_since or int(time.time())) if survey.stale else 0
         devices = PoolDevices(survey.current, pool.stale_since)
         if not survey.current:

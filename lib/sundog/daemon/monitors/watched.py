@@ -41,7 +41,7 @@ from sundog.incident.facts import check_result_fields
 from sundog.json_types import Plain
 from sundog.monitord.questions import monitor_key
 from sundog.peers import PeerClient
-from sundog.resource.parts.instances import properties
+from sundog.resource.parts.instances import instance_properties
 
 MONITORD_MISSING = "health checks are not running on this node; run 'svcadm enable system/sundog/monitor'"
 #: Delay before a missing monitord is logged. One that was killed, or is not enabled yet, connects sooner.
@@ -596,7 +596,9 @@ def _run_fields(online: OnlineRun) -> Plain:
 
 def _resource_spec(group: Group, resource: Resource) -> Plain:
     params = {
-        name: text for name, text in properties(group, resource).items() if text and name not in ("group", "resource")
+        name: text
+        for name, text in instance_properties(group, resource).items()
+        if text and name not in ("group", "resource")
     }
     return {
         "type": resource.type,

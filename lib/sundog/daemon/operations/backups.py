@@ -31,7 +31,7 @@ async def accept_local_pools(call: ClientCall, group: str) -> Answer:
     try:
         return {"ok": True, "changed": await in_thread(call.daemon.loop, partial(restored.release, pools))}
     except OSError as error:
-        raise SundogError(f"{restored.FOLDER}: {error.strerror}") from None
+        raise SundogError(f"{restored.DIRECTORY}: {error.strerror}") from None
 
 
 HANDLERS = {"backup-written": log_backup, "accept-restored": accept_local_pools}

@@ -14,7 +14,7 @@ from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.resource.parts import poolcheck, poollabels
-from sundog.resource.parts.preflight import once
+from sundog.resource.parts.preflight import cache_commands
 from sundog.solaris.run import Run
 
 _SETTLE_TIMEOUT_S = 10.0
@@ -28,7 +28,7 @@ async def find_stale_devices(call: ClientCall, group: str) -> Answer:
     _require_group(daemon, group)
     entry = _ledger_entry(daemon, group)
     run = daemon.pools.run
-    survey = {} if run is None else await in_thread(daemon.loop, partial(_survey_pools, once(run), entry))
+    survey = {} if run is None else await in_thread(daemon.loop, partial(_survey_pools, cache_commands(run), entry))
     return {"ok": True, "stale": [], "usable": False, **survey}
 
 
@@ -38,9 +38,9 @@ def _survey_pools(run: Run, entry: GroupEntry) -> Answer:
     `usable` says whether this host sees devices of every recorded pool, stale or not.
     """
     verdicts = {
-        identity_key: poolcheck.PoolCheck(
+        identity_key: poolcheck.StaleDeviceCheck(
             run, identity_key.removeprefix("pool "), mirrors.identities_with_devices(entry)
-        ).survey()
+        ).assess_all_devices()
         for identity_key in entry.devices
     }
     stale = [
@@ -98,7 +98,7 @@ async def _ask_nodes(call: ClientCall, group: str, nodes: tuple[str, ...]) -> di
     replies = await daemon.peers.ask_all(
         {"op": "stale-devices", "group": group},
         [node for node in daemon.peers.up() if node in nodes],
-        poollabels.ALL_DISKS_S + _SETTLE_TIMEOUT_S,
+        poollabels.ALL_DISKS_TIMEOUT_S + _SETTLE_TIMEOUT_S,
     )
     if daemon.name in nodes:
         replies[daemon.name] = await find_stale_devices(call, group)

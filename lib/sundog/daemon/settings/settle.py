@@ -47,7 +47,7 @@ from sundog.daemon.settings.resource_keys import check_readable_by_all_nodes
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.json_types import Answer
-from sundog.resource.parts.layout import LayoutFailed
+from sundog.resource.parts.layout import SmfSyncFailed
 from sundog.text import shorten_message
 
 _RETRY_S = 1.0
@@ -195,7 +195,7 @@ class ConfigRollout:
         """Wait before the next attempt. A start that the leader orders before it learns of the failure is refused."""
         until = self.loop.time() + seconds
         while self.loop.time() < until and not self._retry_now:
-            self.execution.refuse_held(shorten_message(LayoutFailed(self.layout_errors).what, MAX_REASON))
+            self.execution.refuse_held(shorten_message(SmfSyncFailed(self.layout_errors).what, MAX_REASON))
             await asyncio.sleep(min(_RETRY_S, 4 * _POLL_S))
         self._retry_now = False
 
@@ -203,7 +203,7 @@ class ConfigRollout:
         """Run a job that sets up SMF instances, and return the layout errors by group. Raises SundogError, OSError."""
         try:
             await self._run_exclusive(call, *args)
-        except LayoutFailed as error:
+        except SmfSyncFailed as error:
             return error.causes
         return {}
 
@@ -214,7 +214,7 @@ class ConfigRollout:
         self.execution.hold(self._pending_groups)
         if refused != before:
             if refused:
-                self.log("CONFIG-NOT-TAKEN", "error", LayoutFailed(refused).what)
+                self.log("CONFIG-NOT-TAKEN", "error", SmfSyncFailed(refused).what)
             self.on_failures_changed()
 
     def _set_rollout_error(self, error: str) -> None:
@@ -508,7 +508,7 @@ class ConfigRollout:
                 return result
             except SundogError as error:
                 message = str(error)
-                is_layout_error = isinstance(error, LayoutFailed)
+                is_layout_error = isinstance(error, SmfSyncFailed)
             except OSError as error:
                 message = str(store_error(error, "a file on this node"))
             if message != last_error:
@@ -589,7 +589,7 @@ class ConfigRollout:
             refused = await self._run_layout(self._install, bundle, new, order.version, change)
             if extended & refused.keys():
                 # The group runs, and its next stop would wait for instances that do not exist.
-                raise LayoutFailed(refused)
+                raise SmfSyncFailed(refused)
             await self._pauses.wait_for_stops(paused)
         except BaseException:
             self.execution.hold(self._pending_groups)

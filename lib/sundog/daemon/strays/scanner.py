@@ -26,7 +26,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.kinds import Activity
 from sundog.resource import trait
-from sundog.resource.parts.activity import has_check, probe_command
+from sundog.resource.parts.activity import has_activity_check, probe_command
 
 TICK_S = 1.0
 # Intervals, in ticks.
@@ -148,10 +148,10 @@ class StrayScanner:
 
     def _is_checked(self, group: Group, one: Resource) -> bool:
         if self._daemon.name in group.nodes:
-            return has_check(one) or bool(probe_command(one))
+            return has_activity_check(one) or bool(probe_command(one))
         # Before its first start a pool is known only by name, and a local pool of this host may have the same name.
         has_run = bool(self._daemon.node.ledger.groups.get(group.name, NEW_ENTRY).epoch)
-        return has_run and has_check(one) and bool(trait(one.type, "CLUSTER_WIDE"))
+        return has_run and has_activity_check(one) and bool(trait(one.type, "CLUSTER_WIDE"))
 
     def _is_stopped(self, key: Key) -> bool:
         """Return whether Sundog itself runs no part of the resource here."""

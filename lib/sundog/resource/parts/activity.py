@@ -13,10 +13,10 @@ from sundog.solaris.host import Host
 from sundog.solaris.run import Done, Run
 
 #: A resource, and the identities that the ledger has for its group.
-Question = tuple[Resource, Mapping[str, str]]
+ActivityQuery = tuple[Resource, Mapping[str, str]]
 
 
-def check_resources(host: Host, queries: Sequence[Question]) -> dict[int, Optional[Activity]]:
+def check_resources(host: Host, queries: Sequence[ActivityQuery]) -> dict[int, Optional[Activity]]:
     """Return the results by the position of their queries. A check that fails has no result."""
     results = {}
     for position, (config, known) in enumerate(queries):
@@ -29,13 +29,13 @@ def check_resources(host: Host, queries: Sequence[Question]) -> dict[int, Option
 
 def probe_command(config: Resource) -> str:
     """Return the operator's probe command if it may run where the resource is stopped, else ""."""
-    command = _hook(config, "probe_command")
+    command = _find_hook(config, "probe_command")
     return str(command(config.params)) if command is not None and config.watch.on and config.watch.standby else ""
 
 
-def has_check(config: Resource) -> bool:
+def has_activity_check(config: Resource) -> bool:
     """Return whether the resource can be checked for activity on a standby."""
-    return config.watch.standby and _hook(config, "activity") is not None
+    return config.watch.standby and _find_hook(config, "activity") is not None
 
 
 def run_probe(run: Run, config: Resource) -> Optional[bool]:
@@ -47,7 +47,7 @@ def run_probe(run: Run, config: Resource) -> Optional[bool]:
     return {Condition.ONLINE: True, Condition.OFFLINE: False}.get(condition)
 
 
-def _hook(config: Resource, name: str) -> Any:
+def _find_hook(config: Resource, name: str) -> Any:
     """Return a hook, or None. A type that cannot be loaded has no hooks, and must not crash the coordinator."""
     try:
         return resource.hook(config.type, name)
@@ -60,7 +60,7 @@ class _ProbeHost(Host):
 
     def __init__(self, run: Run, within_s: float) -> None:
         super().__init__(run)
-        self._within_s = within_s
+        self._timeout_s = within_s
 
     def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> Done:
-        return super().run_as(user, argv, timeout_s=min(timeout_s, self._within_s))
+        return super().run_as(user, argv, timeout_s=min(timeout_s, self._timeout_s))

@@ -14,26 +14,26 @@ from sundog.solaris.storage import mnttab, units, users
 from sundog.solaris.storage.pooldisks import is_below
 from sundog.words import decode_value
 
-OURS = "svc:/system/sundog/"
-SERVICES = OURS + "resource/service:*"
-POOLS = OURS + "resource/zpool:*"
-RESOURCES = OURS + "resource/*"
-MOST = 5
+SUNDOG_PREFIX = "svc:/system/sundog/"
+SERVICE_INSTANCES = SUNDOG_PREFIX + "resource/service:*"
+POOL_INSTANCES = SUNDOG_PREFIX + "resource/zpool:*"
+RESOURCE_INSTANCES = SUNDOG_PREFIX + "resource/*"
+MAX_LISTED = 5
 
 
-def processes(host: Host, mountpoints: Sequence[str], everybody: bool = False) -> list[str]:
+def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool = False) -> list[str]:
     """Describe each process that uses one of the mount points, with its ID, name and user. Raises SundogError."""
     blockers = users.users(host.run, mountpoints)
     if blockers and not everybody:
         owners = contract.owners(host.run)
-        managed_services = smf.each(host.run, "sundog/fmri", SERVICES).values()
+        managed_services = smf.each(host.run, "sundog/fmri", SERVICE_INSTANCES).values()
         # A process in a zone stops with the zone. A process without any service was started by the kernel.
         blockers = [
             user
             for user in blockers
             if user.pid not in owners
             or owners[user.pid]
-            and not owners[user.pid].startswith(OURS)
+            and not owners[user.pid].startswith(SUNDOG_PREFIX)
             and owners[user.pid] not in managed_services
         ]
     names = users.names(host.run, [user.pid for user in blockers])
@@ -43,13 +43,13 @@ def processes(host: Host, mountpoints: Sequence[str], everybody: bool = False) -
         for user in blockers
     ]
     return (
-        [*descriptions[:MOST], f"{len(descriptions) - MOST} more processes use it"]
-        if len(descriptions) > MOST + 1
+        [*descriptions[:MAX_LISTED], f"{len(descriptions) - MAX_LISTED} more processes use it"]
+        if len(descriptions) > MAX_LISTED + 1
         else descriptions
     )
 
 
-def mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody: bool = False) -> list[str]:
+def blocking_mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody: bool = False) -> list[str]:
     """Describe the other mounts below these mount points, and loopback mounts of them. Raises SundogError."""
     nested = [
         mount
@@ -59,8 +59,8 @@ def mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody: bool = 
         and any(is_below(mount.source if mount.kind == "lofs" else mount.place, place) for place in mountpoints)
     ]
     should_skip_managed = nested and not everybody
-    pools = [pool, *(smf.each(host.run, "sundog/pool", POOLS).values() if should_skip_managed else ())]
-    managed_mountpoints: Collection[str] = given(host, "mountpoint") if should_skip_managed else ()
+    pools = [pool, *(smf.each(host.run, "sundog/pool", POOL_INSTANCES).values() if should_skip_managed else ())]
+    managed_mountpoints: Collection[str] = configured_values(host, "mountpoint") if should_skip_managed else ()
     return [
         f"{mount.source} is mounted on {mount.place} ({mount.kind})"
         for mount in nested
@@ -69,10 +69,10 @@ def mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody: bool = 
     ]
 
 
-def volumes(host: Host, pool: str, everybody: bool = False) -> list[str]:
+def blocking_volumes(host: Host, pool: str, everybody: bool = False) -> list[str]:
     """Describe the pool's volumes that COMSTAR serves, each with the command that frees it. Raises SundogError."""
     served = units.of(host.run, pool)
-    lists = given(host, "volumes") if served and not everybody else ()
+    lists = configured_values(host, "volumes") if served and not everybody else ()
     managed = {volume for text in lists for volume in text.split(",")}
     return [
         f"{volume} is served as logical unit {unit} (to release it: stmfadm delete-lu -k {unit})"
@@ -81,22 +81,22 @@ def volumes(host: Host, pool: str, everybody: bool = False) -> list[str]:
     ]
 
 
-def given(host: Host, key: str) -> set[str]:
+def configured_values(host: Host, key: str) -> set[str]:
     """Return the values that the cluster's resources have for a key of cluster.yaml. Raises CommandFailed."""
     try:
-        return {decode_value(value) for value in smf.each(host.run, f"sundog/{key}", RESOURCES).values()}
+        return {decode_value(value) for value in smf.each(host.run, f"sundog/{key}", RESOURCE_INSTANCES).values()}
     except CommandFailed as failed:
         if failed.done.timed_out or "Couldn't find property" not in failed.done.err:
             raise
         return set()
 
 
-def below(host: Host, path: str) -> list[str]:
+def zfs_mountpoints_below(host: Host, path: str) -> list[str]:
     """Return the ZFS mount points at or below a path. Raises SundogError."""
     return [mount.place for mount in mnttab.mounts(host.run) if mount.kind == "zfs" and is_below(mount.place, path)]
 
 
-def of_pool(host: Host, pool: str) -> list[str]:
+def pool_mountpoints(host: Host, pool: str) -> list[str]:
     """Return the pool's mount points in the global zone, from the mount table. Raises SundogError.
 
     zfs(8) would show the mount point of a delegated dataset relative to its zone, and the host may have a directory of
@@ -109,10 +109,10 @@ def of_pool(host: Host, pool: str) -> list[str]:
     ]
 
 
-def sentence(host: Host, mountpoints: Sequence[str]) -> str:
+def format_blocking_processes(host: Host, mountpoints: Sequence[str]) -> str:
     """Return the blocking processes as a suffix for an error message, or "" if there are none."""
     try:
-        descriptions = processes(host, mountpoints, everybody=True)
+        descriptions = blocking_processes(host, mountpoints, everybody=True)
     except SundogError as error:
         # Do not let this error hide the more important one, that the file system is busy.
         return f" (cannot list the blocking processes: {error.what})"

@@ -21,7 +21,7 @@ from sundog.solaris.smf import quoted
 
 METHOD = "/lib/svc/method/sundog-resource"
 COORDINATOR = "svc:/system/sundog/coordinator:default"
-GROUPS = "svc:/system/sundog/group:"
+GROUP_PREFIX = "svc:/system/sundog/group:"
 GROUP_METHODS_S = (60, 60)
 #: Set on each service. `recovery.restarts` limits restarts; illumos would also refuse a fifth start in 40 minutes.
 NO_THROTTLE = (
@@ -29,7 +29,7 @@ NO_THROTTLE = (
 )
 
 
-class Present(NamedTuple):
+class RepositoryState(NamedTuple):
     """The contents of the SMF repository. An instance that is not in `property_groups` has all its property groups.
 
     `unfinished` are the instances that svc.startd does not manage yet.
@@ -40,44 +40,44 @@ class Present(NamedTuple):
     unfinished: AbstractSet[str] = frozenset()
 
 
-class Settings(NamedTuple):
+class InstanceDefinition(NamedTuple):
     """The property groups of one instance as "NAME TYPE", and the subcommands that set all its properties."""
 
     property_groups: list[str]
     lines: list[str]
 
 
-def batch(cluster: Cluster, existing: AbstractSet[str], previous: Mapping[str, Group] = {}) -> str:
+def cluster_batch(cluster: Cluster, existing: AbstractSet[str], previous: Mapping[str, Group] = {}) -> str:
     """Return the batch that makes the instances match `cluster`. `existing` are Sundog's current FMRIs.
 
     Obsolete instances are deleted last, and svccfg refuses to delete one that is running. `previous` has the groups
     from which the existing instances were generated, so that unchanged properties can be omitted.
     """
     groups = cluster.groups.values()
-    wanted = {fmri for group in groups for fmri in of_group(group)}
-    return "".join(group_batch(group, Present(existing), previous.get(group.name)) for group in groups) + deletion(
-        existing - wanted
-    )
+    wanted = {fmri for group in groups for fmri in group_fmris(group)}
+    return "".join(
+        group_batch(group, RepositoryState(existing), previous.get(group.name)) for group in groups
+    ) + deletion_batch(existing - wanted)
 
 
-def group_batch(group: Group, present: Present, previous: Optional[Group] = None) -> str:
-    """Return the part of `batch` for one group."""
-    before = settings(previous) if previous is not None else {}
+def group_batch(group: Group, present: RepositoryState, previous: Optional[Group] = None) -> str:
+    """Return the part of `cluster_batch` for one group."""
+    before = instance_definitions(previous) if previous is not None else {}
     lines: list[str] = []
-    for fmri, wanted in settings(group).items():
+    for fmri, wanted in instance_definitions(group).items():
         if fmri not in present.instances:
             service, _, name = fmri.rpartition(":")
             lines += [
                 f"select {service}",
                 f"add {name}",
                 f"select {name}",
-                *_rewritten(wanted, set()),
-                *_finished(fmri),
+                *_full_definition(wanted, set()),
+                *_completion_lines(fmri),
                 "refresh",
             ]
             continue
         if fmri in present.property_groups:
-            changes = _rewritten(wanted, present.property_groups[fmri])
+            changes = _full_definition(wanted, present.property_groups[fmri])
         elif fmri in before:
             changes = [
                 f"addpg {property_group}"
@@ -88,11 +88,16 @@ def group_batch(group: Group, present: Present, previous: Optional[Group] = None
         else:
             changes = wanted.lines
         if changes:
-            lines += [f"select {fmri}", *changes, *(_finished(fmri) if fmri in present.unfinished else ()), "refresh"]
+            lines += [
+                f"select {fmri}",
+                *changes,
+                *(_completion_lines(fmri) if fmri in present.unfinished else ()),
+                "refresh",
+            ]
     return "".join(line + "\n" for line in lines)
 
 
-def _rewritten(wanted: Settings, property_groups: AbstractSet[str]) -> list[str]:
+def _full_definition(wanted: InstanceDefinition, property_groups: AbstractSet[str]) -> list[str]:
     return [
         *(
             f"addpg {property_group}"
@@ -103,7 +108,7 @@ def _rewritten(wanted: Settings, property_groups: AbstractSet[str]) -> list[str]
     ]
 
 
-def _finished(fmri: str) -> list[str]:
+def _completion_lines(fmri: str) -> list[str]:
     """Return the lines that complete a new instance. Solaris also needs general/complete, which illumos ignores.
 
     They must come last: svc.startd then manages the instance at once, and puts it in maintenance if `needs` is only
@@ -112,29 +117,29 @@ def _finished(fmri: str) -> list[str]:
     return [f"setprop general/complete = astring: {quoted(fmri)}", "setprop general/enabled = boolean: false"]
 
 
-def settings(group: Group) -> dict[str, Settings]:
+def instance_definitions(group: Group) -> dict[str, InstanceDefinition]:
     """Return the definition of each instance of the group, by FMRI."""
     definitions = {}
-    allowed = authorisation(group_authorisations(group.name, zones_of(group)))
+    allowed = authorisation_line(group_authorisations(group.name, group_zones(group)))
     for resource in group.resources:
-        common = instance(properties(group, resource), needed(group, resource))
-        extra = own_groups(resource)
-        definitions[resource.instance(group.name)] = Settings(
+        common = base_definition(instance_properties(group, resource), dependency_fmris(group, resource))
+        extra = type_specific_definition(resource)
+        definitions[resource.instance(group.name)] = InstanceDefinition(
             common.property_groups + extra.property_groups, [*common.lines, *extra.lines, allowed]
         )
     if group.rules.before or group.rules.together:
         # Stopping or moving this group affects other groups, and SMF cannot require authorisations for several.
-        allowed = authorisation([AUTHORISATIONS[MANAGE], AUTHORISATIONS[CONFIGURE]])
-    common = instance({"group": group.name, "resource": ""}, list(definitions))
-    return {**definitions, group.instance: Settings(common.property_groups, [*common.lines, allowed])}
+        allowed = authorisation_line([AUTHORISATIONS[MANAGE], AUTHORISATIONS[CONFIGURE]])
+    common = base_definition({"group": group.name, "resource": ""}, list(definitions))
+    return {**definitions, group.instance: InstanceDefinition(common.property_groups, [*common.lines, allowed])}
 
 
-def of_group(group: Group) -> list[str]:
+def group_fmris(group: Group) -> list[str]:
     """Return the FMRIs of the group's resources, followed by that of the group itself."""
     return [*(member.instance(group.name) for member in group.resources), group.instance]
 
 
-def types_of(group: Group) -> set[str]:
+def group_types(group: Group) -> set[str]:
     """Return the types of the group's instances, including "group" for the group's own instance."""
     return {"group", *(member.type for member in group.resources)}
 
@@ -146,8 +151,8 @@ def service_batch(type_name: str) -> str:
     (lscf_service_import). An instance gets the change at its next refresh.
     """
     is_group = type_name == "group"
-    lines = [f"select {GROUPS.rstrip(':') if is_group else fmris.RESOURCE_PREFIX + type_name}"]
-    lines += [f'setprop sundog/{key} = astring: ""' for key in _keys(type_name)]
+    lines = [f"select {GROUP_PREFIX.rstrip(':') if is_group else fmris.RESOURCE_PREFIX + type_name}"]
+    lines += [f'setprop sundog/{key} = astring: ""' for key in _property_names(type_name)]
     for method, timeout_s in zip(("start", "stop"), GROUP_METHODS_S if is_group else trait(type_name, "METHODS_S")):
         lines += [
             f"setprop {method}/exec = astring: {quoted(method_line(type_name, method))}",
@@ -158,7 +163,7 @@ def service_batch(type_name: str) -> str:
     return "".join(line + "\n" for line in lines)
 
 
-def zones_of(group: Group) -> list[str]:
+def group_zones(group: Group) -> list[str]:
     """Return the names of the zones that the group boots."""
     return [
         value
@@ -168,14 +173,14 @@ def zones_of(group: Group) -> list[str]:
     ]
 
 
-def authorisation(names: Sequence[str]) -> str:
+def authorisation_line(names: Sequence[str]) -> str:
     """Return the line that makes svcadm require any one of these authorisations."""
     # svc.configd compares whole names. Unlike chkauthattr, it does not let a name without /OBJECT cover all objects.
     names = list(dict.fromkeys([*names, *(name.partition("/")[0] for name in names)]))
     return f"setprop general/action_authorization = astring: ({' '.join(map(quoted, names))})"
 
 
-def time_limits(cluster: Cluster, factors: Mapping[str, float]) -> str:
+def timeouts_batch(cluster: Cluster, factors: Mapping[str, float]) -> str:
     """Return the batch that applies each group's timeout multiplier to its SMF method timeouts.
 
     The timeouts of a service are shared by all groups, so they get the largest multiplier.
@@ -195,13 +200,13 @@ def time_limits(cluster: Cluster, factors: Mapping[str, float]) -> str:
         lines.append(f"select {member.instance(group)}")
         lines += [
             f"setprop {method}/timeout_seconds = count: {timeout_s * factors.get(group, 1.0):.0f}"
-            for method, timeout_s in _own_limits_s(member).items()
+            for method, timeout_s in _instance_timeouts_s(member).items()
         ]
         lines.append("refresh")
     return "".join(line + "\n" for line in lines)
 
 
-def _own_limits_s(resource: Resource) -> dict[str, int]:
+def _instance_timeouts_s(resource: Resource) -> dict[str, int]:
     """Return, by method, the timeouts with which the instance overrides those of its service."""
     in_smf = hook(resource.type, "in_smf")
     groups = in_smf(resource.params) if in_smf is not None else {}
@@ -209,36 +214,36 @@ def _own_limits_s(resource: Resource) -> dict[str, int]:
     return {method: int(limit.removeprefix("count: ")) for method, limit in limits.items() if limit}
 
 
-def running(run: Run) -> list[str]:
+def running_groups(run: Run) -> list[str]:
     """Return the names of the groups that are running or starting on this host. Raises CommandFailed."""
-    states = smf.states(run, f"{GROUPS}*")
+    states = smf.states(run, f"{GROUP_PREFIX}*")
     return sorted(
-        fmri[len(GROUPS) :]
+        fmri[len(GROUP_PREFIX) :]
         for fmri, status in states.items()
         if status.state not in (smf.DISABLED, *smf.UNFINISHED) or status.moving
     )
 
 
-def deletion(obsolete: AbstractSet[str]) -> str:
+def deletion_batch(obsolete: AbstractSet[str]) -> str:
     """Return the batch that deletes instances. Sorting puts groups before the resources that they depend on."""
     return "".join(f"delete {fmri}\n" for fmri in sorted(obsolete))
 
 
-def properties(group: Group, resource: Resource) -> Mapping[str, str]:
-    values = {name: property_value(getattr(resource.params, name)) for name in names(resource.type)}
+def instance_properties(group: Group, resource: Resource) -> Mapping[str, str]:
+    values = {name: property_value(getattr(resource.params, name)) for name in param_names(resource.type)}
     return {"group": group.name, "resource": resource.name, **values}
 
 
-def names(type_name: str) -> Sequence[str]:
+def param_names(type_name: str) -> Sequence[str]:
     return tuple(module(type_name).Params.__annotations__)
 
 
-def needed(group: Group, resource: Resource) -> list[str]:
+def dependency_fmris(group: Group, resource: Resource) -> list[str]:
     by_name = {member.name: member.instance(group.name) for member in group.resources}
     return [by_name[name] for name in resource.needs]
 
 
-def instance(values: Mapping[str, str], needs: Sequence[str]) -> Settings:
+def base_definition(values: Mapping[str, str], needs: Sequence[str]) -> InstanceDefinition:
     """Return the part of the definition that every instance has: its parameters and dependencies."""
     lines = [f"setprop sundog/{key} = astring: {quoted(value)}" for key, value in values.items()]
     # An instance without dependencies in its group depends on the coordinator, which grants its permit. It keeps
@@ -250,14 +255,14 @@ def instance(values: Mapping[str, str], needs: Sequence[str]) -> Settings:
         "setprop needs/type = astring: service",
         f"setprop needs/entities = fmri: ({' '.join(quoted(fmri) for fmri in entities)})",
     ]
-    return Settings(["general framework", "sundog application", "needs dependency"], lines)
+    return InstanceDefinition(["general framework", "sundog application", "needs dependency"], lines)
 
 
-def own_groups(resource: Resource) -> Settings:
+def type_specific_definition(resource: Resource) -> InstanceDefinition:
     """Return the additional property groups that the resource's type defines."""
     in_smf = hook(resource.type, "in_smf")
     groups = in_smf(resource.params) if in_smf is not None else {}
-    return Settings(
+    return InstanceDefinition(
         list(groups),
         [
             f"setprop {group.partition(' ')[0]}/{name} = {value}"
@@ -269,8 +274,10 @@ def own_groups(resource: Resource) -> Settings:
 
 def method_line(type_name: str, method: str) -> str:
     """Return a method's command line as it appears in the type's manifest, with svc.startd's tokens."""
-    return f"{METHOD} {type_name} {method} " + " ".join(f"{key}=%{{sundog/{key}}}" for key in _keys(type_name))
+    return f"{METHOD} {type_name} {method} " + " ".join(
+        f"{key}=%{{sundog/{key}}}" for key in _property_names(type_name)
+    )
 
 
-def _keys(type_name: str) -> Sequence[str]:
-    return ("group", "resource", *(() if type_name == "group" else names(type_name)))
+def _property_names(type_name: str) -> Sequence[str]:
+    return ("group", "resource", *(() if type_name == "group" else param_names(type_name)))

@@ -17,10 +17,10 @@ from sundog.resource.parts import instances
 from sundog.solaris import smf, svccfg
 from sundog.solaris.run import CommandFailed, Run
 
-OURS = (f"{fmris.RESOURCE_PREFIX}*", f"{instances.GROUPS}*")
+INSTANCE_PATTERNS = (f"{fmris.RESOURCE_PREFIX}*", f"{instances.GROUP_PREFIX}*")
 
 
-class LayoutFailed(SundogError):
+class SmfSyncFailed(SundogError):
     """The instances of some groups do not match the configuration. `causes` maps each such group to the reason."""
 
     def __init__(self, causes: Mapping[str, str]) -> None:
@@ -35,79 +35,84 @@ class LayoutFailed(SundogError):
         self.causes = dict(causes)
 
 
-class Layout:
+class SmfSync:
     """Writes instances to SMF, and remembers what this coordinator has written. The first `apply` writes everything."""
 
     def __init__(self) -> None:
-        self._made: dict[str, Group] = {}  # the groups whose instances are known to be written
-        self._services: set[str] = set()  # types whose service has this release's methods
+        self._written_groups: dict[str, Group] = {}  # the groups whose instances are known to be written
+        self._written_services: set[str] = set()  # types whose service has this release's methods
         self._factors: Mapping[str, float] = {}
 
     def apply(self, run: Run, cluster: Cluster) -> None:
-        """Make the SMF instances match the configuration. Raises LayoutFailed."""
-        groups = [group for group in cluster.groups.values() if self._made.get(group.name) is not group]
-        self._made = {name: group for name, group in self._made.items() if name in cluster.groups}
+        """Make the SMF instances match the configuration. Raises SmfSyncFailed."""
+        groups = [group for group in cluster.groups.values() if self._written_groups.get(group.name) is not group]
+        self._written_groups = {name: group for name, group in self._written_groups.items() if name in cluster.groups}
         try:
             causes = self._write_all(run, cluster, groups)
         except SundogError as error:
             if not groups:
                 raise
-            causes = {group.name: _cause(error) for group in groups}
+            causes = {group.name: _describe_error(error) for group in groups}
         if self._factors:
-            self.stretch(run, cluster, self._factors)  # the batch wrote the timeouts without their multipliers
+            self.set_timeout_multipliers(
+                run, cluster, self._factors
+            )  # the batch wrote the timeouts without their multipliers
         if causes:
-            raise LayoutFailed(causes)
+            raise SmfSyncFailed(causes)
 
-    def stretch(self, run: Run, cluster: Cluster, factors: Mapping[str, float]) -> None:
+    def set_timeout_multipliers(self, run: Run, cluster: Cluster, factors: Mapping[str, float]) -> None:
         """Apply each group's timeout multiplier to its SMF method timeouts. Raises CommandFailed."""
         self._factors = factors
-        states = smf.states(run, *OURS)
+        states = smf.states(run, *INSTANCE_PATTERNS)
         present = {
             name: group
             for name, group in cluster.groups.items()
-            if all(fmri in states for fmri in instances.of_group(group))
+            if all(fmri in states for fmri in instances.group_fmris(group))
         }
-        smf.configure(run, instances.time_limits(replace(cluster, groups=present), factors))
+        smf.configure(run, instances.timeouts_batch(replace(cluster, groups=present), factors))
 
     def _write_all(self, run: Run, cluster: Cluster, groups: Sequence[Group]) -> dict[str, str]:
         """Write the groups, and return the reason for each one that failed.
 
         Raises SundogError if SMF does not respond.
         """
-        states = smf.states(run, *OURS)
+        states = smf.states(run, *INSTANCE_PATTERNS)
         try:
-            self._write(run, groups, states, set().union(*_obsolete(cluster, states).values()))
+            self._write(run, groups, states, set().union(*_obsolete_instances(cluster, states).values()))
             return {}
         except SundogError as error:
-            if _timed_out(error):
+            if _is_timeout(error):
                 raise
-        states = smf.states(run, *OURS)
-        obsolete = _obsolete(cluster, states)
+        states = smf.states(run, *INSTANCE_PATTERNS)
+        obsolete = _obsolete_instances(cluster, states)
         causes = {}
         for name in dict.fromkeys([*(group.name for group in groups), *obsolete]):
             try:
                 self._write(run, [group for group in groups if group.name == name], states, obsolete.get(name, set()))
             except SundogError as error:
-                if _timed_out(error):
+                if _is_timeout(error):
                     raise
-                causes[name] = _cause(error)
+                causes[name] = _describe_error(error)
         return causes
 
     def _write(self, run: Run, groups: Sequence[Group], states: Mapping[str, smf.Seen], obsolete: set[str]) -> None:
-        previous = {group.name: self._made.pop(group.name) for group in groups if group.name in self._made}
-        known = {fmri for group in previous.values() for fmri in instances.of_group(group) if fmri in states}
-        others = [fmri for group in groups for fmri in instances.of_group(group) if fmri not in known]
-        types = {type_name for group in groups for type_name in instances.types_of(group)} - self._services
+        previous = {
+            group.name: self._written_groups.pop(group.name) for group in groups if group.name in self._written_groups
+        }
+        known = {fmri for group in previous.values() for fmri in instances.group_fmris(group) if fmri in states}
+        others = [fmri for group in groups for fmri in instances.group_fmris(group) if fmri not in known]
+        types = {type_name for group in groups for type_name in instances.group_types(group)} - self._written_services
         svccfg.run_batch(run, "".join(_service_batch(type_name) for type_name in sorted(types)))
-        self._services |= types
+        self._written_services |= types
         # Solaris may create `general` with the instance, and an interrupted batch can leave an instance incomplete.
         property_groups = svccfg.add_instances(run, others, existing=states.keys())
         unfinished = {fmri for fmri in others if fmri not in states or states[fmri].state in smf.UNFINISHED}
-        present = instances.Present(known | set(others), property_groups, unfinished)
+        present = instances.RepositoryState(known | set(others), property_groups, unfinished)
         svccfg.run_batch(
-            run, "".join(_group_batch(group, present, previous) for group in groups) + instances.deletion(obsolete)
+            run,
+            "".join(_group_batch(group, present, previous) for group in groups) + instances.deletion_batch(obsolete),
         )
-        self._made.update({group.name: group for group in groups})
+        self._written_groups.update({group.name: group for group in groups})
 
 
 def fingerprint(cluster: Cluster) -> str:
@@ -115,9 +120,9 @@ def fingerprint(cluster: Cluster) -> str:
     digest = hashlib.sha256()
     for group in cluster.groups.values():
         with contextlib.suppress(SundogError):  # `apply` reports it
-            digest.update(_group_batch(group, instances.Present(), {}).encode())
+            digest.update(_group_batch(group, instances.RepositoryState(), {}).encode())
     for type_name in sorted(
-        {type_name for group in cluster.groups.values() for type_name in instances.types_of(group)}
+        {type_name for group in cluster.groups.values() for type_name in instances.group_types(group)}
     ):
         digest.update(_service_batch(type_name).encode())
     return digest.hexdigest()
@@ -127,7 +132,7 @@ def _service_batch(type_name: str) -> str:
     return instances.service_batch(type_name) + instances.NO_THROTTLE
 
 
-def _group_batch(group: Group, present: instances.Present, previous: Mapping[str, Group]) -> str:
+def _group_batch(group: Group, present: instances.RepositoryState, previous: Mapping[str, Group]) -> str:
     try:
         return instances.group_batch(group, present, previous.get(group.name))
     except SundogError:
@@ -136,19 +141,19 @@ def _group_batch(group: Group, present: instances.Present, previous: Mapping[str
         raise defect(" or ".join(sorted({resource.type for resource in group.resources})), error) from error
 
 
-def _obsolete(cluster: Cluster, existing: Iterable[str]) -> dict[str, set[str]]:
+def _obsolete_instances(cluster: Cluster, existing: Iterable[str]) -> dict[str, set[str]]:
     """Return the instances that are no longer in the configuration, by the group that they belonged to."""
-    wanted = {fmri for group in cluster.groups.values() for fmri in instances.of_group(group)}
+    wanted = {fmri for group in cluster.groups.values() for fmri in instances.group_fmris(group)}
     by_group: dict[str, set[str]] = {}
     for fmri in set(existing) - wanted:
         by_group.setdefault(fmris.split_fmri(fmri)[1] or fmri.rpartition(":")[2], set()).add(fmri)
     return dict(sorted(by_group.items()))
 
 
-def _timed_out(error: SundogError) -> bool:
+def _is_timeout(error: SundogError) -> bool:
     """Return whether SMF hangs, in which case a batch for each group would only time out again."""
     return isinstance(error, CommandFailed) and error.done.timed_out
 
 
-def _cause(error: SundogError) -> str:
+def _describe_error(error: SundogError) -> str:
     return f"{error.what}: {error.said}" if error.said else error.what

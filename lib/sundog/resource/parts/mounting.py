@@ -20,14 +20,14 @@ from sundog.solaris.storage import mnttab
 
 UMOUNT = "/usr/sbin/umount"
 DF = "/usr/sbin/df"
-UNMOUNT_S = 120.0
-ANSWER_S = 10.0
-SECOND_LOOK_S = 600.0  # watch.within shortens it
-BUSY_PAUSES_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0)
-FULL = 95  # usage from which the health check warns
+UNMOUNT_TIMEOUT_S = 120.0
+DF_TIMEOUT_S = 10.0
+FALLBACK_CHECK_TIMEOUT_S = 600.0  # watch.within shortens it
+BUSY_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0)
+FULL_WARNING_PERCENT = 95  # usage from which the health check warns
 
 
-class PlaceTaken(ConfigProblem):
+class MountpointInUse(ConfigProblem):
     """Another file system is mounted on the mount point."""
 
 
@@ -65,22 +65,22 @@ class MountOptions(Field):
         return "with m the mount table does not list the mount, so a stop would leave it mounted" if hidden else ""
 
 
-def there(host: Host, mountpoint: str) -> Optional[mnttab.Mount]:
+def find_mount(host: Host, mountpoint: str) -> Optional[mnttab.Mount]:
     """Return the topmost mount on a mount point, or None. Raises CommandFailed."""
     return next((entry for entry in reversed(mnttab.mounts(host.run)) if entry.place == mountpoint), None)
 
 
 def is_mounted(host: Host, source: str, mountpoint: str) -> bool:
-    """Return whether `source` is mounted there. Raises PlaceTaken if something else is, or CommandFailed."""
-    current = there(host, mountpoint)
+    """Return whether `source` is mounted there. Raises MountpointInUse if something else is, or CommandFailed."""
+    current = find_mount(host, mountpoint)
     if current is not None and current.source != source:
-        raise PlaceTaken(
+        raise MountpointInUse(
             f"{current.source} is mounted on {mountpoint}, the mount point of {source}", f"umount {mountpoint}"
         )
     return current is not None
 
 
-def refuse_link(mountpoint: str) -> None:
+def refuse_symlink(mountpoint: str) -> None:
     """Raise ConfigProblem if the path contains a symbolic link."""
     if os.path.realpath(mountpoint) != mountpoint:
         raise ConfigProblem(
@@ -94,20 +94,20 @@ def mount(host: Host, fstype: str, source: str, mountpoint: str, options: str, t
     refusal = MountOptions(options).refusal
     if refusal:
         raise ConfigProblem(f"cannot mount {source}: {refusal}", "remove that option")
-    refuse_link(mountpoint)
+    refuse_symlink(mountpoint)
     os.makedirs(mountpoint, 0o755, exist_ok=True)
     return host.run(
         [mnttab.MOUNT, "-F", fstype, *(["-o", options] if options else []), source, mountpoint], timeout_s=timeout_s
     )
 
 
-def unmount(host: Host, source: str, mountpoint: str, timeout_s: float = UNMOUNT_S, deaf: bool = False) -> None:
+def unmount(host: Host, source: str, mountpoint: str, timeout_s: float = UNMOUNT_TIMEOUT_S, deaf: bool = False) -> None:
     """Unmount `source` if it is mounted. With `deaf`, use force if it does not respond.
 
     Raises FileSystemBusy, CommandFailed.
     """
-    for pause_s in (*BUSY_PAUSES_S, None):
-        current = there(host, mountpoint)
+    for pause_s in (*BUSY_RETRY_DELAYS_S, None):
+        current = find_mount(host, mountpoint)
         if current is None or current.source != source:
             return
         result = host.run([UMOUNT, mountpoint], timeout_s=timeout_s)
@@ -115,27 +115,27 @@ def unmount(host: Host, source: str, mountpoint: str, timeout_s: float = UNMOUNT
         if (
             deaf
             and not result.ok
-            and (result.timed_out or look(host, source, mountpoint).condition is not Condition.ONLINE)
+            and (result.timed_out or check_mount(host, source, mountpoint).condition is not Condition.ONLINE)
         ):
             result = host.run([UMOUNT, "-f", mountpoint], timeout_s=timeout_s)
         if result.ok:
             return
         if "busy" not in result.said.lower():
             # NFSv3 unmounts first, and then blocks while it informs the server (nfs/umount/umount.c, inform_server).
-            if there(host, mountpoint) != current:
+            if find_mount(host, mountpoint) != current:
                 return
             raise CommandFailed(result)
         if pause_s is None:
             break
         # Processes that were just signalled may not have exited yet.
         time.sleep(pause_s)
-    raise busy(host, source, mountpoint)
+    raise busy_error(host, source, mountpoint)
 
 
-def busy(host: Host, source: str, mountpoint: str, pool: str = "") -> FileSystemBusy:
+def busy_error(host: Host, source: str, mountpoint: str, pool: str = "") -> FileSystemBusy:
     """Return the error for a busy file system, with the blocking processes and mounts."""
     try:
-        blockers = ", ".join(holders(host, mountpoint, pool, everybody=True))
+        blockers = ", ".join(list_blockers(host, mountpoint, pool, everybody=True))
     except SundogError as error:
         # Do not let this error hide the more important one, that the file system is busy.
         blockers = f"cannot list the blocking processes: {error.what}"
@@ -145,44 +145,47 @@ def busy(host: Host, source: str, mountpoint: str, pool: str = "") -> FileSystem
     )
 
 
-def holders(host: Host, mountpoint: str, pool: str = "", everybody: bool = False) -> list[str]:
+def list_blockers(host: Host, mountpoint: str, pool: str = "", everybody: bool = False) -> list[str]:
     """Describe the processes and mounts that would block the unmount.
 
     The list is empty if nothing is mounted, because fuser would then report the users of the parent file system. Mounts
     of `pool` below the mount point do not count, because they are unmounted too.
     """
-    if there(host, mountpoint) is None:
+    if find_mount(host, mountpoint) is None:
         return []
-    return [*holding.processes(host, [mountpoint], everybody), *holding.mounts(host, [mountpoint], pool, everybody)]
+    return [
+        *holding.blocking_processes(host, [mountpoint], everybody),
+        *holding.blocking_mounts(host, [mountpoint], pool, everybody),
+    ]
 
 
-def look(host: Host, source: str, mountpoint: str) -> State:
+def check_mount(host: Host, source: str, mountpoint: str) -> State:
     """Check that `source` is mounted on its mount point and responds. Raises CommandFailed, CommandNotRun."""
-    current = there(host, mountpoint)
+    current = find_mount(host, mountpoint)
     if current is None:
         return State(Condition.OFFLINE, f"{source} is not mounted on {mountpoint}")
     if current.source != source:
         return State(Condition.FAILED, f"{current.source} is mounted on {mountpoint}, not {source}")
-    result = host.run([DF, "-k", mountpoint], timeout_s=ANSWER_S)
+    result = host.run([DF, "-k", mountpoint], timeout_s=DF_TIMEOUT_S)
     if result.timed_out:
         return State(Condition.UNKNOWN, f"{source} does not respond on {mountpoint}")
     if not result.ok:
         return State(Condition.FAILED, f"{mountpoint}: {result.last_line}")
     used = re.search(r"\s(\d+)%", result.out)
-    full = used is not None and int(used[1]) >= FULL
+    full = used is not None and int(used[1]) >= FULL_WARNING_PERCENT
     return State(
         Condition.ONLINE,
         f"mounted on {mountpoint}",
-        warning=f"{source} is more than {FULL - 1} % full: free space on {mountpoint}" if full else "",
+        warning=f"{source} is more than {FULL_WARNING_PERCENT - 1} % full: free space on {mountpoint}" if full else "",
     )
 
 
-def left_here(host: Host, source: str, mountpoint: str) -> list[Problem]:
+def mountpoint_problems(host: Host, source: str, mountpoint: str) -> list[Problem]:
     """Check on a standby that the mount point is free and contains no symbolic link."""
-    current = there(host, mountpoint)
+    current = find_mount(host, mountpoint)
     if current is None:
         try:
-            refuse_link(mountpoint)
+            refuse_symlink(mountpoint)
         except ConfigProblem as error:
             return [Problem(error.what, error.remedy)]
         return []

@@ -5,27 +5,27 @@ import os
 from typing import AbstractSet, Sequence
 
 from sundog.errors import ConfigProblem
-from sundog.resource.parts.holding import POOLS
+from sundog.resource.parts.holding import POOL_INSTANCES
 from sundog.solaris import smf
 from sundog.solaris.log import log
 from sundog.solaris.run import Run
 from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage.pooldisks import is_below
 
-SHOWN = 3
+MAX_LISTED = 3
 #: OmniOS writes this log below the zonepath when it boots without the zone's pool, as every host does that crashed
 #: while it ran the zone (svc-zones, sysboot; omniosorg/pkg5, shared/log.ksh).
-TRACE = "/log/zone.log"
+ZONE_BOOT_LOG = "/log/zone.log"
 
 
-class PlaceTaken(ConfigProblem):
+class MountpointNotEmpty(ConfigProblem):
     """The mount point is not empty. ZFS refuses a mount that would hide its contents."""
 
 
-def complete(run: Run, pool: str) -> list[str]:
+def mount_missing(run: Run, pool: str) -> list[str]:
     """Mount the file systems that the import should have mounted. Return the sorted names of all that are mounted.
 
-    Raises PlaceTaken, CommandFailed.
+    Raises MountpointNotEmpty, CommandFailed.
     """
     file_systems = zfs.file_systems(run, pool)
     mounted = {entry.name for entry in file_systems if entry.wanted and entry.mounted}
@@ -42,10 +42,11 @@ def complete(run: Run, pool: str) -> list[str]:
     other_pool_mounts = [
         entry
         for entry in mnttab.mounts(run)
-        if any(is_below(entry.place, mountpoint) for mountpoint in mountpoints) and _is_clusters(run, pool, entry)
+        if any(is_below(entry.place, mountpoint) for mountpoint in mountpoints)
+        and _is_other_cluster_pool(run, pool, entry)
     ]
     for mountpoint in mountpoints:
-        refuse_taken(
+        refuse_occupied(
             run,
             pool,
             mountpoint,
@@ -56,10 +57,10 @@ def complete(run: Run, pool: str) -> list[str]:
         for other_mount in sorted(other_pool_mounts, key=lambda entry: entry.place, reverse=True):
             zfs.unmount(run, other_mount.source)
             moved.insert(0, other_mount.source)
-        for entry in sorted(descendants, key=_place, reverse=True):
+        for entry in sorted(descendants, key=_mountpoint_of, reverse=True):
             zfs.unmount(run, entry.name)
-        for entry in sorted([*missing, *descendants], key=_place):
-            clear(entry.mountpoint)
+        for entry in sorted([*missing, *descendants], key=_mountpoint_of):
+            clear_mountpoint(entry.mountpoint)
             try:
                 zfs.mount(run, entry.name)
                 mounted.add(entry.name)
@@ -71,42 +72,42 @@ def complete(run: Run, pool: str) -> list[str]:
     return sorted(mounted)
 
 
-def _is_clusters(run: Run, pool: str, mount: mnttab.Mount) -> bool:
+def _is_other_cluster_pool(run: Run, pool: str, mount: mnttab.Mount) -> bool:
     """Return whether the mount belongs to another pool of the cluster, which happened to start first."""
     other = mount.source.partition("/")[0]
-    return mount.kind == "zfs" and other != pool and other in smf.each(run, "sundog/pool", POOLS).values()
+    return mount.kind == "zfs" and other != pool and other in smf.each(run, "sundog/pool", POOL_INSTANCES).values()
 
 
-def _place(file_system: zfs.FileSystem) -> str:
+def _mountpoint_of(file_system: zfs.FileSystem) -> str:
     return file_system.mountpoint
 
 
-def refuse_taken(run: Run, pool: str, mountpoint: str, own: Sequence[str] = ()) -> None:
-    """Raise PlaceTaken if the mount point contains anything but empty directories and the mounts in `own`."""
+def refuse_occupied(run: Run, pool: str, mountpoint: str, own: Sequence[str] = ()) -> None:
+    """Raise MountpointNotEmpty if the mount point contains anything but empty directories and the mounts in `own`."""
     mounted = mnttab.mounts(run)
     for mount in mounted:
         if mount.place in own or mount.place == mountpoint or not is_below(mount.place, mountpoint):
             continue
         is_zfs = mount.kind == "zfs"
         other = mount.source.partition("/")[0] if is_zfs else mount.source
-        raise PlaceTaken(
+        raise MountpointNotEmpty(
             f"{mountpoint}, a mount point of pool {pool}, contains the mount {mount.place} of "
             f"{'pool ' if is_zfs else ''}{other}",
             f"change one of the mount points: zfs set mountpoint=PLACE {mount.source}"
             if is_zfs
             else f"umount {mount.place}",
         )
-    entries = contents(mountpoint, frozenset(mount.place for mount in mounted))
+    entries = list_contents(mountpoint, frozenset(mount.place for mount in mounted))
     if entries:
-        more = f" and {len(entries) - SHOWN} more" if len(entries) > SHOWN else ""
-        raise PlaceTaken(
+        more = f" and {len(entries) - MAX_LISTED} more" if len(entries) > MAX_LISTED else ""
+        raise MountpointNotEmpty(
             f"{mountpoint}, a mount point of pool {pool}, is not empty on this host: it contains "
-            f"{', '.join(entries[:SHOWN])}{more}",
+            f"{', '.join(entries[:MAX_LISTED])}{more}",
             f"inspect it and move it away: ls -la {mountpoint}",
         )
 
 
-def contents(mountpoint: str, mounted: AbstractSet[str]) -> list[str]:
+def list_contents(mountpoint: str, mounted: AbstractSet[str]) -> list[str]:
     """Return the relative paths in a directory, except empty directories, zone boot logs and other mounts."""
     entries: list[str] = []
     for path, directories, files in os.walk(mountpoint):
@@ -115,17 +116,17 @@ def contents(mountpoint: str, mounted: AbstractSet[str]) -> list[str]:
         entries += [
             os.path.relpath(os.path.join(path, name), mountpoint)
             for name in sorted([*files, *links])
-            if not os.path.join(path, name).endswith(TRACE)
+            if not os.path.join(path, name).endswith(ZONE_BOOT_LOG)
         ]
         if len(entries) > 100:
             break
     return entries
 
 
-def clear(mountpoint: str) -> None:
+def clear_mountpoint(mountpoint: str) -> None:
     """Remove zone boot logs and empty directories from a mount point that contains nothing else."""
     for path, _, files in os.walk(mountpoint, topdown=False):
-        for boot_log in [name for name in files if os.path.join(path, name).endswith(TRACE)]:
+        for boot_log in [name for name in files if os.path.join(path, name).endswith(ZONE_BOOT_LOG)]:
             os.unlink(os.path.join(path, boot_log))
         if path != mountpoint:
             with contextlib.suppress(OSError):

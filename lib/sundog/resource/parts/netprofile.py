@@ -11,12 +11,12 @@ from sundog.solaris import smf
 from sundog.solaris.host import Host
 
 NETADM = "/usr/sbin/netadm"
-FIXED = "DefaultFixed"
+FIXED_PROFILE = "DefaultFixed"
 NWAM = "svc:/network/physical:nwam"
-LOOK_S = 30.0
+QUERY_TIMEOUT_S = 30.0
 
 
-def problems(host: Host) -> list[Problem]:
+def profile_problems(host: Host) -> list[Problem]:
     if not os.path.exists(NETADM):
         instance = smf.states(host.run, NWAM).get(NWAM)
         if instance is None or instance.state == smf.DISABLED:
@@ -27,13 +27,15 @@ def problems(host: Host) -> list[Problem]:
                 f"svcadm disable {NWAM}; svcadm enable svc:/network/physical:default",
             )
         ]
-    result = host.run([NETADM, "list", "-p", "ncp"], timeout_s=LOOK_S)
+    result = host.run([NETADM, "list", "-p", "ncp"], timeout_s=QUERY_TIMEOUT_S)
     rows = [line.split() for line in result.out.splitlines()]
-    active = [row[1] for row in rows if len(row) > 2 and row[0] == "ncp" and row[2] == "online" and row[1] != FIXED]
+    active = [
+        row[1] for row in rows if len(row) > 2 and row[0] == "ncp" and row[2] == "online" and row[1] != FIXED_PROFILE
+    ]
     return [
         Problem(
             f"network profile {name} is reactive: it removes addresses that it did not configure",
-            f"netadm enable -p ncp {FIXED}, and configure this host's addresses with ipadm",
+            f"netadm enable -p ncp {FIXED_PROFILE}, and configure this host's addresses with ipadm",
         )
         for name in active
     ]

@@ -15,14 +15,14 @@ from sundog.kinds import CommandStatus
 from sundog.solaris import contract
 from sundog.solaris.run import Run
 
-_LONGEST = 64  # bytes that are read
-_PAUSE_S = 0.05
-_LONGEST_LISTING_PAUSE_S = 2.0
-_SKEW_S = 30.0  # between this host's clock and that of a file server
+_MAX_BYTES = 64  # bytes that are read
+_POLL_INTERVAL_S = 0.05
+_MAX_LISTING_INTERVAL_S = 2.0
+_CLOCK_SKEW_S = 30.0  # between this host's clock and that of a file server
 _ELAPSED = re.compile(r"(?:(\d+)-)?(?:(\d+):)?(\d+):(\d+)")  # ps -o etime: [[dd-]hh:]mm:ss
 
 
-class Content(NamedTuple):
+class PidFileContent(NamedTuple):
     """The content of a pid file.
 
     `pid` is 0 if the file names no process, and `problem` then gives the reason. `version` changes with every write.
@@ -34,29 +34,29 @@ class Content(NamedTuple):
     has_more: bool = False  # the file has more lines, as PostgreSQL's does
 
 
-def read(path: str) -> Content:
+def read_pidfile(path: str) -> PidFileContent:
     """Read the pid on the file's first line. Raises OSError if the file exists but cannot be read."""
     try:
         fd = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_NOCTTY)
     except (FileNotFoundError, NotADirectoryError):
-        return Content(0, f"pid file {path} does not exist")
+        return PidFileContent(0, f"pid file {path} does not exist")
     try:
         status = os.fstat(fd)
         if not stat.S_ISREG(status.st_mode):
-            return Content(0, f"pid file {path} is not a regular file")
-        first, _, rest = os.read(fd, _LONGEST).lstrip().partition(b"\n")
+            return PidFileContent(0, f"pid file {path} is not a regular file")
+        first, _, rest = os.read(fd, _MAX_BYTES).lstrip().partition(b"\n")
     finally:
         os.close(fd)
     version = (status.st_ino, status.st_mtime_ns)
     number = first.strip()
     if not number.isdigit() or not 0 < int(number) < 2**31:
-        return Content(0, f"pid file {path} does not begin with a process id", version)
-    return Content(int(number), "", version, bool(rest.strip()))
+        return PidFileContent(0, f"pid file {path} does not begin with a process id", version)
+    return PidFileContent(int(number), "", version, bool(rest.strip()))
 
 
-def main_process(run: Run, fmri: str, path: str) -> Content:
-    """Like `read`, but accept only a running process of the instance. Raises OSError, CommandFailed."""
-    content = read(path)
+def find_main_process(run: Run, fmri: str, path: str) -> PidFileContent:
+    """Like `read_pidfile`, but accept only a running process of the instance. Raises OSError, CommandFailed."""
+    content = read_pidfile(path)
     if content.pid and (content.pid == os.getpid() or content.pid not in contract.members(run, fmri)):
         problem = "was not started by this resource" if contract.exists(content.pid) else "is not running"
         return content._replace(pid=0, problem=f"pid file {path} names process {content.pid}, which {problem}")
@@ -69,7 +69,7 @@ def remove_if_reused(run: Run, fmri: str, path: str) -> None:
     A start script would mistake that process for its server, and a stop script would kill it. Raises OSError,
     SundogError.
     """
-    content = read(path)
+    content = read_pidfile(path)
     if not content.pid or content.has_more or content.version is None or not contract.exists(content.pid):
         return
     asked_at = time.time()
@@ -79,34 +79,34 @@ def remove_if_reused(run: Run, fmri: str, path: str) -> None:
     if elapsed is None:
         return
     age_s = sum(int(number or 0) * unit_s for number, unit_s in zip(elapsed.groups(), (86400, 3600, 60, 1)))
-    is_younger = asked_at - age_s > content.version[1] / 1e9 + _SKEW_S
-    if is_younger and content.pid not in contract.members(run, fmri) and read(path) == content:
+    is_younger = asked_at - age_s > content.version[1] / 1e9 + _CLOCK_SKEW_S
+    if is_younger and content.pid not in contract.members(run, fmri) and read_pidfile(path) == content:
         os.unlink(path)
 
 
-def remove_if_stale(path: str) -> Content:
+def remove_if_stale(path: str) -> PidFileContent:
     """Remove a stale pid file, which makes many start scripts refuse, and return the content that remains.
 
     A file with anything but the pid of an exited process may be a lock or a wrong path, and is kept. Raises OSError.
     """
-    content = read(path)
+    content = read_pidfile(path)
     if content.pid and not content.has_more and not contract.exists(content.pid):
         with contextlib.suppress(OSError):
             os.unlink(path)
-    return read(path)
+    return read_pidfile(path)
 
 
-def wait_until_written(run: Run, fmri: str, path: str, stale: Content, deadline: float) -> None:
+def wait_until_written(run: Run, fmri: str, path: str, stale: PidFileContent, deadline: float) -> None:
     """Wait until the file is rewritten and names a process of the instance. Raises CommandStatus, OSError."""
     version = stale.version
     list_at = 0.0
-    pause_s = _PAUSE_S
+    pause_s = _POLL_INTERVAL_S
     while True:
         now = time.monotonic()
-        content = read(path)
+        content = read_pidfile(path)
         if content.version != version or now >= min(list_at, deadline):
             has_processes = bool(contract.left(run, fmri))
-            content = main_process(run, fmri, path)
+            content = find_main_process(run, fmri, path)
             if content.pid and (content.version, content.pid) != (stale.version, stale.pid):
                 return
             if not has_processes or now >= deadline:
@@ -116,6 +116,6 @@ def wait_until_written(run: Run, fmri: str, path: str, stale: Content, deadline:
                     "see the log of this instance (svcs -L); correct pidfile, or raise timeout",
                 )
             version = content.version
-            pause_s = min(2 * pause_s, _LONGEST_LISTING_PAUSE_S)
+            pause_s = min(2 * pause_s, _MAX_LISTING_INTERVAL_S)
             list_at = time.monotonic() + pause_s
-        time.sleep(_PAUSE_S)
+        time.sleep(_POLL_INTERVAL_S)

@@ -17,7 +17,7 @@ from sundog.solaris.log import log
 from sundog.solaris.run import Run
 from sundog.solaris.storage import pooldisks, poolstatus, zpool
 
-_NAMED = 3  # devices in a message
+_MAX_LISTED = 3  # devices in a message
 
 
 class PoolStale(ConfigProblem):
@@ -32,19 +32,19 @@ class LabelUnreadable(SundogError):
     """The pool uses a device whose label cannot be read, so the device may be stale."""
 
 
-class Selection(NamedTuple):
+class DeviceSelection(NamedTuple):
     """The devices to import from. `has_outsiders` means that former devices are visible and must be excluded."""
 
     labels: Sequence[DeviceLabel]
     has_outsiders: bool
     is_stale: bool  # the devices are stale, and an operator has accepted the loss
 
-    def folder(self) -> str:
+    def search_directory(self) -> str:
         """Return the directory that `zpool import` may search, or "" for all devices. Raises OSError."""
         return pooldisks.link(self.labels[0].pool_guid, disk_names(self.labels)) if self.has_outsiders else ""
 
 
-class PoolCheck:
+class StaleDeviceCheck:
     """The checks of one pool whose current devices are recorded. `known` comes from the permit or the preflight."""
 
     def __init__(self, run: Run, pool: str, known: Mapping[str, str]) -> None:
@@ -55,7 +55,7 @@ class PoolCheck:
 
     def is_complete_in(self, directory: str) -> bool:
         """Return whether the links in a directory lead to all devices of the pool, and all of them are current."""
-        labels = self._own(list(poollabels.of_disks(self._run, pooldisks.linked(directory)).values()))
+        labels = self._filter_own_labels(list(poollabels.read_labels(self._run, pooldisks.linked(directory)).values()))
         current = self._record.current
         visible = {(label.vdev, devices.device_tag(label.guid)) for label in labels}
         members = {
@@ -67,33 +67,36 @@ class PoolCheck:
             == {(vdev, tag) for vdev in range(len(current)) for tag in devices.vdev_tags(current, vdev)}
         )
 
-    def survey(self) -> ImportVerdict:
+    def assess_all_devices(self) -> ImportVerdict:
         """Compare all devices of this host with the record, ignoring any accepted loss. Raises CommandFailed."""
-        return staleness.judge_import(self._record.current, self._own(poollabels.of_all_disks(self._run)))
+        return staleness.judge_import(
+            self._record.current, self._filter_own_labels(poollabels.read_all_labels(self._run))
+        )
 
-    def select(self, with_age: bool = False) -> Selection:
+    def select_devices(self, with_age: bool = False) -> DeviceSelection:
         """Select the devices to import from among all devices of this host.
 
         Raises PoolStale, PoolDiverged, CommandFailed.
         """
-        labels = self._own(poollabels.of_all_disks(self._run))
+        labels = self._filter_own_labels(poollabels.read_all_labels(self._run))
         assessment = staleness.judge_import(self._record.current, labels)
         if assessment.stale and not self._is_accepted(labels):
-            raise self._stale(assessment, with_age)
+            raise self._stale_error(assessment, with_age)
         if assessment.diverged:
             raise PoolDiverged(
-                f"pool {self._pool} has two histories here: {names(assessment.diverged)} is not current, but ZFS would "
-                f"prefer it (last written {last_written(assessment.diverged)})",
+                f"pool {self._pool} has two histories here: {format_disk_names(assessment.diverged)} is not current, "
+                "but ZFS would "
+                f"prefer it (last written {format_last_written(assessment.diverged)})",
                 "disconnect that device, or erase it with 'zpool labelclear -f', and the group starts automatically",
             )
-        return Selection(assessment.usable, len(assessment.usable) < len(labels), bool(assessment.stale))
+        return DeviceSelection(assessment.usable, len(assessment.usable) < len(labels), bool(assessment.stale))
 
     def import_pool(self, force: bool, timeout_s: float) -> None:
         """Import from the selected devices. Raises OSError, and the errors of `select` and `zpool.import_pool`."""
-        selection = self.select(with_age=True)
+        selection = self.select_devices(with_age=True)
         if self._guid and not selection.labels:
             raise zpool.not_found(self._pool)
-        directory = selection.folder()
+        directory = selection.search_directory()
         # A stale half has also missed the export, so its label still names the host on which it was lost.
         zpool.import_pool(
             self._run,
@@ -113,10 +116,10 @@ class PoolCheck:
         After an accepted loss, take the newer devices out of the pool. Raises PoolStale, LabelUnreadable,
         CommandFailed.
         """
-        labels = self._in_use()
+        labels = self._labels_in_use()
         assessment = staleness.judge_import(self._record.current, labels)
         if assessment.stale and not self._is_accepted(labels):
-            raise self._stale(assessment, True)
+            raise self._stale_error(assessment, True)
         for guid in staleness.abandoned_guids(assessment):
             new_state = zpool.retire_device(self._run, self._pool, guid)
             log(
@@ -124,18 +127,18 @@ class PoolCheck:
                 f"{guid} is {new_state}"
             )
 
-    def judge_imported(self) -> ImportVerdict:
+    def assess_imported(self) -> ImportVerdict:
         """Compare the imported pool's devices with the record, ignoring any accepted loss.
 
         Raises LabelUnreadable, CommandFailed.
         """
-        return staleness.judge_import(self._record.current, self._in_use())
+        return staleness.judge_import(self._record.current, self._labels_in_use())
 
-    def _in_use(self) -> list[DeviceLabel]:
+    def _labels_in_use(self) -> list[DeviceLabel]:
         status = poolstatus.of_pools(self._run, [self._pool], zpool.LOOK_S).get(self._pool)
         working = [row.name for row in status.devices if row.state in zpool.WORKING] if status else []
-        by_name = poollabels.of_disks(self._run, working)
-        labels = self._own(list(by_name.values()))
+        by_name = poollabels.read_labels(self._run, working)
+        labels = self._filter_own_labels(list(by_name.values()))
         unread = [name for name in working if name not in by_name]
         if unread and not staleness.is_covered(self._record.current, labels):
             raise LabelUnreadable(
@@ -144,7 +147,7 @@ class PoolCheck:
             )
         return labels
 
-    def _own(self, labels: Sequence[DeviceLabel]) -> list[DeviceLabel]:
+    def _filter_own_labels(self, labels: Sequence[DeviceLabel]) -> list[DeviceLabel]:
         """Return the labels of this pool. Without a GUID, as after `sundog group accept`, match them by the record."""
         if self._guid:
             return [label for label in labels if label.pool_guid == self._guid]
@@ -164,15 +167,15 @@ class PoolCheck:
         assessment = staleness.judge_import(self._record.accepted, labels)
         return not assessment.stale and not assessment.diverged
 
-    def _stale(self, assessment: ImportVerdict, with_age: bool) -> PoolStale:
+    def _stale_error(self, assessment: ImportVerdict, with_age: bool) -> PoolStale:
         """Return the error for stale devices. A preflight omits the age, or its result would change all the time.
 
         The ledger keeps the text up to the first semicolon.
         """
-        age = f", {_age(time.time() - written_at(assessment.stale))} old" if with_age else ""
+        age = f", {_format_age(time.time() - written_at(assessment.stale))} old" if with_age else ""
         return PoolStale(
-            f"pool {self._pool} has only stale devices here, last written {last_written(assessment.stale)}; "
-            f"stale: {names(assessment.stale)}{age}",
+            f"pool {self._pool} has only stale devices here, last written {format_last_written(assessment.stale)}; "
+            f"stale: {format_disk_names(assessment.stale)}{age}",
             "the group starts automatically when a current device is back; to give up all newer data, run "
             f"'sundog group online {own_group()} --accept-loss'",
         )
@@ -182,9 +185,9 @@ def disk_names(labels: Sequence[DeviceLabel]) -> list[str]:
     return [os.path.basename(label.path) for label in labels]
 
 
-def names(labels: Sequence[DeviceLabel]) -> str:
-    more = f" and {len(labels) - _NAMED} more" if len(labels) > _NAMED else ""
-    return ", ".join(disk_names(labels[:_NAMED])) + more
+def format_disk_names(labels: Sequence[DeviceLabel]) -> str:
+    more = f" and {len(labels) - _MAX_LISTED} more" if len(labels) > _MAX_LISTED else ""
+    return ", ".join(disk_names(labels[:_MAX_LISTED])) + more
 
 
 def written_at(labels: Sequence[DeviceLabel]) -> int:
@@ -192,11 +195,11 @@ def written_at(labels: Sequence[DeviceLabel]) -> int:
     return min(max(other.written_at for other in labels if other.vdev == label.vdev) for label in labels)
 
 
-def last_written(labels: Sequence[DeviceLabel]) -> str:
+def format_last_written(labels: Sequence[DeviceLabel]) -> str:
     return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(written_at(labels)))
 
 
-def _age(seconds: float) -> str:
+def _format_age(seconds: float) -> str:
     for unit, length in (("d", 86400), ("h", 3600), ("min", 60)):
         if seconds >= 2 * length:
             return f"{int(seconds // length)} {unit}"

@@ -12,15 +12,15 @@ from sundog.solaris.host import Host
 from sundog.solaris.log import log
 from sundog.solaris.storage import zfs, zpool
 
-FILE = "file://"
+FILE_SCHEME = "file://"
 
 
-def thing(pool: str) -> str:
+def identity_key(pool: str) -> str:
     """Return the key under which the ledger records the key files. Like programs, they must exist on every host."""
-    return programs.thing(f"keys of pool {pool}")
+    return programs.identity_key(f"keys of pool {pool}")
 
 
-def load(host: Host, pool: str) -> bool:
+def load_keys(host: Host, pool: str) -> bool:
     """Load the missing keys that need no prompt, and return whether there were any. Raises CommandFailed."""
     missing = [key for key in zfs.keys(host.run, pool) if key.status == "unavailable" and key.place != "none"]
     for key in missing:
@@ -33,21 +33,21 @@ def load(host: Host, pool: str) -> bool:
     return any(key.place != "prompt" for key in missing)
 
 
-def told(host: Host, pool: str) -> dict[str, str]:
+def key_file_identities(host: Host, pool: str) -> dict[str, str]:
     """Return the ledger entry that lists the key files on the host's own disks, if the pool uses encryption.
 
     Raises CommandFailed.
     """
     if not zpool.encrypts(host.run, pool):
         return {}
-    paths = [key.place[len(FILE) :] for key in zfs.keys(host.run, pool) if key.place.startswith(FILE)]
-    local = zoneneeds.own(host, list(dict.fromkeys(paths)))
-    return {thing(pool): " ".join(path for path in local if " " not in path)}
+    paths = [key.place[len(FILE_SCHEME) :] for key in zfs.keys(host.run, pool) if key.place.startswith(FILE_SCHEME)]
+    local = zoneneeds.local_paths(host, list(dict.fromkeys(paths)))
+    return {identity_key(pool): " ".join(path for path in local if " " not in path)}
 
 
-def problems(pool: str, known: Mapping[str, str]) -> Iterator[Problem]:
+def key_file_problems(pool: str, known: Mapping[str, str]) -> Iterator[Problem]:
     """Yield a problem for each recorded key file that is missing on this host."""
-    for path in known.get(thing(pool), "").split():
+    for path in known.get(identity_key(pool), "").split():
         if not os.path.exists(path):
             yield Problem(
                 f"this host has no {path}, an encryption key of pool {pool}",

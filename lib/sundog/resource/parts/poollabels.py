@@ -19,24 +19,24 @@ READER = (
     "-m",
     "sundog.solaris.storage.label_reader",
 )
-ALL_DISKS_S = 60.0
-OWN_DISKS_S = 8.0
+ALL_DISKS_TIMEOUT_S = 60.0
+POOL_DISKS_TIMEOUT_S = 8.0
 
 
-def of_all_disks(run: Run) -> tuple[DeviceLabel, ...]:
+def read_all_labels(run: Run) -> tuple[DeviceLabel, ...]:
     """Return the labels of all disks of this host. Raises CommandFailed."""
-    return _read(run, [pooldisks.RAW], ALL_DISKS_S)
+    return _run_reader(run, [pooldisks.RAW], ALL_DISKS_TIMEOUT_S)
 
 
-def of_disks(run: Run, names: Sequence[str]) -> dict[str, DeviceLabel]:
+def read_labels(run: Run, names: Sequence[str]) -> dict[str, DeviceLabel]:
     """Return the readable labels of these disks, by the names that `zpool status` prints. Raises CommandFailed."""
     paths = {name: pooldisks.raw_paths(name) for name in names}
     wanted = [path for choices in paths.values() for path in choices]
-    labels = {label.path: label for label in _read(run, wanted, OWN_DISKS_S)} if wanted else {}
+    labels = {label.path: label for label in _run_reader(run, wanted, POOL_DISKS_TIMEOUT_S)} if wanted else {}
     return {name: labels[path] for name, choices in paths.items() for path in reversed(choices) if path in labels}
 
 
-def _read(run: Run, paths: Sequence[str], timeout_s: float) -> tuple[DeviceLabel, ...]:
+def _run_reader(run: Run, paths: Sequence[str], timeout_s: float) -> tuple[DeviceLabel, ...]:
     """Run the label reader. A disk that does not respond in time counts as absent."""
     result = run([*READER, *paths], timeout_s=timeout_s)
     if not result.ok and not result.timed_out:
@@ -57,7 +57,7 @@ def _parse(output: str) -> tuple[DeviceLabel, ...]:
                     str(record["pool_guid"]),
                     record["guid"],
                     record["vdev"],
-                    _vdev(record["tree"]),
+                    _parse_vdev(record["tree"]),
                     frozenset(map(tuple, record["uberblocks"])),
                     record["written_at"],
                 )
@@ -68,6 +68,6 @@ def _parse(output: str) -> tuple[DeviceLabel, ...]:
     )
 
 
-def _vdev(tree: list[Any]) -> Vdev:
+def _parse_vdev(tree: list[Any]) -> Vdev:
     guid, children, parity = tree
-    return Vdev(guid, tuple(map(_vdev, children)), parity)
+    return Vdev(guid, tuple(map(_parse_vdev, children)), parity)

@@ -16,10 +16,10 @@ from typing import NamedTuple, Optional, Sequence
 from sundog.solaris.run import Run
 from sundog.solaris.storage import mnttab, pooldisks, zfs
 
-SHOWN = 3
+MAX_LISTED = 3
 
 
-class Expected(NamedTuple):
+class ExpectedMounts(NamedTuple):
     """The names of the file systems that should be mounted, and the shares that should exist."""
 
     mounts: list[str]
@@ -33,9 +33,9 @@ class MountHealth(NamedTuple):
     warning: str = ""
 
 
-def record(pool: str, expected: Expected) -> None:
+def save_expected(pool: str, expected: ExpectedMounts) -> None:
     """Record the expected mounts and shares. If this fails, each health check queries ZFS instead."""
-    path = _path(pool)
+    path = _record_path(pool)
     with contextlib.suppress(OSError):
         os.makedirs(pooldisks.FOLDER, 0o700, exist_ok=True)
         with open(f"{path}.new", "w", encoding="utf-8") as file:
@@ -43,14 +43,14 @@ def record(pool: str, expected: Expected) -> None:
         os.replace(f"{path}.new", path)
 
 
-def forget(pool: str) -> None:
+def delete_expected(pool: str) -> None:
     with contextlib.suppress(OSError):
-        os.unlink(_path(pool))
+        os.unlink(_record_path(pool))
 
 
-def check(run: Run, pool: str) -> MountHealth:
+def check_mounts(run: Run, pool: str) -> MountHealth:
     """Check the mounts and shares of a pool that is imported and not suspended. Raises CommandFailed."""
-    recorded = _recorded(pool)
+    recorded = _load_expected(pool)
     if recorded is not None and _is_met(run, recorded):
         return MountHealth()
     file_systems = zfs.file_systems(run, pool)
@@ -59,47 +59,48 @@ def check(run: Run, pool: str) -> MountHealth:
     shares = zfs.wanted_shares(run, pool)
     if recorded is not None:
         unmounted = [name for name in unmounted if name in recorded.mounts]
-    current = Expected(sorted([*mounted, *unmounted]), shares)
+    current = ExpectedMounts(sorted([*mounted, *unmounted]), shares)
     if current != recorded and (recorded is not None or not unmounted):
-        record(pool, current)
+        save_expected(pool, current)
     # Without a record (an earlier version started the pool), it is unknown whether they were ever mounted.
     if pool in unmounted or unmounted and not mounted and recorded is not None:
-        return MountHealth(failure=f"pool {pool} is imported, but its data is not mounted: {_listed(unmounted)}")
+        return MountHealth(failure=f"pool {pool} is imported, but its data is not mounted: {_format_names(unmounted)}")
     if unmounted:
         return MountHealth(
-            warning=f"{_are(unmounted)} not mounted: run 'zfs mount {unmounted[0]}', or set "
+            warning=f"{_names_with_verb(unmounted)} not mounted: run 'zfs mount {unmounted[0]}', or set "
             "canmount=noauto if that is intended"
         )
     unshared = list(dict.fromkeys(entry.name for entry in zfs.unshared(shares)))
     if unshared:
         return MountHealth(
-            warning=f"{_are(unshared)} not shared as sharenfs or sharesmb asks: run 'zfs share {unshared[0]}'"
+            warning=f"{_names_with_verb(unshared)} not shared as sharenfs or sharesmb asks: run 'zfs share "
+            f"{unshared[0]}'"
         )
     return MountHealth()
 
 
-def _is_met(run: Run, expected: Expected) -> bool:
+def _is_met(run: Run, expected: ExpectedMounts) -> bool:
     mounted = {entry.source for entry in mnttab.mounts(run) if entry.kind == "zfs"} if expected.mounts else set()
     return mounted.issuperset(expected.mounts) and not zfs.unshared(expected.shares)
 
 
-def _recorded(pool: str) -> Optional[Expected]:
+def _load_expected(pool: str) -> Optional[ExpectedMounts]:
     try:
-        with open(_path(pool), encoding="utf-8") as file:
+        with open(_record_path(pool), encoding="utf-8") as file:
             stored = json.load(file)
-        return Expected(list(stored["mounts"]), [zfs.WantedShare(*entry) for entry in stored["shares"]])
+        return ExpectedMounts(list(stored["mounts"]), [zfs.WantedShare(*entry) for entry in stored["shares"]])
     except (OSError, ValueError, KeyError, TypeError):
         return None
 
 
-def _path(pool: str) -> str:
+def _record_path(pool: str) -> str:
     return f"{pooldisks.FOLDER}/{pool}.expected"
 
 
-def _listed(names: Sequence[str]) -> str:
-    more = f" and {len(names) - SHOWN} more" if len(names) > SHOWN else ""
-    return ", ".join(names[:SHOWN]) + more
+def _format_names(names: Sequence[str]) -> str:
+    more = f" and {len(names) - MAX_LISTED} more" if len(names) > MAX_LISTED else ""
+    return ", ".join(names[:MAX_LISTED]) + more
 
 
-def _are(names: Sequence[str]) -> str:
-    return f"{_listed(names)} {'is' if len(names) == 1 else 'are'}"
+def _names_with_verb(names: Sequence[str]) -> str:
+    return f"{_format_names(names)} {'is' if len(names) == 1 else 'are'}"

@@ -17,14 +17,14 @@ from sundog.solaris.run import Run
 from sundog.solaris.storage import poolstatus, zpool
 from sundog.solaris.storage.poolstatus import DeviceRow, PoolStatus
 
-STATUS_S = 8.0
+STATUS_TIMEOUT_S = 8.0
 #: A device that comes back is ONLINE before its resilver begins, for up to a transaction group (5 s).
 SETTLE_S = 10.0
 #: Healthy pools are checked this often for devices that were added, attached or detached.
-HEALTHY_EACH_S = 30.0
+HEALTHY_INTERVAL_S = 30.0
 
 
-class Survey(NamedTuple):
+class DeviceSurvey(NamedTuple):
     """`current` is empty if no label could be read. `stale` has the names of the devices that are not current."""
 
     current: Tags
@@ -50,9 +50,9 @@ class PoolSurveyor:
         return self._clock() >= self._due_at
 
     def postpone(self) -> None:
-        self._due_at = self._clock() + HEALTHY_EACH_S
+        self._due_at = self._clock() + HEALTHY_INTERVAL_S
 
-    def survey(self, status: Optional[PoolStatus]) -> Optional[Survey]:
+    def survey(self, status: Optional[PoolStatus]) -> Optional[DeviceSurvey]:
         """Update and return the current devices, or None if there is nothing to record. Raises CommandFailed."""
         now = self._clock()
         if status is None or not (status.is_redundant or self.current):
@@ -61,22 +61,22 @@ class PoolSurveyor:
         if status.is_suspended:
             return None  # it acknowledges no write, and the states of its devices mean little
         working = [row for row in status.devices if row.state in zpool.WORKING and not row.is_resilvering]
-        self._identify(status, working)
+        self._refresh_labels(status, working)
         self._healthy_since = {
             row.name: self._healthy_since.get(row.name, now)
             for row in working
             if row.state == "ONLINE" and row.write_errors == "0" and not status.needs_resilver
         }
-        states = [self._state(row, now) for row in working if row.name in self._labels]
+        states = [self._device_state(row, now) for row in working if row.name in self._labels]
         self._write_errors = {row.name: row.write_errors for row in status.devices}
         self.current = staleness.current_devices(self.current, states)
         stale = tuple(row.name for row in status.devices if not self._is_current(row.name))
         if not stale:
             self.current = self._without_removed_vdevs()
-        self._due_at = now + (0.0 if stale and self.current else HEALTHY_EACH_S)
-        return Survey(self.current, stale)
+        self._due_at = now + (0.0 if stale and self.current else HEALTHY_INTERVAL_S)
+        return DeviceSurvey(self.current, stale)
 
-    def _identify(self, status: PoolStatus, working: list[DeviceRow]) -> None:
+    def _refresh_labels(self, status: PoolStatus, working: list[DeviceRow]) -> None:
         """Read the labels again if GUIDs may have changed: after a detach, or a replacement under the same name."""
         layout = ([row.name for row in status.devices], "" if "in progress" in status.scan else status.scan)
         if layout != self._layout:
@@ -84,12 +84,12 @@ class PoolSurveyor:
             self._layout = layout
         self._labels = {row.name: self._labels[row.name] for row in working if row.name in self._labels}
         unread = [row.name for row in working if row.name not in self._labels and not self._is_failing(row)]
-        self._labels.update(poollabels.of_disks(self._run, unread))
+        self._labels.update(poollabels.read_labels(self._run, unread))
 
     def _is_failing(self, row: DeviceRow) -> bool:
         return row.write_errors not in ("0", self._write_errors.get(row.name, row.write_errors))
 
-    def _state(self, row: DeviceRow, now: float) -> DeviceState:
+    def _device_state(self, row: DeviceRow, now: float) -> DeviceState:
         return DeviceState(
             self._labels[row.name],
             row.write_errors != "0",
@@ -107,13 +107,15 @@ class PoolSurveyor:
         return kept[: max(present) + 1] if present else self.current
 
 
-def survey_pools(run: Run, surveyors: Mapping[str, PoolSurveyor], forced: Collection[str] = ()) -> dict[str, Survey]:
+def survey_pools(
+    run: Run, surveyors: Mapping[str, PoolSurveyor], forced: Collection[str] = ()
+) -> dict[str, DeviceSurvey]:
     """Check the pools that are unhealthy, due or forced, with at most two `zpool status`. Raises SundogError."""
     is_watching = any(surveyor.current and pool not in forced for pool, surveyor in surveyors.items())
-    statuses = poolstatus.of_unhealthy_pools(run, STATUS_S) if is_watching else {}
+    statuses = poolstatus.of_unhealthy_pools(run, STATUS_TIMEOUT_S) if is_watching else {}
     due = [pool for pool, surveyor in surveyors.items() if pool not in statuses and (pool in forced or surveyor.is_due)]
     try:
-        statuses.update(poolstatus.of_pools(run, due, STATUS_S) if due else {})
+        statuses.update(poolstatus.of_pools(run, due, STATUS_TIMEOUT_S) if due else {})
     except SundogError:
         # The command opens the pools' disks, and one may hang. Later checks must be free to see ZFS fault that disk.
         for pool in due:

@@ -7,11 +7,11 @@ from sundog.config.model import Group, Resource
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import defect
 from sundog.resource.parts import activity
-from sundog.resource.parts.preflight import brought
+from sundog.resource.parts.preflight import provided_by_group
 from sundog.solaris.host import Host
 
 
-class Planned(NamedTuple):
+class PlannedResource(NamedTuple):
     """A resource of a configuration that is not active yet, and its situation on this host."""
 
     group: Group
@@ -21,7 +21,7 @@ class Planned(NamedTuple):
     is_unclaimed: bool  # no running group has its exclusive resources
 
 
-class Finding(NamedTuple):
+class PrecheckProblem(NamedTuple):
     """A problem that would keep a planned resource from starting.
 
     `is_conflict` means that it affects every node of the group, even if only this one has seen it. `is_adoptable` means
@@ -34,28 +34,30 @@ class Finding(NamedTuple):
     is_adoptable: bool = False
 
 
-def findings(host: Host, plans: Sequence[Planned], files: Mapping[str, str]) -> list[Finding]:
-    return [problem for plan in plans for problem in _of(host, plan, files)]
+def check_planned_resources(
+    host: Host, plans: Sequence[PlannedResource], files: Mapping[str, str]
+) -> list[PrecheckProblem]:
+    return [problem for plan in plans for problem in _check_resource(host, plan, files)]
 
 
-def _of(host: Host, plan: Planned, files: Mapping[str, str]) -> Iterator[Finding]:
+def _check_resource(host: Host, plan: PlannedResource, files: Mapping[str, str]) -> Iterator[PrecheckProblem]:
     config = plan.resource
     if plan.has_preflight:
-        active = activity.check_resources(host, [(config, {})]).get(0) if activity.has_check(config) else None
+        active = activity.check_resources(host, [(config, {})]).get(0) if activity.has_activity_check(config) else None
         if active is not None and active.adoptable:
-            yield Finding(
+            yield PrecheckProblem(
                 plan.group.name, f"{config.name}: {active.what} outside the cluster", False, is_adoptable=True
             )
     else:
-        yield from _ask(plan, "lacks", config.params, files)
-        yield from _ask(plan, "prerequisites", host, config.params, brought(host, plan.group), files)
+        yield from _run_hook(plan, "lacks", config.params, files)
+        yield from _run_hook(plan, "prerequisites", host, config.params, provided_by_group(host, plan.group), files)
     if plan.is_supported:
-        yield from _ask(plan, "check_start", host, config.params, files)
+        yield from _run_hook(plan, "check_start", host, config.params, files)
     if plan.is_unclaimed:
-        yield from _ask(plan, "conflicts", host, config.params)
+        yield from _run_hook(plan, "conflicts", host, config.params)
 
 
-def _ask(plan: Planned, name: str, *arguments: object) -> list[Finding]:
+def _run_hook(plan: PlannedResource, name: str, *arguments: object) -> list[PrecheckProblem]:
     """Call one hook and return its problems. A check that cannot be run is no evidence of a conflict."""
     config = plan.resource
     is_conflict = name == "conflicts"
@@ -73,4 +75,4 @@ def _ask(plan: Planned, name: str, *arguments: object) -> list[Finding]:
     except Exception as error:  # noqa: BLE001  # a bug in one type must not crash the coordinator
         problems = [str(defect(config.type, error))]
         is_conflict = False
-    return [Finding(plan.group.name, f"{config.name}: {text}", is_conflict) for text in problems]
+    return [PrecheckProblem(plan.group.name, f"{config.name}: {text}", is_conflict) for text in problems]

@@ -16,7 +16,7 @@ from sundog.solaris.run import Done, Run, never
 _COMMAND_FOR_GROUP = re.compile(r"\b(accept|online) GROUP")
 
 
-def once(run: Run, over: Callable[[], bool] = never) -> Run:
+def cache_commands(run: Run, over: Callable[[], bool] = never) -> Run:
     """Wrap `run` so that each command runs only once in a round of checks.
 
     All pools are then found by one `zpool import`, which reads every disk of the host. Once `over` returns True, the
@@ -35,7 +35,7 @@ def once(run: Run, over: Callable[[], bool] = never) -> Run:
     return cached_run
 
 
-def problems_of(
+def run_preflight(
     host: Host, group: Group, known: Mapping[str, str] = {}, only: Optional[Sequence[Resource]] = None
 ) -> list[tuple[str, str]]:
     """Return the group's problems on this host, each as (resource name, message).
@@ -44,7 +44,7 @@ def problems_of(
     """
     problems: list[tuple[str, str]] = []
     checked = group.resources if only is None else only
-    known = {**known, **brought(host, group)} if checked else known
+    known = {**known, **provided_by_group(host, group)} if checked else known
     for config in checked:
         try:
             resource_problems = [
@@ -65,7 +65,7 @@ def problems_of(
     return problems
 
 
-def brought(host: Host, group: Group) -> dict[str, str]:
+def provided_by_group(host: Host, group: Group) -> dict[str, str]:
     """Return the objects that the group's resources would create on this host."""
     provided: dict[str, str] = {}
     for config in group.resources:
@@ -75,8 +75,8 @@ def brought(host: Host, group: Group) -> dict[str, str]:
     return provided
 
 
-def tidy(host: Host, groups: Sequence[Group]) -> None:
-    """Call the `tidy` hooks of groups that do not run here. A hook that fails is retried in the next round."""
+def tidy_standby(host: Host, groups: Sequence[Group]) -> None:
+    """Call the `tidy_standby` hooks of groups that do not run here. A hook that fails is retried in the next round."""
     for group in groups:
         for config in group.resources:
             try:

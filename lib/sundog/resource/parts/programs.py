@@ -13,19 +13,19 @@ from sundog.kinds import Problem
 from sundog.resource.parts import zoneneeds
 from sundog.solaris.host import Host
 
-SYSTEM = ("/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/")
-OWN = "host"
-MOVES = "pool"
+SYSTEM_DIRECTORIES = ("/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/")
+ON_HOST = "host"
+ON_SHARED_STORAGE = "pool"
 #: The shell expands a word that contains one of these.
 _EXPANDED = frozenset("$`*?[")
 
 
-def thing(program: str) -> str:
+def identity_key(program: str) -> str:
     """Return the program's key among the group's resource identities."""
     return f"program {program}"
 
 
-def of(commands: Iterable[Optional[str]]) -> list[str]:
+def find_programs(commands: Iterable[Optional[str]]) -> list[str]:
     """Return the program of each command, without duplicates."""
     candidates = (_first_program(command) for command in commands if command)
     return list(dict.fromkeys(program for program in candidates if program))
@@ -43,37 +43,41 @@ def _first_program(command: str) -> Optional[str]:
     return word if word and _EXPANDED.isdisjoint(word) else None
 
 
-def told(host: Host, commands: Iterable[Optional[str]]) -> dict[str, str]:
+def program_locations(host: Host, commands: Iterable[Optional[str]]) -> dict[str, str]:
     """On the owner, return whether each program outside the system directories is local or shared.
 
     Raises CommandFailed.
     """
-    programs = [program for program in of(commands) if not program.startswith(SYSTEM)]
-    local = zoneneeds.own(host, [os.path.realpath(program) for program in programs])
-    return {thing(program): OWN if os.path.realpath(program) in local else MOVES for program in programs}
+    programs = [program for program in find_programs(commands) if not program.startswith(SYSTEM_DIRECTORIES)]
+    local = zoneneeds.local_paths(host, [os.path.realpath(program) for program in programs])
+    return {
+        identity_key(program): ON_HOST if os.path.realpath(program) in local else ON_SHARED_STORAGE
+        for program in programs
+    }
 
 
-def must_be_executable(command: str) -> None:
+def require_executable(command: str) -> None:
     """Check the command's program on a host where all storage of the group is mounted. Raises ConfigProblem."""
-    for program in of([command]):
+    for program in find_programs([command]):
         if not os.path.exists(program):
-            missing = _missing(program)
+            missing = _missing_program(program)
             raise ConfigProblem(missing.what, missing.remedy)
         if os.path.isdir(program) or not os.access(program, os.X_OK):
             raise ConfigProblem(f"{program}, which the resource runs, is not executable", f"ls -ld {program}")
 
 
-def _missing(program: str) -> Problem:
+def _missing_program(program: str) -> Problem:
     return Problem(
         f"this host has no {program}, which the resource runs",
         "install it here as well, or keep it on the group's pool",
     )
 
 
-def problems(commands: Iterable[Optional[str]], known: Mapping[str, str]) -> list[Problem]:
+def program_problems(commands: Iterable[Optional[str]], known: Mapping[str, str]) -> list[Problem]:
     """Return a problem for each program that is missing here and is not on the group's storage."""
     return [
-        _missing(program)
-        for program in of(commands)
-        if (program.startswith(SYSTEM) or known.get(thing(program)) == OWN) and not os.path.exists(program)
+        _missing_program(program)
+        for program in find_programs(commands)
+        if (program.startswith(SYSTEM_DIRECTORIES) or known.get(identity_key(program)) == ON_HOST)
+        and not os.path.exists(program)
     ]

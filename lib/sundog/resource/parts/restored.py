@@ -17,38 +17,38 @@ from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
 
 #: Contains a file for each pending pool, which holds its GUID or is empty.
-FOLDER = "/var/sundog/restored"
+DIRECTORY = "/var/sundog/restored"
 
 
 class PoolUnverified(ConfigProblem):
     """After a restore, an operator has to decide whether the pool may be served."""
 
 
-def record(pools: Mapping[str, str]) -> None:
+def mark_pending(pools: Mapping[str, str]) -> None:
     """Mark pools, given as name -> GUID, as not yet served since the restore. Raises OSError."""
     if pools:
-        make_directory(os.path.dirname(FOLDER), 0o700)
-        make_directory(FOLDER, 0o700)
+        make_directory(os.path.dirname(DIRECTORY), 0o700)
+        make_directory(DIRECTORY, 0o700)
     for pool, guid in pools.items():
-        write_atomically(os.path.join(FOLDER, os.path.basename(pool)), guid.encode())
+        write_atomically(os.path.join(DIRECTORY, os.path.basename(pool)), guid.encode())
 
 
-def pending() -> dict[str, str]:
+def pending_pools() -> dict[str, str]:
     """Return the GUID of each pending pool by name, or "" if the backup had none. Raises OSError."""
     guids = {}
-    for pool in os.listdir(FOLDER) if os.path.isdir(FOLDER) else ():
-        with contextlib.suppress(FileNotFoundError), open(os.path.join(FOLDER, pool), "rb") as file:
+    for pool in os.listdir(DIRECTORY) if os.path.isdir(DIRECTORY) else ():
+        with contextlib.suppress(FileNotFoundError), open(os.path.join(DIRECTORY, pool), "rb") as file:
             guids[pool] = file.read().decode("ascii", "replace")
     return guids
 
 
 def release(pools: Iterable[str]) -> bool:
     """Treat these pools like any other from now on. Return whether any of them was pending. Raises OSError."""
-    released = pending().keys() & set(pools)
+    released = pending_pools().keys() & set(pools)
     for pool in released:
         with contextlib.suppress(FileNotFoundError):
-            os.unlink(os.path.join(FOLDER, pool))
-        sync_directory(FOLDER)
+            os.unlink(os.path.join(DIRECTORY, pool))
+        sync_directory(DIRECTORY)
     return bool(released)
 
 
@@ -57,7 +57,7 @@ def is_pending(pool: str, known: Mapping[str, str]) -> bool:
 
     The ledger records a pool's GUID when its group is online, so a pool that it knows is released.
     """
-    if not os.path.exists(os.path.join(FOLDER, pool)):
+    if not os.path.exists(os.path.join(DIRECTORY, pool)):
         return False
     if f"pool {pool}" not in known:
         return True
@@ -71,20 +71,20 @@ def checked_permit(host: Host, pool: str, permit: Permit) -> Permit:
     if not is_pending(pool, permit.known):
         return permit
     if zpool.health(host.run, pool) is None:
-        for problem in problems(pool, zpool.found(host.run), permit.known):
+        for problem in import_problems(pool, zpool.found(host.run), permit.known):
             raise PoolUnverified(*problem)
-    guid = pending().get(pool, "")
+    guid = pending_pools().get(pool, "")
     # Force only proves that a node of this cluster has stopped writing. The last writer may belong to the old one.
     return permit._replace(force=False, known={**permit.known, f"pool {pool}": guid} if guid else permit.known)
 
 
-def problems(pool: str, listed: Sequence[zpool.Importable], known: Mapping[str, str]) -> list[Problem]:
+def import_problems(pool: str, listed: Sequence[zpool.Importable], known: Mapping[str, str]) -> list[Problem]:
     """Return the reasons why a pending pool must not be imported, given the listing of `zpool import`."""
     named = [entry for entry in listed if entry.name == pool]
     if not named or not is_pending(pool, known):
         return []
     candidate = named[0]
-    guid = pending().get(pool, "")
+    guid = pending_pools().get(pool, "")
     if len(named) > 1:
         return [
             Problem(

@@ -8,14 +8,14 @@ from sundog.config.fields import Field, Fmri, TablePath, strangers
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit, Problem, State
 from sundog.resource import service
-from sundog.resource.parts.mounting import refuse_link
+from sundog.resource.parts.mounting import refuse_symlink
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import shares
 
 
-class SharedFolder(TablePath):
+class SharedDirectory(TablePath):
     """A directory that clients access. It must be shared before they connect, so the group's address depends on it."""
 
     kind = "the path of a directory"
@@ -35,7 +35,7 @@ class ShareOptions(Field):
         return strangers(text, ",=_-.:/@*[]~") if text else "it is empty"
 
 
-def found(kind: str, path: str, name: str = "") -> Optional[shares.Share]:
+def find_share(kind: str, path: str, name: str = "") -> Optional[shares.Share]:
     """Return the matching row of the share table, or None. A row without a name matches any name."""
     return next(
         (
@@ -47,33 +47,33 @@ def found(kind: str, path: str, name: str = "") -> Optional[shares.Share]:
     )
 
 
-def check_folder(path: str) -> None:
+def check_directory(path: str) -> None:
     """Raise ConfigProblem unless the path is a directory and contains no symbolic link."""
     if not os.path.isdir(path):
         raise ConfigProblem(
             f"there is no directory {path} to share", "add the resource of its file system to the share's needs"
         )
-    refuse_link(path)
+    refuse_symlink(path)
 
 
-def serve(host: Host, server: str) -> None:
+def start_server(host: Host, server: str) -> None:
     """Start the server and its dependencies, such as rpc/bind and idmap. Raises ConfigProblem, ServiceFailed."""
     params = service.Params(Fmri(server))
-    if not service.settled(service.seen(host, params), *service.RUNNING):
+    if not service.is_settled(service.read_state(host, params), *service.RUNNING_STATES):
         with contextlib.suppress(CommandFailed):  # only the server's state matters, not an error of a dependency
             smf.act(host.run, "enable", ["-rt"], [server])
         service.start(host, params, Permit(0, False, ""))
 
 
-def look(host: Host, kind: str, server: str, path: str, name: str = "") -> State:
+def check_share(host: Host, kind: str, server: str, path: str, name: str = "") -> State:
     """Check the share by the share table and SMF, without touching any file system."""
-    if found(kind, path, name) is None:
+    if find_share(kind, path, name) is None:
         return State(Condition.OFFLINE, f"{path} is not shared")
     state = service.probe(host, service.Params(Fmri(server)))
     return state if state.condition is not Condition.ONLINE else state._replace(detail=f"{path} is shared")
 
 
-def lacking(host: Host, server: str, package: str) -> list[Problem]:
+def server_problems(host: Host, server: str, package: str) -> list[Problem]:
     """Check that the server is installed and not in maintenance. It need not run, because the start enables it."""
     instance = smf.states(host.run, server).get(server)
     if instance is None:

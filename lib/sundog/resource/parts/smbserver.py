@@ -17,45 +17,45 @@ from sundog.words import decode_value
 
 SERVER = "svc:/network/smb/server:default"
 INSTANCES = "svc:/system/sundog/resource/smb-share:*"
-FOLDER = "/var/run/sundog/smb"
+DIRECTORY = "/var/run/sundog/smb"
 #: The server's built-in shares. It refuses another share with such a name, although share(8) reports success.
 BUILT_IN = ("ipc$", "c$", "vss$")
 
 
-def started_at(run: Run) -> str:
+def server_start_time(run: Run) -> str:
     """Return when svc.startd last started the server, as text for comparison. Raises CommandFailed."""
     return smf.values(run, SERVER, "restarter/start_method_timestamp")
 
 
-def record(name: str, server_started_at: str) -> None:
+def save_start_time(name: str, server_started_at: str) -> None:
     """Record the server's start time for a share. If this fails, the next health check records it."""
     with contextlib.suppress(OSError):
-        os.makedirs(FOLDER, 0o700, exist_ok=True)
-        with open(_path(name), "w", encoding="utf-8") as file:
+        os.makedirs(DIRECTORY, 0o700, exist_ok=True)
+        with open(_record_path(name), "w", encoding="utf-8") as file:
             file.write(server_started_at)
 
 
-def recorded(name: str) -> str:
+def load_start_time(name: str) -> str:
     """Return the recorded start time, or "" if there is none because an earlier version created the share."""
     try:
-        with open(_path(name), encoding="utf-8") as file:
+        with open(_record_path(name), encoding="utf-8") as file:
             return file.read()
     except OSError:
         return ""
 
 
-def forget(name: str) -> None:
+def delete_start_time(name: str) -> None:
     with contextlib.suppress(OSError):
-        os.unlink(_path(name))
+        os.unlink(_record_path(name))
 
 
-def has_lost(run: Run, name: str) -> bool:
+def has_lost_share(run: Run, name: str) -> bool:
     """Return whether the server has restarted since the share was created. Raises CommandFailed."""
-    before = recorded(name)
-    return bool(before) and started_at(run) != before
+    before = load_start_time(name)
+    return bool(before) and server_start_time(run) != before
 
 
-def withdraw(run: Run, place: str, name: str) -> None:
+def remove_from_server(run: Run, place: str, name: str) -> None:
     """Remove from the running server a share that is no longer in the table, and would keep its file system busy.
 
     unshare(8) deletes a share from the server by name (libshare_smb.c, smb_disable_share), and knows only the names of
@@ -76,7 +76,7 @@ def withdraw(run: Run, place: str, name: str) -> None:
         raise
 
 
-def nested_with(run: Run, place: str) -> list[shares.Share]:
+def nested_shares(run: Run, place: str) -> list[shares.Share]:
     """Return the cluster's active SMB shares above or below a directory, with their names. Raises CommandFailed."""
     paths, names, options = (smf.each(run, f"sundog/{key}", INSTANCES) for key in ("path", "name", "options"))
     cluster_shares = [
@@ -92,5 +92,5 @@ def nested_with(run: Run, place: str) -> list[shares.Share]:
     ]
 
 
-def _path(name: str) -> str:
-    return f"{FOLDER}/{name.lower()}.started"
+def _record_path(name: str) -> str:
+    return f"{DIRECTORY}/{name.lower()}.started"

@@ -19,35 +19,35 @@ from sundog.solaris.zone import zones
 from sundog.solaris.zone.services import ZLOGIN
 
 #: Both fit in the start method's timeout. A zone's network comes up a few seconds after the boot begins.
-BOOT_S = 70.0
-REBOOT_S = 45.0
+BOOT_TIMEOUT_S = 70.0
+REBOOT_TIMEOUT_S = 45.0
 HALTED_S = 2.0  # a zone that is installed and has no zoneadmd for this long is not rebooting
-LOOK_EACH_S = 0.25
-UP = ("ready", "running")
+POLL_INTERVAL_S = 0.25
+UP_STATES = ("ready", "running")
 #: The states of a zone that is rebooting or halted (resource/zone.py).
-DOWN = ("installed", "shutting_down", "down")
+DOWN_STATES = ("installed", "shutting_down", "down")
 
 
 class ZoneNotUp(SundogError):
     """The zone is not running, so it cannot have an address."""
 
 
-def alone(host: Host, zone: str, start: bool = False) -> bool:
+def is_exclusive_ip(host: Host, zone: str, start: bool = False) -> bool:
     """Return whether the zone has its own IP stack.
 
     With `start`, wait for a zone that is rebooting, and raise ZoneNotUp if it does not come up.
     """
     status = zones.zones(host.run).get(zone)
     began_at = alive_at = time.monotonic()
-    while start and status is not None and status.state in DOWN:
+    while start and status is not None and status.state in DOWN_STATES:
         now = time.monotonic()
         if status.state != "installed" or zones.attended(zone):
             alive_at = now
-        if now >= min(began_at + REBOOT_S * host.stretch, alive_at + HALTED_S * host.stretch):
+        if now >= min(began_at + REBOOT_TIMEOUT_S * host.stretch, alive_at + HALTED_S * host.stretch):
             break
-        time.sleep(LOOK_EACH_S)
+        time.sleep(POLL_INTERVAL_S)
         status = zones.zones(host.run).get(zone)
-    if start and (status is None or status.state not in UP):
+    if start and (status is None or status.state not in UP_STATES):
         raise ZoneNotUp(
             f"zone {zone} is {status.state if status else 'not configured'}, so it cannot have an address",
             "add the zone's resource to the needs of the address: needs: [zone]",
@@ -55,17 +55,17 @@ def alone(host: Host, zone: str, start: bool = False) -> bool:
     return status is not None and status.ip.startswith("excl")
 
 
-def stack(zone: str) -> str:
+def ip_type_key(zone: str) -> str:
     """Return the key of a zone's ip-type in the result of the `brings` hook."""
     return f"stack of zone {zone}"
 
 
-def will_be_alone(host: Host, zone: str, known: Mapping[str, str]) -> bool:
-    """Like `alone`, but for a standby, where the zone may not be configured yet."""
-    return known[stack(zone)].startswith("excl") if stack(zone) in known else alone(host, zone)
+def will_be_exclusive_ip(host: Host, zone: str, known: Mapping[str, str]) -> bool:
+    """Like `is_exclusive_ip`, but for a standby, where the zone may not be configured yet."""
+    return known[ip_type_key(zone)].startswith("excl") if ip_type_key(zone) in known else is_exclusive_ip(host, zone)
 
 
-def addresses(host: Host, zone: str) -> list[AddressObject]:
+def list_addresses(host: Host, zone: str) -> list[AddressObject]:
     """Return the addresses inside a running zone. Raises CommandFailed."""
 
     def run_in_zone(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
@@ -74,14 +74,14 @@ def addresses(host: Host, zone: str) -> list[AddressObject]:
     return ipadm.addresses(run_in_zone)
 
 
-def probe(host: Host, zone: str, address: str) -> State:
+def check_address(host: Host, zone: str, address: str) -> State:
     """Check an address that the global zone does not list: it vanished with its zone, or is in the zone's own stack."""
     status = zones.zones(host.run).get(zone)
-    if status is not None and status.state in DOWN:  # the zone's own resource reports a failure of the zone
+    if status is not None and status.state in DOWN_STATES:  # the zone's own resource reports a failure of the zone
         return State(Condition.UNKNOWN, f"zone {zone}, which has address {address}, is {status.state}")
     if status is None or status.state != "running" or not status.ip.startswith("excl"):
         return State(Condition.OFFLINE, f"address {address} is not in zone {zone}")
-    existing = next((entry for entry in addresses(host, zone) if same(entry.address, address)), None)
+    existing = next((entry for entry in list_addresses(host, zone) if same(entry.address, address)), None)
     if existing is None:
         return State(Condition.FAILED, f"zone {zone} has no address {address}")
     condition = {"ok": Condition.ONLINE, "tentative": Condition.UNKNOWN}.get(existing.state, Condition.FAILED)
@@ -92,20 +92,20 @@ def probe(host: Host, zone: str, address: str) -> State:
     )
 
 
-def await_up(host: Host, zone: str, address: str) -> None:
+def wait_for_address(host: Host, zone: str, address: str) -> None:
     """Wait until an exclusive-IP zone has the address. Raises ZoneNotUp."""
-    deadline = time.monotonic() + BOOT_S * host.stretch
+    deadline = time.monotonic() + BOOT_TIMEOUT_S * host.stretch
     state = ""
     error = ""
     while time.monotonic() < deadline:
         try:
-            state = next((entry.state for entry in addresses(host, zone) if same(entry.address, address)), "")
+            state = next((entry.state for entry in list_addresses(host, zone) if same(entry.address, address)), "")
         except SundogError as failure:  # the zone is still booting
             error = failure.what
-            alone(host, zone, start=True)  # raises if the zone has died
+            is_exclusive_ip(host, zone, start=True)  # raises if the zone has died
         if state == "ok":
             return
-        time.sleep(LOOK_EACH_S)
+        time.sleep(POLL_INTERVAL_S)
     raise ZoneNotUp(
         f"address {address} is {state or 'not'} in zone {zone}, which is an exclusive-IP zone",
         "configure it in the zone's file: add anet or net, set allowed-address",

@@ -13,11 +13,11 @@ from sundog.solaris.zone import zoneroot, zones
 from sundog.solaris.zone.brands import Brand, brand
 from sundog.solaris.zone.zones import ZoneFailed
 
-ATTACH_S = 900.0
-MARK_S = 60.0
-CONFIGURED = ("-F", "configured")  # Solaris 11.4 has "unavailable" instead (zoneadm(8) of both)
+ATTACH_TIMEOUT_S = 900.0
+MARK_TIMEOUT_S = 60.0
+MARK_CONFIGURED = ("-F", "configured")  # Solaris 11.4 has "unavailable" instead (zoneadm(8) of both)
 #: No further attach variant is tried after this time. The start method's timeout is 40 minutes.
-TRY_S = 1200.0
+ATTACH_DEADLINE_S = 1200.0
 #: An attach without -u needs no catalog, but its script fetches them first (pkg copy-publishers-from) and goes on if
 #: that fails. With pkg(1)'s defaults an unreachable server would delay each failover by four tries of 60 s.
 SHORT_PKG_TIMEOUTS = ("PKG_CLIENT_CONNECT_TIMEOUT=2", "PKG_CLIENT_LOWSPEED_TIMEOUT=2", "PKG_CLIENT_MAX_TIMEOUT=1")
@@ -27,7 +27,7 @@ class ZoneNotInstalled(SundogError):
     """The zonepath has nothing to attach: the pool is not imported, or the zone has never been installed."""
 
 
-def attach(host: Host, name: str, permit: Permit) -> None:
+def attach_zone(host: Host, name: str, permit: Permit) -> None:
     """Attach the zone, trying its brand's variants of attach in order.
 
     Raises ZoneNotInstalled, ZoneFailed, RootUnknown, CommandFailed.
@@ -37,26 +37,26 @@ def attach(host: Host, name: str, permit: Permit) -> None:
     if rules.roots:
         zoneroot.mount_last(host.run, zone.path)
     if rules.stale:
-        remove(zone.path, rules.stale)
+        remove_in_zone_root(zone.path, rules.stale)
     variants = [*rules.attach, *([rules.force] if rules.force and permit.force else [])]
     first_error: Optional[ZoneFailed] = None
-    deadline = time.monotonic() + TRY_S
+    deadline = time.monotonic() + ATTACH_DEADLINE_S
     for options in variants:
         environment = SHORT_PKG_TIMEOUTS if rules.refreshes and "-u" not in options else ()
         try:
-            zones.act(host.run, name, "attach", *options, timeout_s=ATTACH_S, environment=environment)
+            zones.act(host.run, name, "attach", *options, timeout_s=ATTACH_TIMEOUT_S, environment=environment)
             break
         except ZoneFailed as failed:
             failed.said = failed.said or zones.logged(name)
             if failed.full and rules.roots:
                 # The pool is full. Either the zone root is as this host left it, or the boot finds none, because only
                 # the last root is active (see `zoneroot.keep`).
-                zones.act(host.run, name, "mark", "-F", "installed", timeout_s=MARK_S)
+                zones.act(host.run, name, "mark", "-F", "installed", timeout_s=MARK_TIMEOUT_S)
                 return
             if rules.files and not has_files(zone.path):
-                raise without_files(name, zone.path, failed.said) from None
+                raise not_installed_error(name, zone.path, failed.said) from None
             if failed.needs_dataset:
-                problem = zoneparent.problem(name, zone.path)
+                problem = zoneparent.parent_problem(name, zone.path)
                 raise ZoneFailed(problem.what, problem.remedy, failed.said) from None
             first_error = first_error or failed
             if options == variants[-1] or time.monotonic() > deadline:
@@ -65,7 +65,7 @@ def attach(host: Host, name: str, permit: Permit) -> None:
         zoneroot.keep(host.run, zone.path)
 
 
-def without_files(name: str, zonepath: str, output: Optional[str]) -> ZoneNotInstalled:
+def not_installed_error(name: str, zonepath: str, output: Optional[str]) -> ZoneNotInstalled:
     """Return the error for an empty zonepath.
 
     The remedy mentions an install last: without the pool, it would create a second zone on the host's own disks.
@@ -84,7 +84,7 @@ def without_files(name: str, zonepath: str, output: Optional[str]) -> ZoneNotIns
     )
 
 
-def remove(zonepath: str, relative_path: str) -> None:
+def remove_in_zone_root(zonepath: str, relative_path: str) -> None:
     """Remove a directory that a detach would have removed, unless the zone's root user has put a symlink in
     its path.
     """
@@ -94,16 +94,24 @@ def remove(zonepath: str, relative_path: str) -> None:
 
 
 def has_files(path: str) -> bool:
-    """Return whether the zonepath contains more than the log that a boot without the pool writes (`mounts.TRACE`)."""
+    """Return whether the zonepath contains more than the log that a boot without the pool writes
+    (`mounts.ZONE_BOOT_LOG`).
+    """
     return os.path.isdir(path) and bool(set(os.listdir(path)) - {"log"})
 
 
-def let_go(host: Host, name: str, rules: Brand) -> str:
+def release_zone(host: Host, name: str, rules: Brand) -> str:
     """Mark a halted zone as detached without touching its files, and return its new state. Raises ZoneFailed."""
-    fallback = "unavailable" if rules.let_go == CONFIGURED else "configured"
+    fallback = "unavailable" if rules.let_go == MARK_CONFIGURED else "configured"
     try:
-        zones.act(host.run, name, "mark", *rules.let_go, timeout_s=MARK_S)
+        zones.act(host.run, name, "mark", *rules.let_go, timeout_s=MARK_TIMEOUT_S)
         return rules.let_go[-1]
     except ZoneFailed:
-        zones.act(host.run, name, "mark", *(CONFIGURED if fallback == "configured" else (fallback,)), timeout_s=MARK_S)
+        zones.act(
+            host.run,
+            name,
+            "mark",
+            *(MARK_CONFIGURED if fallback == "configured" else (fallback,)),
+            timeout_s=MARK_TIMEOUT_S,
+        )
         return fallback

@@ -41,8 +41,8 @@ SUBCOMMANDS = (
     "set",
     "verify",
 )
-EXPORT = "generate it where the zone is configured: zonecfg -z NAME export"
-ROOT_PARENT = "the zone cannot be attached: the parent of its zonepath is /, and must be a dataset of its own"
+EXPORT_REMEDY = "generate it where the zone is configured: zonecfg -z NAME export"
+ROOT_PARENT_PROBLEM = "the zone cannot be attached: the parent of its zonepath is /, and must be a dataset of its own"
 
 
 class ZoneFile(ZoneDescription):
@@ -51,7 +51,7 @@ class ZoneFile(ZoneDescription):
     @classmethod
     def remarks(cls, text: str) -> Sequence[tuple[str, str]]:
         """Return warnings about the limits of the zone's brand and about doubtful settings, each with its remedy."""
-        name = settings(text).get("brand", "")
+        name = global_properties(text).get("brand", "")
         warnings = [(f"a zone of brand {name}: {what}", remedy) for what, remedy in brand(name).cannot]
         if name == "solaris-kz" and "keysource" not in text:
             warnings.append(
@@ -62,7 +62,7 @@ class ZoneFile(ZoneDescription):
                 )
             )
         if name in ("bhyve", "kvm") and any(
-            "global-nic" in properties and "mac-addr" not in properties for _, properties in parts(text)
+            "global-nic" in properties and "mac-addr" not in properties for _, properties in zone_resources(text)
         ):
             # OmniOS creates the VNIC with a random address, and records it only on that host (vnic.ksh, config_vnics).
             warnings.append(
@@ -75,7 +75,7 @@ class ZoneFile(ZoneDescription):
         if name and name not in BRANDS:
             warnings.append((f"brand {name} is unknown to Sundog", "test a switchover before you rely on it"))
         if not name and is_in_root_directory(text):
-            warnings.append((f"on illumos {ROOT_PARENT}", zoneparent.REMEDY))
+            warnings.append((f"on illumos {ROOT_PARENT_PROBLEM}", zoneparent.REMEDY))
         for number, character in invisible_characters(text):
             warnings.append(
                 (
@@ -88,9 +88,9 @@ class ZoneFile(ZoneDescription):
 
     @classmethod
     def refusals(cls, text: str) -> Sequence[tuple[str, str]]:
-        errors = mistakes(text)
-        if zoneparent.is_checked_by(settings(text).get("brand", "")) and is_in_root_directory(text):
-            errors.append((ROOT_PARENT, zoneparent.REMEDY))
+        errors = find_errors(text)
+        if zoneparent.is_checked_by(global_properties(text).get("brand", "")) and is_in_root_directory(text):
+            errors.append((ROOT_PARENT_PROBLEM, zoneparent.REMEDY))
         return errors
 
     @classmethod
@@ -99,7 +99,7 @@ class ZoneFile(ZoneDescription):
 
     @classmethod
     def against_address(cls, text: str) -> str:
-        name = settings(text).get("brand", "")
+        name = global_properties(text).get("brand", "")
         # In a shared-IP zone, the host itself assigns the address.
         if brand(name).ipadm or brand(name).smf and ip_type(text) == "shared":
             return ""
@@ -107,18 +107,18 @@ class ZoneFile(ZoneDescription):
 
     @classmethod
     def only_addresses(cls, text: str) -> Sequence[str]:
-        allowed = [entry.get("allowed-address", "") for kind, entry in parts(text) if kind in ("net", "anet")]
+        allowed = [entry.get("allowed-address", "") for kind, entry in zone_resources(text) if kind in ("net", "anet")]
         # On a link without that property the zone may set any address itself.
         return [address.strip() for entry in allowed for address in entry.split(",")] if all(allowed) else ()
 
     @classmethod
     def paths(cls, text: str) -> Sequence[str]:
-        zonepath = settings(text).get("zonepath", "")
-        return [*([zonepath] if zonepath.startswith("/") else []), *places(text)]
+        zonepath = global_properties(text).get("zonepath", "")
+        return [*([zonepath] if zonepath.startswith("/") else []), *host_paths(text)]
 
     @classmethod
     def datasets(cls, text: str) -> Sequence[str]:
-        devices = [entry.get("match") or entry.get("special", "") for _, entry in parts(text)]
+        devices = [entry.get("match") or entry.get("special", "") for _, entry in zone_resources(text)]
         return [*datasets(text), *(entry.partition("dsk/")[2] for entry in devices if entry.startswith("/dev/zvol/"))]
 
     @classmethod
@@ -126,17 +126,19 @@ class ZoneFile(ZoneDescription):
         return links(text)
 
 
-def mistakes(text: str) -> list[tuple[str, str]]:
+def find_errors(text: str) -> list[tuple[str, str]]:
     """Return the errors that keep every host from configuring the zone from this file, each with its remedy."""
-    commands = [command for command, _ in subcommands(text) if command]
+    commands = [command for command, _ in parse_subcommands(text) if command]
     if not commands:
-        return [("the zone's file is empty", EXPORT)]
+        return [("the zone's file is empty", EXPORT_REMEDY)]
     unknown = [command for command in commands if command not in SUBCOMMANDS]
     if unknown:
-        return [(f"the zone's file has {shorten(unknown[0], 40)!r}, which is not a subcommand of zonecfg", EXPORT)]
+        return [
+            (f"the zone's file has {shorten(unknown[0], 40)!r}, which is not a subcommand of zonecfg", EXPORT_REMEDY)
+        ]
     errors = []
     if "create" not in commands:
-        errors.append(("the zone's file has no 'create'", EXPORT))
+        errors.append(("the zone's file has no 'create'", EXPORT_REMEDY))
     if sets_autoboot(text):
         errors.append(
             ("the zone's file sets autoboot=true, so a host would boot the zone on its own", "set autoboot=false")
@@ -147,7 +149,7 @@ def mistakes(text: str) -> list[tuple[str, str]]:
     return errors
 
 
-def text_of(path: str) -> Optional[str]:
+def read_text(path: str) -> Optional[str]:
     try:
         with open(path, encoding="utf-8") as file:
             return file.read()
@@ -155,7 +157,7 @@ def text_of(path: str) -> Optional[str]:
         return None
 
 
-def normalized(text: str) -> str:
+def normalize(text: str) -> str:
     """Return the text as zonecfg(8) needs it, whichever editor saved it.
 
     zonecfg treats a carriage return, a byte order mark or the Ctrl-Z of DOS as part of a word, and silently drops a
@@ -170,7 +172,7 @@ def invisible_characters(text: str) -> Iterator[tuple[int, str]]:
 
     Text copied from a web page often contains no-break spaces.
     """
-    for number, line in enumerate(normalized(text).split("\n"), 1):
+    for number, line in enumerate(normalize(text).split("\n"), 1):
         bare = "".join(line.split('"')[::2]).partition("#")[0]
         invisible = [
             character for character in bare if character not in " \t" and unicodedata.category(character)[0] in "CZ"
@@ -179,9 +181,9 @@ def invisible_characters(text: str) -> Iterator[tuple[int, str]]:
             yield number, invisible[0]
 
 
-def subcommands(text: str) -> Iterator[tuple[str, str]]:
+def parse_subcommands(text: str) -> Iterator[tuple[str, str]]:
     """Yield each subcommand and its arguments. A ';' ends one too, except in quotes or a comment (zonecfg_lex.l)."""
-    for line in normalized(text).split("\n"):
+    for line in normalize(text).split("\n"):
         parts = line.split('"')
         parts[::2] = [part.replace(";", "\n") for part in parts[::2]]
         for statement in '"'.join(parts).split("\n"):
@@ -191,26 +193,26 @@ def subcommands(text: str) -> Iterator[tuple[str, str]]:
             yield command, rest.strip()
 
 
-def settings(text: str) -> dict[str, str]:
+def global_properties(text: str) -> dict[str, str]:
     """Return the zone's global properties, such as `set brand=sparse`, but not those of its resources.
 
     A template implies the brand that it is named after: `create -t sparse`, `create -t SYSsolaris-kz`.
     """
     properties: dict[str, str] = {}
     is_in_resource = False
-    for command, rest in subcommands(text):
+    for command, rest in parse_subcommands(text):
         if command == "create" and _template_option(rest) in BRAND_TEMPLATES:
             properties["brand"] = BRAND_TEMPLATES[_template_option(rest)]
         is_in_resource = command in ("add", "select") or is_in_resource and command not in ("end", "cancel")
         name, equals, value = rest.partition("=")
         if command == "set" and equals and not is_in_resource:
-            properties[name.strip()] = _plain(value.strip())
+            properties[name.strip()] = _unquote(value.strip())
     return properties
 
 
 def template(text: str) -> str:
     """Return the template of the file's `create`. Without -t, return the name that illumos uses for the default."""
-    options = next((rest for command, rest in subcommands(text) if command == "create"), "")
+    options = next((rest for command, rest in parse_subcommands(text) if command == "create"), "")
     return _template_option(options) or ("SUNWblank" if re.search(r"(^|\s)-F?b", options) else "SUNWdefault")
 
 
@@ -221,24 +223,24 @@ def _template_option(options: str) -> str:
 
 def zonepath(zone: str, text: str) -> str:
     """Return the zonepath that the file sets, or "" if it sets none."""
-    return settings(text).get("zonepath", "").replace("%{zonename}", zone)
+    return global_properties(text).get("zonepath", "").replace("%{zonename}", zone)
 
 
 def is_in_root_directory(text: str) -> bool:
-    return zoneparent.parent(settings(text).get("zonepath", "")) == "/"
+    return zoneparent.parent_directory(global_properties(text).get("zonepath", "")) == "/"
 
 
-def parts(text: str) -> Iterator[tuple[str, dict[str, str]]]:
+def zone_resources(text: str) -> Iterator[tuple[str, dict[str, str]]]:
     """Yield the type (net, fs, device, …) and the properties of each zonecfg resource."""
     properties: dict[str, str] = {}
     kind = ""
-    for command, rest in subcommands(text):
+    for command, rest in parse_subcommands(text):
         if command in ("add", "select") and not kind:  # inside a resource, `add options` does not begin another one
             kind = rest.partition(" ")[0]
             properties = {}
         elif command == "set":
             name, _, value = rest.partition("=")
-            properties[name.strip()] = _plain(value.strip())
+            properties[name.strip()] = _unquote(value.strip())
         elif command == "end" and kind:
             yield kind, properties
             kind = ""
@@ -247,11 +249,11 @@ def parts(text: str) -> Iterator[tuple[str, dict[str, str]]]:
             kind = ""
 
 
-def places(text: str) -> list[str]:
+def host_paths(text: str) -> list[str]:
     """Return the host paths that the zone uses: mounted directories and disks, and devices without wildcards."""
     candidates = [
         properties.get("match", "") if kind == "device" else properties.get("special", "")
-        for kind, properties in parts(text)
+        for kind, properties in zone_resources(text)
         if kind == "device" or kind == "fs" and properties.get("type") != "zfs"
     ]
     return [
@@ -265,7 +267,7 @@ def datasets(text: str) -> list[str]:
     """Return the ZFS datasets that are delegated to the zone or mounted in it."""
     named = [
         properties.get("name", "") if kind == "dataset" else properties.get("special", "")
-        for kind, properties in parts(text)
+        for kind, properties in zone_resources(text)
         if kind == "dataset" or kind == "fs" and properties.get("type") == "zfs"
     ]
     return [name for name in named if name and not set(name) & set(" *?[")]
@@ -275,15 +277,19 @@ def links(text: str) -> list[str]:
     """Return the host's datalinks and interfaces that the zone uses. OmniOS creates a VNIC on `global-nic` itself."""
     names = [
         properties.get("global-nic") or properties.get("physical") if kind == "net" else properties.get("lower-link")
-        for kind, properties in parts(text)
+        for kind, properties in zone_resources(text)
         if kind in ("net", "anet")
     ]
     return [name for name in names if name and name != "auto"]
 
 
-def borrowed_links(text: str) -> list[str]:
+def exclusive_links(text: str) -> list[str]:
     """Return the host's datalinks that an exclusive-IP zone takes for itself while it runs."""
-    nets = [properties for kind, properties in parts(text) if kind == "net"] if ip_type(text) == "exclusive" else []
+    nets = (
+        [properties for kind, properties in zone_resources(text) if kind == "net"]
+        if ip_type(text) == "exclusive"
+        else []
+    )
     return [
         properties["physical"] for properties in nets if properties.get("physical") and not properties.get("global-nic")
     ]
@@ -293,7 +299,7 @@ def on_demand_vnics(text: str) -> list[str]:
     """Return the VNICs that the brand creates at boot: `physical` of each `net` with `global-nic` and no `address`."""
     return [
         properties["physical"]
-        for kind, properties in parts(text)
+        for kind, properties in zone_resources(text)
         if kind == "net"
         and properties.get("global-nic")
         and properties.get("physical")
@@ -303,21 +309,21 @@ def on_demand_vnics(text: str) -> list[str]:
 
 def ip_type(text: str) -> str:
     """Return "shared" or "exclusive", as set or as implied by the template or the networks; otherwise ""."""
-    networks = [(kind, properties) for kind, properties in parts(text) if kind in ("net", "anet")]
+    networks = [(kind, properties) for kind, properties in zone_resources(text) if kind in ("net", "anet")]
     has_exclusive_settings = any(
         kind == "anet" or {"allowed-address", "global-nic"} & set(properties) for kind, properties in networks
     )
-    return settings(text).get(
+    return global_properties(text).get(
         "ip-type", "exclusive" if has_exclusive_settings or template(text) in BRAND_TEMPLATES else ""
     )
 
 
 def admins(text: str) -> list[dict[str, str]]:
     """Return the properties of each `admin` resource, which grants a user authorisations for the zone."""
-    return [properties for kind, properties in parts(text) if kind == "admin"]
+    return [properties for kind, properties in zone_resources(text) if kind == "admin"]
 
 
-def _plain(value: str) -> str:
+def _unquote(value: str) -> str:
     try:
         return "".join(shlex.split(value))
     except ValueError:
@@ -325,12 +331,12 @@ def _plain(value: str) -> str:
 
 
 def sets_autoboot(text: str) -> bool:
-    return settings(text).get("autoboot") == "true"
+    return global_properties(text).get("autoboot") == "true"
 
 
-def objection(zone: str, text: str, existing: Zone) -> Optional[Problem]:
+def mismatch_problem(zone: str, text: str, existing: Zone) -> Optional[Problem]:
     """Return a problem if this host's zone of that name has another zonepath or brand than the cluster's file."""
-    wanted = settings(text)
+    wanted = global_properties(text)
     path = wanted.get("zonepath", "")
     brand = wanted.get("brand", "")
     remedy = (

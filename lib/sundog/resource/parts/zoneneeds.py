@@ -14,24 +14,24 @@ from sundog.solaris.storage.pooldisks import is_below
 from sundog.solaris.zone.brands import brand
 from sundog.solaris.zone.zones import Zone
 
-ANY = "-"  # the zone's packages do not depend on the host's release
-LOCAL = ("ufs", "tmpfs", "dev", "devfs")
-MOST = 8  # limited because the paths are stored in the ledger
+ANY_RELEASE = "-"  # the zone's packages do not depend on the host's release
+LOCAL_FSTYPES = ("ufs", "tmpfs", "dev", "devfs")
+MAX_PATHS = 8  # limited because the paths are stored in the ledger
 
 
-def told(host: Host, zone: Zone, text: str) -> str:
+def describe_requirements(host: Host, zone: Zone, text: str) -> str:
     """Return the zone's requirements as one line: the release, then paths and datasets. Raises CommandFailed."""
     rules = brand(zone.brand)
-    version = release.release(host.run) if rules.packaged else ANY
+    version = release.release(host.run) if rules.packaged else ANY_RELEASE
     # The zonepath itself is local only by mistake, or if each host has its own copy.
-    paths = [*([zone.path] if rules.files else []), *zonefile.places(text)]
-    has_own_parent = zoneparent.is_checked_by(zone.brand) and zoneparent.is_hosts_own(host, zone.path)
-    parent = [zoneparent.parent(zone.path)] if has_own_parent else []
-    needs = dict.fromkeys([*parent, *own(host, paths), *own_datasets(host, zonefile.datasets(text))])
-    return " ".join([version, *list(needs)[:MOST]])
+    paths = [*([zone.path] if rules.files else []), *zonefile.host_paths(text)]
+    has_own_parent = zoneparent.is_checked_by(zone.brand) and zoneparent.is_parent_local(host, zone.path)
+    parent = [zoneparent.parent_directory(zone.path)] if has_own_parent else []
+    needs = dict.fromkeys([*parent, *local_paths(host, paths), *local_datasets(host, zonefile.datasets(text))])
+    return " ".join([version, *list(needs)[:MAX_PATHS]])
 
 
-def own(host: Host, paths: Sequence[str]) -> list[str]:
+def local_paths(host: Host, paths: Sequence[str]) -> list[str]:
     """Return the paths that are on the host's own storage. Raises CommandFailed.
 
     This excludes paths on a pool other than the root pool, which may move too, on a file server, or on a file system
@@ -50,13 +50,15 @@ def own(host: Host, paths: Sequence[str]) -> list[str]:
     local = [
         path
         for path in paths
-        if containing_mount(path)[1:] == containing_mount("/")[1:] or containing_mount(path)[1] in LOCAL
+        if containing_mount(path)[1:] == containing_mount("/")[1:] or containing_mount(path)[1] in LOCAL_FSTYPES
     ]
-    moving = holding.given(host, "mountpoint") if any(containing_mount(path)[0] != "/" for path in local) else ()
+    moving = (
+        holding.configured_values(host, "mountpoint") if any(containing_mount(path)[0] != "/" for path in local) else ()
+    )
     return [path for path in local if containing_mount(path)[0] not in moving]
 
 
-def own_datasets(host: Host, names: Sequence[str]) -> list[str]:
+def local_datasets(host: Host, names: Sequence[str]) -> list[str]:
     """Return the datasets that are in the host's root pool, which never moves with a group."""
     root = (
         next((mount.source for mount in mnttab.mounts(host.run) if mount.place == "/" and mount.kind == "zfs"), "")
@@ -66,20 +68,20 @@ def own_datasets(host: Host, names: Sequence[str]) -> list[str]:
     return [name for name in names if root and name.partition("/")[0] == root.partition("/")[0]]
 
 
-def problems(host: Host, name: str, known: Mapping[str, str], text: str) -> Iterator[Problem]:
+def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: str) -> Iterator[Problem]:
     """Yield the recorded requirements that this host does not meet and the zone's file still names.
 
     Raises CommandFailed.
     """
-    wanted, _, rest = known.get(thing(name), "").partition(" ")
-    if wanted not in ("", ANY):
+    wanted, _, rest = known.get(identity_key(name), "").partition(" ")
+    if wanted not in ("", ANY_RELEASE):
         local_release = release.release(host.run)
         if release.is_later(wanted, local_release):
             yield Problem(
                 f"zone {name} has the packages of {wanted}, and this host is older: {local_release}",
                 f"update this host, because a zone cannot be downgraded; to try anyway: {accept()}",
             )
-    paths = zonefile.places(text)
+    paths = zonefile.host_paths(text)
     datasets = zonefile.datasets(text)
     zonepath = zonefile.zonepath(name, text)
     for path in rest.split():
@@ -93,11 +95,11 @@ def problems(host: Host, name: str, known: Mapping[str, str], text: str) -> Iter
                 f"zone {name} uses {path}, which does not exist on this host",
                 "create it here as well, or keep it on the group's pool",
             )
-    yield from lacking_links(
-        host, name, [link_name for link_name in zonefile.links(text) if link(link_name) not in known]
+    yield from missing_link_problems(
+        host, name, [link_name for link_name in zonefile.links(text) if link_key(link_name) not in known]
     )
-    yield from links_in_use(
-        host, name, [link_name for link_name in zonefile.borrowed_links(text) if link(link_name) not in known]
+    yield from used_link_problems(
+        host, name, [link_name for link_name in zonefile.exclusive_links(text) if link_key(link_name) not in known]
     )
 
 
@@ -110,15 +112,17 @@ def parent_problem(host: Host, name: str, known: Mapping[str, str], text: str) -
     zonepath = zonefile.zonepath(name, text)
     if not zonepath.startswith("/"):
         return None
-    parent = zoneparent.parent(zonepath)
-    if parent != "/" and parent not in known.get(thing(name), "").split() and not has_files(zonepath):
+    parent = zoneparent.parent_directory(zonepath)
+    if parent != "/" and parent not in known.get(identity_key(name), "").split() and not has_files(zonepath):
         return None
     # A file that names no brand gets the host's default.
-    brand_name = zonefile.settings(text).get("brand") or ("solaris" if release.is_solaris(host.run) else "ipkg")
-    return zoneparent.check(host, name, zonepath) if zoneparent.is_checked_by(brand_name) else None
+    brand_name = zonefile.global_properties(text).get("brand") or (
+        "solaris" if release.is_solaris(host.run) else "ipkg"
+    )
+    return zoneparent.check_local_parent(host, name, zonepath) if zoneparent.is_checked_by(brand_name) else None
 
 
-def lacking_links(host: Host, name: str, wanted: Sequence[str]) -> Iterator[Problem]:
+def missing_link_problems(host: Host, name: str, wanted: Sequence[str]) -> Iterator[Problem]:
     """Yield a problem for each of these datalinks that is missing. Raises CommandFailed.
 
     Interfaces count too, because an IPMP group has no datalink.
@@ -132,7 +136,7 @@ def lacking_links(host: Host, name: str, wanted: Sequence[str]) -> Iterator[Prob
             )
 
 
-def links_in_use(host: Host, name: str, borrowed: Sequence[str]) -> Iterator[Problem]:
+def used_link_problems(host: Host, name: str, borrowed: Sequence[str]) -> Iterator[Problem]:
     """Yield a problem for each datalink with an IP interface, which keeps the zone from booting (vplat.c).
 
     Raises CommandFailed.
@@ -146,11 +150,11 @@ def links_in_use(host: Host, name: str, borrowed: Sequence[str]) -> Iterator[Pro
             )
 
 
-def thing(name: str) -> str:
+def identity_key(name: str) -> str:
     """Return the zone's key among the group's resource identities."""
     return f"zone {name}"
 
 
-def link(name: str) -> str:
+def link_key(name: str) -> str:
     """Return the key of a datalink in the result of the `brings` hook."""
     return f"link {name}"

@@ -20,12 +20,12 @@ def is_checked_by(brand: str) -> bool:
     return brand in BRANDS and BRANDS[brand].roots
 
 
-def parent(zonepath: str) -> str:
+def parent_directory(zonepath: str) -> str:
     return os.path.dirname(os.path.normpath(zonepath))
 
 
-def problem(zone: str, zonepath: str) -> Problem:
-    above = parent(zonepath)
+def parent_problem(zone: str, zonepath: str) -> Problem:
+    above = parent_directory(zonepath)
     otherwise = f", or give each host a dataset there: zfs create -o mountpoint={above} rpool/NAME"
     return Problem(
         f"zone {zone} cannot be attached: {above}, the parent of its zonepath, is not the mount point of a "
@@ -38,22 +38,25 @@ def dataset_at(mounts: Sequence[mnttab.Mount], path: str) -> str:
     return next((mount.source for mount in reversed(mounts) if mount.kind == "zfs" and mount.place == path), "")
 
 
-def is_hosts_own(host: Host, zonepath: str) -> bool:
+def is_parent_local(host: Host, zonepath: str) -> bool:
     """On the owner, return whether the parent stays on this host when the zone's pool moves. Raises CommandFailed."""
-    from sundog.resource.parts.holding import POOLS
+    from sundog.resource.parts.holding import POOL_INSTANCES
 
     mounts = mnttab.mounts(host.run)
     zone_pool, parent_pool, root_pool = (
-        dataset_at(mounts, path).partition("/")[0] for path in (os.path.normpath(zonepath), parent(zonepath), "/")
+        dataset_at(mounts, path).partition("/")[0]
+        for path in (os.path.normpath(zonepath), parent_directory(zonepath), "/")
     )
     if not zone_pool or zone_pool == parent_pool:
         return False
-    return parent_pool in ("", root_pool) or parent_pool not in smf.each(host.run, "sundog/pool", POOLS).values()
+    return (
+        parent_pool in ("", root_pool) or parent_pool not in smf.each(host.run, "sundog/pool", POOL_INSTANCES).values()
+    )
 
 
-def check(host: Host, zone: str, zonepath: str) -> Optional[Problem]:
+def check_local_parent(host: Host, zone: str, zonepath: str) -> Optional[Problem]:
     """Check a parent that is on the host's own storage, and so exists without the pool. Raises CommandFailed."""
-    if parent(zonepath) == "/":
-        return problem(zone, zonepath)
-    dataset = dataset_at(mnttab.mounts(host.run), parent(zonepath))
-    return problem(zone, zonepath) if not dataset or dataset.startswith("rpool/ROOT/") else None
+    if parent_directory(zonepath) == "/":
+        return parent_problem(zone, zonepath)
+    dataset = dataset_at(mnttab.mounts(host.run), parent_directory(zonepath))
+    return parent_problem(zone, zonepath) if not dataset or dataset.startswith("rpool/ROOT/") else None

@@ -16,7 +16,7 @@ from sundog.solaris.net import dladm
 from sundog.solaris.zone import zones
 
 
-def existing(host: Host, zone: str, texts: Sequence[str]) -> list[str]:
+def find_vnics(host: Host, zone: str, texts: Sequence[str]) -> list[str]:
     """Return the existing VNICs that the zone files or the host's own zone configuration name. Raises CommandFailed."""
     if "global-nic" in zones.saved_xml(zone):
         texts = [*texts, zones.exported(host.run, zone)]
@@ -24,10 +24,10 @@ def existing(host: Host, zone: str, texts: Sequence[str]) -> list[str]:
     return sorted(names & dladm.vnics(host.run)) if names else []
 
 
-def delete(host: Host, zone: str, texts: Sequence[str]) -> None:
+def delete_vnics(host: Host, zone: str, texts: Sequence[str]) -> None:
     """Delete the VNICs of a zone that is not up here. A failure is only logged, and the preflight reports it."""
     try:
-        names = existing(host, zone, texts)
+        names = find_vnics(host, zone, texts)
     except SundogError as error:
         log(f"sundog: cannot list the VNICs of zone {zone}: {error}")
         return
@@ -39,9 +39,9 @@ def delete(host: Host, zone: str, texts: Sequence[str]) -> None:
             log(f"sundog: cannot delete VNIC {name} of zone {zone}: {error}")
 
 
-def problems(host: Host, zone: str, texts: Sequence[str]) -> Iterator[Problem]:
+def leftover_problems(host: Host, zone: str, texts: Sequence[str]) -> Iterator[Problem]:
     """Yield a problem for each VNIC that is left of a zone that is not up here. Raises CommandFailed."""
-    for name in existing(host, zone, texts):
+    for name in find_vnics(host, zone, texts):
         yield Problem(
             f"VNIC {name} of zone {zone} is on this host although the zone does not run here, and can keep "
             "this host from reaching the zone",

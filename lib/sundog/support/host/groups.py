@@ -14,18 +14,18 @@ from sundog.solaris.host import Host
 
 def refused(cluster: Cluster, name: str, host: Host) -> list[str]:
     """Return a message, with reasons, for each group that this host, `name`, could not run. Raises CommandFailed."""
-    from sundog.resource.parts.instances import running
-    from sundog.resource.parts.preflight import once, problems_of
+    from sundog.resource.parts.instances import running_groups
+    from sundog.resource.parts.preflight import cache_commands, run_preflight
 
-    local_groups = running(host.run)
-    cached_host = Host(once(host.run))
+    local_groups = running_groups(host.run)
+    cached_host = Host(cache_commands(host.run))
     candidates = [
         replace(group, resources=tuple(filter(laid_out, group.resources)))
         for group in cluster.groups.values()
         if name in group.nodes and group.name not in local_groups
     ]
     problems_by_group = {
-        group.name: [f"{resource}: {text}" for resource, text in problems_of(cached_host, group)]
+        group.name: [f"{resource}: {text}" for resource, text in run_preflight(cached_host, group)]
         for group in candidates
     }
     return [

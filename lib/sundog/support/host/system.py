@@ -12,7 +12,7 @@ from typing import Mapping
 from sundog.resource import zpool
 from sundog.resource.parts import holding, instances, netprofile
 from sundog.resource.parts.zoneattach import has_files
-from sundog.resource.zone import ZONES, ZONES_STOP_S, zones_stop_s
+from sundog.resource.zone import DEFAULT_ZONES_STOP_TIMEOUT_S, ZONES_SERVICE, zones_stop_timeout_s
 from sundog.solaris import release, smf
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
@@ -177,9 +177,9 @@ def shared_spares(host: Host) -> str:
 
 def served_volumes(host: Host) -> str:
     """Check that no volume in a group's pool is exported other than by a resource."""
-    ours = smf.each(host.run, "sundog/pool", holding.POOLS).values()
+    ours = smf.each(host.run, "sundog/pool", holding.POOL_INSTANCES).values()
     return "; ".join(
-        problem for pool in zpools.pools(host.run) if pool in ours for problem in holding.volumes(host, pool)
+        problem for pool in zpools.pools(host.run) if pool in ours for problem in holding.blocking_volumes(host, pool)
     )
 
 
@@ -223,8 +223,8 @@ def upgrade_service(host: Host) -> str:
 
 
 def time_for_zones(host: Host) -> str:
-    timeout_s = zones_stop_s(host)
-    return f"{ZONES} gives them {timeout_s} s" if 0 < timeout_s < ZONES_STOP_S else ""
+    timeout_s = zones_stop_timeout_s(host)
+    return f"{ZONES_SERVICE} gives them {timeout_s} s" if 0 < timeout_s < DEFAULT_ZONES_STOP_TIMEOUT_S else ""
 
 
 def rights(host: Host) -> str:
@@ -243,7 +243,7 @@ def rights(host: Host) -> str:
 
 
 def network_profile(host: Host) -> str:
-    return "; ".join(problem.what for problem in netprofile.problems(host))
+    return "; ".join(problem.what for problem in netprofile.profile_problems(host))
 
 
 def votes_of_environment(host: Host) -> str:

@@ -31,7 +31,7 @@ def verdicts(
         daemon.rollout.save_to_history = AsyncMock()
         daemon.execution.active.return_value = tuple(running)
         daemon.execution.smf.dry_start.return_value = preflight
-        daemon.execution.smf.precheck = partial(precheck.findings, host(zfs=NO_DATASET)[0])
+        daemon.execution.smf.precheck = partial(precheck.check_planned_resources, host(zfs=NO_DATASET)[0])
         daemon.execution.states = running.__getitem__
         daemon.peers.up.return_value = ["n1"]
         daemon.peers.ask_all = AsyncMock(

@@ -60,7 +60,7 @@ def test_what_a_zone_has_mounted_of_a_pool_goes_with_the_zone() -> None:
         "/tank/www - /export/www lofs - no rw,devices\n"
     )
     host, _ = scripted.host(mount=(0, mounts, ""), svcprop=(0, "", ""))
-    assert holding.mounts(host, ["/tank"], "tank") == ["/tank/www is mounted on /export/www (lofs)"]
+    assert holding.blocking_mounts(host, ["/tank"], "tank") == ["/tank/www is mounted on /export/www (lofs)"]
 
 
 def test_a_type_that_knows_nobody_who_could_hold_it_up_has_none(monkeypatch: pytest.MonkeyPatch) -> None:

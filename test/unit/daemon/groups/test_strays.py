@@ -8,7 +8,7 @@ from sundog.daemon.strays.trust import LOCAL, ProbeTrust, is_file_test_probe, me
 from sundog.errors import SundogError
 from sundog.kinds import Activity
 from sundog.resource import parameters
-from sundog.resource.parts.activity import has_check, probe_command
+from sundog.resource.parts.activity import has_activity_check, probe_command
 
 SOURCE = """
 cluster: shop
@@ -162,7 +162,7 @@ def test_a_floating_address_in_the_command_is_recognised(probe, names):
 )
 def test_the_configuration_says_what_is_checked_on_standbys(watch, pool, probe):
     data, _, server = cluster(watch=watch).groups["web"].resources
-    assert (has_check(data), bool(probe_command(server))) == (pool, probe)
+    assert (has_activity_check(data), bool(probe_command(server))) == (pool, probe)
 
 
 def test_another_value_of_the_key_is_refused():

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def roomy_hosts(monkeypatch):
     """The disk of the machine that runs the tests may be nearly full."""
-    monkeypatch.setattr(instances, "names", lambda kind: Task._fields)
+    monkeypatch.setattr(instances, "param_names", lambda kind: Task._fields)
     monkeypatch.setattr(space, "_LOW_BYTES", 0)
 
 

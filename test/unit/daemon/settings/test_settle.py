@@ -18,7 +18,7 @@ from sundog.daemon.settings import settle
 from sundog.daemon.settings.bundle import Bundle, BundleStore
 from sundog.daemon.settings.settle import ConfigRollout
 from sundog.errors import ConfigProblem, SundogError
-from sundog.resource.parts.layout import LayoutFailed
+from sundog.resource.parts.layout import SmfSyncFailed
 
 OLD = """
 cluster: shop
@@ -375,7 +375,7 @@ def test_a_group_that_smf_refuses_is_held_and_logged_once_while_the_configuratio
     def does() -> None:
         tries.append(None)
         if len(tries) < 3:
-            raise LayoutFailed({"web": "svccfg refused 'add web,app'"})
+            raise SmfSyncFailed({"web": "svccfg refused 'add web,app'"})
 
     tries: list[None] = []
 
@@ -403,7 +403,7 @@ def test_a_configuration_that_smf_keeps_refusing_is_tried_less_and_less_often_an
         async def attempt() -> None:
             tries.append(None)
             if len(tries) <= 13:
-                raise LayoutFailed({"web": "svccfg refused 'add web,app'"})
+                raise SmfSyncFailed({"web": "svccfg refused 'add web,app'"})
 
         async def back_off(seconds: float, version: int) -> None:
             pauses.append(seconds)
@@ -426,7 +426,7 @@ def test_a_failing_layout_that_a_new_configuration_overtakes_does_not_end_the_da
     def fails() -> None:
         begun.set()
         overtaken.wait(20)
-        raise LayoutFailed({"old": "svccfg has failed"})
+        raise SmfSyncFailed({"old": "svccfg has failed"})
 
     begun = threading.Event()
     overtaken = threading.Event()
