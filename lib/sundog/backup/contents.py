@@ -7,7 +7,7 @@ from typing import Any, Mapping
 
 from sundog.backup.envelope import BadBackup
 from sundog.errors import SundogError
-from sundog.secret.store import Update, parse_updates
+from sundog.secret.store import SecretUpdate, parse_updates
 
 #: The kinds of host files.
 KEY = "key"
@@ -51,7 +51,7 @@ class BackupContents:
     source: str = field(repr=False)
     files: Mapping[str, str] = field(repr=False)
     host_files: tuple[HostFile, ...]
-    secrets: Mapping[str, Update]
+    secrets: Mapping[str, SecretUpdate]
     rights: tuple[UserRights, ...]
     pools: Mapping[str, str]
     omitted: Mapping[str, str]

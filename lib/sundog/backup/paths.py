@@ -11,7 +11,7 @@ from sundog.config.fields import Command
 from sundog.config.install import DIRECTORY
 from sundog.config.model import Cluster
 from sundog.resource.parts import programs
-from sundog.secret.named import credential_files, settings
+from sundog.secret.named import credential_files, walk_settings
 
 CONSOLE_SETTINGS = f"{DIRECTORY}/console.yaml"
 #: The console's self-signed certificate and its key, which are valid for only one host name.
@@ -68,7 +68,7 @@ def command_paths(cluster: Cluster) -> dict[str, bool]:
     file.
     """
     result: dict[str, bool] = {}
-    for key, text, zone in settings(cluster):
+    for key, text, zone in walk_settings(cluster):
         if zone or not (isinstance(text, Command) or key in ("script", "run")):
             continue
         for path, is_run in _paths_of_command(text):

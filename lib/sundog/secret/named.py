@@ -8,7 +8,7 @@ from sundog.config.model import Cluster, Monitor
 from sundog.errors import ConfigProblem
 
 
-def settings(value: Any, key: str = "", zone: str = "") -> Iterator[tuple[str, str, str]]:
+def walk_settings(value: Any, key: str = "", zone: str = "") -> Iterator[tuple[str, str, str]]:
     """Yield the key, text and zone of each setting below `value`. Items of a list or mapping have their container's
     key.
 
@@ -19,10 +19,10 @@ def settings(value: Any, key: str = "", zone: str = "") -> Iterator[tuple[str, s
     elif is_dataclass(value) or hasattr(value, "_fields"):
         zone = value.zone if isinstance(value, Monitor) else zone
         for name in [item.name for item in fields(value)] if is_dataclass(value) else value._fields:
-            yield from settings(getattr(value, name), name, zone)
+            yield from walk_settings(getattr(value, name), name, zone)
     elif isinstance(value, (tuple, Mapping)):
         for item in value.values() if isinstance(value, Mapping) else value:
-            yield from settings(item, key, zone)
+            yield from walk_settings(item, key, zone)
 
 
 def is_credential(key: str, text: str) -> bool:
@@ -31,7 +31,7 @@ def is_credential(key: str, text: str) -> bool:
 
 def credential_files(cluster: Cluster) -> list[str]:
     """Return the paths of all credential files, including the cluster key."""
-    return list(dict.fromkeys(str(text) for key, text, _ in settings(cluster) if is_credential(key, text)))
+    return list(dict.fromkeys(str(text) for key, text, _ in walk_settings(cluster) if is_credential(key, text)))
 
 
 def check_against(cluster: Optional[Cluster], name: str, removes: bool, force: bool) -> None:

@@ -35,7 +35,7 @@ MODIFIED = "modified"
 REMOVED = "removed"
 
 
-class Version(NamedTuple):
+class SecretVersion(NamedTuple):
     """One version of a secret. A removal has no `digest`.
 
     `stamp` is in microseconds since 1970, and is always greater than the stamp of the version that it replaces.
@@ -50,38 +50,38 @@ class Version(NamedTuple):
         return self.digest == _digest(self.salt, value)
 
 
-class Update(NamedTuple):
+class SecretUpdate(NamedTuple):
     """A version with its value. `value` is the text of the file, or None for a removal."""
 
-    version: Version
+    version: SecretVersion
     value: Optional[str]
 
     def __repr__(self) -> str:
         return f"Update({self.version.stamp})"
 
 
-def new_update(value: Optional[str], author: str, after: int) -> Update:
+def new_update(value: Optional[str], author: str, after: int) -> SecretUpdate:
     """Create an update that is newer than the stamp `after`, even if this host's clock is behind."""
     salt = os.urandom(16).hex()
     stamp = max(time.time_ns() // 1000, after + 1)
-    return Update(Version(stamp, salt, "" if value is None else _digest(salt, value), author), value)
+    return SecretUpdate(SecretVersion(stamp, salt, "" if value is None else _digest(salt, value), author), value)
 
 
 def _digest(salt: str, value: str) -> str:
     return hashlib.sha256(f"{salt}{value}".encode(errors="replace")).hexdigest()
 
 
-def parse_versions(plain: Any) -> dict[str, Version]:
+def parse_versions(plain: Any) -> dict[str, SecretVersion]:
     """Parse versions by name from their JSON form. Raises SundogError."""
     if not isinstance(plain, dict):
         raise SundogError("the list of secrets is malformed")
     for name, fields in plain.items():
         if not is_name(name) or not isinstance(fields, list) or list(map(type, fields)) != [int, str, str, str]:
             raise SundogError("the list of secrets is malformed")
-    return {name: Version(*fields) for name, fields in plain.items()}
+    return {name: SecretVersion(*fields) for name, fields in plain.items()}
 
 
-def parse_updates(plain: Any) -> dict[str, Update]:
+def parse_updates(plain: Any) -> dict[str, SecretUpdate]:
     """Parse updates by name from their JSON form. Raises SundogError."""
     if not isinstance(plain, dict) or not all(isinstance(pair, list) and len(pair) == 2 for pair in plain.values()):
         raise SundogError("the list of secrets is malformed")
@@ -90,7 +90,7 @@ def parse_updates(plain: Any) -> dict[str, Update]:
         value = plain[name][1]
         if not (isinstance(value, str) and version.matches(value) if version.digest else value is None):
             raise SundogError(f"secret {name} does not match its digest")
-        updates[name] = Update(version, value)
+        updates[name] = SecretUpdate(version, value)
     return updates
 
 
@@ -106,7 +106,7 @@ class SecretStore:
     def path(self, name: str) -> str:
         return os.path.join(self.etc, name)
 
-    def versions(self) -> dict[str, Version]:
+    def versions(self) -> dict[str, SecretVersion]:
         try:
             with open(self._index, "rb") as file:
                 return parse_versions(json.load(file))
@@ -119,12 +119,12 @@ class SecretStore:
                 f"{self._index} is damaged", "remove it; the other nodes send their secrets again"
             ) from None
 
-    def states(self) -> dict[str, tuple[Version, str]]:
+    def states(self) -> dict[str, tuple[SecretVersion, str]]:
         """Map each secret to its version and the state of its file."""
         with self._lock:
             return {name: (version, self._inspect(name, version)[0]) for name, version in self.versions().items()}
 
-    def _inspect(self, name: str, version: Version) -> tuple[str, Optional[str]]:
+    def _inspect(self, name: str, version: SecretVersion) -> tuple[str, Optional[str]]:
         """Return the state of the file, and its text if that matches the version."""
         if not version.digest:
             return REMOVED, None
@@ -141,15 +141,16 @@ class SecretStore:
         is_private = status.st_uid == os.geteuid() and not stat.S_IMODE(status.st_mode) & 0o077
         return OK if is_private else MODIFIED, text
 
-    def updates(self) -> dict[str, Update]:
+    def updates(self) -> dict[str, SecretUpdate]:
         """Return the updates that this host can pass on: its removals, and the values that are unchanged."""
         with self._lock:
             updates = {
-                name: Update(version, self._inspect(name, version)[1]) for name, version in self.versions().items()
+                name: SecretUpdate(version, self._inspect(name, version)[1])
+                for name, version in self.versions().items()
             }
         return {name: update for name, update in updates.items() if update.value or not update.version.digest}
 
-    def wanted(self, offered: Mapping[str, Version]) -> list[str]:
+    def wanted(self, offered: Mapping[str, SecretVersion]) -> list[str]:
         """Return the offered secrets that are newer than this host's, or whose file this host has lost."""
         states = self.states()
         return [
@@ -158,7 +159,7 @@ class SecretStore:
             if name not in states or version > states[name][0] or states[name] == (version, MISSING)
         ]
 
-    def apply(self, updates: Mapping[str, Update]) -> list[str]:
+    def apply(self, updates: Mapping[str, SecretUpdate]) -> list[str]:
         """Store the updates that are wanted here, and return their names."""
         with self._lock:
             names = self.wanted({name: update.version for name, update in updates.items()})
@@ -174,7 +175,7 @@ class SecretStore:
                 raise SundogError(f"{path}: {error.strerror}", write_failure_hint(os.path.dirname(path))) from None
             return names
 
-    def _write(self, name: str, value: Optional[str], previous: Optional[Version]) -> None:
+    def _write(self, name: str, value: Optional[str], previous: Optional[SecretVersion]) -> None:
         path = self.path(name)
         try:
             if value is not None:
@@ -197,7 +198,7 @@ class SecretStore:
         if os.path.isdir(self.path(name)):
             raise ConfigProblem(f"{self.path(name)} is a directory", "choose another name")
 
-    def change(self, name: str, value: Optional[str], author: str, newest: Optional[Version] = None) -> bool:
+    def change(self, name: str, value: Optional[str], author: str, newest: Optional[SecretVersion] = None) -> bool:
         """Set a secret on this host, or remove it if `value` is None. Returns False if it has that value already.
 
         `newest` is the newest version on the other nodes.

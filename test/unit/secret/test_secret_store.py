@@ -5,7 +5,7 @@ import json
 import pytest
 
 from sundog.errors import ConfigProblem, SundogError
-from sundog.secret.store import MISSING, MODIFIED, OK, SecretStore, Version, parse_updates
+from sundog.secret.store import MISSING, MODIFIED, OK, SecretStore, SecretVersion, parse_updates
 from sundog.secret.values import normalise, parse_name
 
 
@@ -70,7 +70,9 @@ def test_a_name_is_a_free_file_name_in_the_folder(name):
 
 def test_the_newest_change_wins_even_with_a_slow_clock(stores):
     one, two = stores
-    assert one.change("bmc", "first", "ann", Version(2**60, "", "x", "")) and not one.change("bmc", "first", "ann")
+    assert one.change("bmc", "first", "ann", SecretVersion(2**60, "", "x", "")) and not one.change(
+        "bmc", "first", "ann"
+    )
     assert two.change("bmc", "second", "bob", one.versions()["bmc"])
     assert (send(one, two), send(two, one), send(two, one)) == ([], ["bmc"], [])
     assert one.updates()["bmc"].value == "second\n"

@@ -7,13 +7,13 @@ from typing import Any, Optional
 from sundog.control.operations import BadRequest
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.secret import named, values
-from sundog.secret.store import MISSING, REMOVED, Version, parse_updates, parse_versions
+from sundog.secret.store import MISSING, REMOVED, SecretVersion, parse_updates, parse_versions
 
 #: The state of a secret on a node that has an older version of it, and on a node that does not respond.
 OUTDATED = "outdated"
 UNKNOWN = "unknown"
 
-States = dict[str, tuple[Version, str]]
+States = dict[str, tuple[SecretVersion, str]]
 
 
 async def set_secret(call: ClientCall, name: str, value: str, dry_run: bool, by: str) -> Answer:
@@ -89,7 +89,7 @@ async def list_secrets(call: ClientCall) -> Answer:
     return {"ok": True, "secrets": rows, "unreached": unreached}
 
 
-def _state_on_node(node_states: Optional[States], name: str, newest: Version) -> str:
+def _state_on_node(node_states: Optional[States], name: str, newest: SecretVersion) -> str:
     if node_states is None:
         return UNKNOWN
     version, state = node_states.get(name, (newest, MISSING))

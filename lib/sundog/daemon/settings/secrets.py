@@ -13,7 +13,7 @@ from sundog.core.ledger.ledger import Member
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.peers import PeerClient
-from sundog.secret.store import SecretStore, Update
+from sundog.secret.store import SecretStore, SecretUpdate
 
 _POLL_S = 0.5
 _RETRY_S = 5.0
@@ -107,7 +107,7 @@ class SecretReplicator:
             request = {"op": "secret-store", "updates": json.dumps(wanted), "node": self._peers.name}
             await self._peers.ask(node, request, _TIMEOUT_S)
 
-    async def receive(self, updates: Mapping[str, Update], sender: str) -> None:
+    async def receive(self, updates: Mapping[str, SecretUpdate], sender: str) -> None:
         """Store the secrets that another node has sent. Raises SundogError."""
         try:
             names = await self.call(self.store.apply, updates)
