@@ -21,7 +21,7 @@ import time
 
 from sundog.control.connection import CONTROL, TIMEOUT_MULTIPLIER_FILE, Connection
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
-from sundog.solaris.log import harmless, log
+from sundog.solaris.log import log, sanitize
 from sundog.words import build_params, parse_args
 
 TYPE_CHECKING = False
@@ -157,9 +157,9 @@ class MethodCall:
             resource_type.stop(self.make_host(), params)
 
     def is_suspended(self) -> bool:
-        from sundog.solaris.holds import Holds
+        from sundog.solaris.holds import HoldFiles
 
-        return bool(self.request_fields["fmri"]) and Holds(os.path.dirname(self.coordinator.path)).has(
+        return bool(self.request_fields["fmri"]) and HoldFiles(os.path.dirname(self.coordinator.path)).has(
             self.request_fields["fmri"]
         )
 
@@ -192,7 +192,7 @@ class MethodCall:
 
         resource_type = load_type(self.type_name)
         state = resource_type.probe(make_default_host(), build_params(resource_type.Params, self.raw_params))
-        sys.stdout.write(harmless(f"{state}\n"))
+        sys.stdout.write(sanitize(f"{state}\n"))
         if state.condition is not Condition.ONLINE:
             raise NotOnline(f"{self.type_name} is {state}")
 

@@ -17,9 +17,9 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Redirect state files and disable the reset. The test's own monkeypatch is not used: it would be undone last."""
     folder = tmp_path_factory.getbasetemp() / "notes"
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(pooldisks, "FOLDER", str(folder / "pools"))
+        patch.setattr(pooldisks, "CACHE_DIRECTORY", str(folder / "pools"))
         patch.setattr(smbserver, "DIRECTORY", str(folder / "smb"))
-        patch.setattr(neighbours, "ASKED", str(folder / "addresses"))
+        patch.setattr(neighbours, "CACHE_DIRECTORY", str(folder / "addresses"))
         patch.setattr(zone, "LOCK_DIR", str(folder.parent))
         patch.setattr(main, "reset_host", lambda how: None)
         yield

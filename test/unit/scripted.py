@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any, Optional, Sequence, Union
 
 from sundog.solaris.host import Host
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 
 #: (exit status, stdout, stderr); status -9 means a timeout. A list gives one result for each call, and its last result
 #: is repeated.
@@ -33,7 +33,7 @@ class Script:
         self.asked: list[str] = []
         self.environments: dict[str, list[str]] = {}  # the variables of each command that was run through env(1)
 
-    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
         assert argv[0].startswith("/"), "commands are named by their absolute path"
         if argv[0] == "/usr/bin/env":
             settings = list(takewhile(lambda word: not word.startswith("/"), argv[1:]))
@@ -45,12 +45,12 @@ class Script:
         prefixes = [key for key in self.answers if line == key or line.startswith(key + " ")]
         ordinary = [error for beginning, error in ORDINARY.items() if f"{line} ".startswith(f"{beginning} ")]
         if not prefixes and ordinary:
-            return Done(tuple(argv), 1, "", ordinary[0], False, 0.0)
+            return CommandResult(tuple(argv), 1, "", ordinary[0], False, 0.0)
         assert prefixes, f"the script has no result for '{line}'"
         answer: Any = self.answers[max(prefixes, key=len)]
         if isinstance(answer, list):
             answer = answer.pop(0) if len(answer) > 1 else answer[0]
-        return Done(tuple(argv), *answer, answer[0] == -9, 0.0)
+        return CommandResult(tuple(argv), *answer, answer[0] == -9, 0.0)
 
 
 def host(**answers: Union[Answer, list[Answer]]) -> tuple[Host, Script]:

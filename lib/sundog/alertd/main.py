@@ -16,7 +16,7 @@ from sundog.config.model import Cluster
 from sundog.control.client import CONTROL, Control
 from sundog.errors import ConfigProblem
 from sundog.solaris import spawner
-from sundog.solaris.lock import OnlyOne
+from sundog.solaris.lock import SingleInstanceLock
 
 #: The time between two passes while a message waits, and otherwise.
 BUSY_S = 1.0
@@ -64,7 +64,9 @@ def run_alertd(
     with contextlib.ExitStack() as held:
         try:
             os.makedirs(os.path.join(var, QUEUE_DIRECTORY), 0o700, exist_ok=True)
-            held.callback(OnlyOne(os.path.join(var, QUEUE_DIRECTORY, "lock"), "another alertd runs", "").close)
+            held.callback(
+                SingleInstanceLock(os.path.join(var, QUEUE_DIRECTORY, "lock"), "another alertd runs", "").close
+            )
         except ConfigProblem:
             sys.exit(1)  # The alertd of an earlier monitord is about to exit, and monitord retries.
         except OSError:

@@ -6,13 +6,13 @@ import syslog
 from sundog.folders import make_directory
 from sundog.journal.audited import AuditedJournal
 from sundog.secret.store import VAR
-from sundog.solaris.log import harmless, log
+from sundog.solaris.log import log, sanitize
 
 
 def record(code: str, text: str, var: str = VAR) -> None:
     """Write a notice to the journal and to syslog. A journal that cannot be written does not fail the command."""
     syslog.openlog("sundog", 0, syslog.LOG_DAEMON)
-    syslog.syslog(syslog.LOG_NOTICE, harmless(f"{code} {text}"))
+    syslog.syslog(syslog.LOG_NOTICE, sanitize(f"{code} {text}"))
     try:
         make_directory(var, 0o700)
         journal = AuditedJournal(os.path.join(var, "journal"), log)

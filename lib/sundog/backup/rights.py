@@ -24,11 +24,11 @@ def is_valid(rights: UserRights) -> bool:
 def read_rights(path: str = rbac.USER_ATTR) -> tuple[UserRights, ...]:
     """Return the Sundog rights of all users of this host. Raises SundogError."""
     users = []
-    for user, attributes in rbac.all_attributes(path).items():
+    for user, attributes in rbac.read_all_attributes(path).items():
         rights = UserRights(
             user,
-            tuple(filter(_AUTHORISATION.fullmatch, rbac.items(attributes, "auths"))),
-            tuple(profile for profile in rbac.items(attributes, "profiles") if profile in PROFILES),
+            tuple(filter(_AUTHORISATION.fullmatch, rbac.split_attribute(attributes, "auths"))),
+            tuple(profile for profile in rbac.split_attribute(attributes, "profiles") if profile in PROFILES),
         )
         if (rights.authorisations or rights.profiles) and is_valid(rights):
             users.append(rights)
@@ -63,7 +63,7 @@ def grant(run: Run, users: tuple[UserRights, ...]) -> tuple[bool, list[str]]:
         if not has_account(rights.user):
             continue
         try:
-            changed |= rbac.assign(run, rights.user, rights.authorisations, False)
+            changed |= rbac.assign_authorisations(run, rights.user, rights.authorisations, False)
             changed |= rbac.add_profiles(run, rights.user, rights.profiles)
         except SundogError as error:
             failures.append(f"the rights of {rights.user} were not restored: {error}")

@@ -150,7 +150,7 @@ def require_inactive(coordinator_runs: bool, run: Run) -> None:
         )
     active = [
         fmri
-        for fmri, seen in smf.states(run, "svc:/system/sundog/resource/*").items()
+        for fmri, seen in smf.read_states(run, "svc:/system/sundog/resource/*").items()
         if seen.moving or seen.state in ("online", "degraded")
     ]
     if active:

@@ -18,7 +18,7 @@ from sundog.control.client import START_COMMAND, NoDaemon, Refused
 from sundog.errors import ConfigProblem
 from sundog.json_types import Plain
 from sundog.link.key import load_key
-from sundog.solaris.log import harmless
+from sundog.solaris.log import sanitize
 
 
 @click.command(epilog=EXITS)
@@ -117,7 +117,7 @@ def command(
         try:
             stamp.renew(file, answer["version"], cluster.name)
         except OSError as error:
-            click.echo(harmless(f"sundog: warning: {file} still names version {exported}: {error.strerror}"), err=True)
+            click.echo(sanitize(f"sundog: warning: {file} still names version {exported}: {error.strerror}"), err=True)
     changes.report_result(session, answer)
 
 

@@ -17,7 +17,7 @@ from sundog.joining.places import NodePaths
 from sundog.joining.reception import Inviter, load_key_text
 from sundog.link.tcp.certificate import create_certificate
 from sundog.solaris.host import Host
-from sundog.solaris.log import harmless
+from sundog.solaris.log import sanitize
 
 PLACES = NodePaths()
 CODE_LIFETIME_S = 600.0
@@ -94,7 +94,7 @@ def accept_joiners(
     load_key_text(cluster.key_file)
 
     def print_progress(text: str) -> None:
-        click.echo(harmless(text), err=session.json)
+        click.echo(sanitize(text), err=session.json)
 
     reception = Inviter(home, print_progress, hosts)
     join_code = code.generate_code()

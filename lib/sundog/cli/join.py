@@ -15,7 +15,7 @@ from sundog.joining.line import PORT
 from sundog.joining.places import NodePaths
 from sundog.solaris.globalzone import require_global_zone
 from sundog.solaris.host import Host
-from sundog.solaris.log import harmless
+from sundog.solaris.log import sanitize
 from sundog.solaris.run import run
 
 PLACES = NodePaths()
@@ -95,4 +95,4 @@ def prompt_for_code() -> str:
         try:
             return parse_code(click.prompt("Code"))
         except BadCode as error:
-            click.echo(harmless(str(error)))
+            click.echo(sanitize(str(error)))

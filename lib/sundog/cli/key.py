@@ -176,7 +176,7 @@ def restart_coordinator(
         if error.absent:
             return
         raise
-    smf.act(run, "restart", [], [COORDINATOR])
+    smf.run_svcadm(run, "restart", [], [COORDINATOR])
     # Probe with a key to which the restarted coordinator responds differently than the old one.
     shown, wanted = (new, rekey.ACCEPTS if key != new else rekey.SPEAKS) if key.also else (old.also[0], rekey.REFUSES)
     until = time.monotonic() + _RESTART_TIMEOUT_S

@@ -21,8 +21,8 @@ from sundog.cli.parts.session import BAD, EXITS, FAILED, NO_DAEMON, Failed, Sess
 from sundog.control.client import CONTROL, NoDaemon
 from sundog.errors import ConfigProblem, SundogError
 from sundog.language import localise
-from sundog.solaris.log import harmless
-from sundog.solaris.output import printing
+from sundog.solaris.log import sanitize
+from sundog.solaris.output import run_with_output
 
 #: Every other module in this directory is a subcommand, and defines `command`.
 SUBCOMMANDS: Mapping[str, str] = {
@@ -160,13 +160,13 @@ def run(args: Optional[Sequence[str]] = None) -> int:
         if session.json:
             click.echo(as_json({**error.answer(), **session.facts}))
         else:
-            click.echo(harmless(f"sundog: {localise(str(error))}"), err=True)
+            click.echo(sanitize(f"sundog: {localise(str(error))}"), err=True)
         return exit_status(error)
     return status if isinstance(status, int) else 0
 
 
 def main() -> None:
-    status = printing("sundog", run)
+    status = run_with_output("sundog", run)
     gc.freeze()  # otherwise Python scans all modules for garbage several times at exit
     sys.exit(status)
 

@@ -9,7 +9,7 @@ from sundog.cli.parts.backups import describe_backup, passphrase_option, require
 from sundog.cli.parts.prompts import is_interactive, read_hidden
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.asker import current_user_label
-from sundog.solaris.log import harmless
+from sundog.solaris.log import sanitize
 
 if TYPE_CHECKING:
     from sundog.backup.restore import RestorePlan
@@ -76,7 +76,7 @@ def command(
     backup = verify.open_backup(raw, read_hidden(passphrase_file, "passphrase", twice=False), file)
     contents = backup.contents
     summary = backup.contents.summary()
-    origin = harmless(f"the backup of cluster {contents.cluster} that was made on {contents.host} at {contents.time}")
+    origin = sanitize(f"the backup of cluster {contents.cluster} that was made on {contents.host} at {contents.time}")
     if list_only:
         session.print_result(
             "\n".join([f"{file} is {origin}:", *describe_backup(summary)]), {"ok": True, "file": file, **summary}

@@ -10,7 +10,7 @@ from sundog.cli.parts.patterns import match_groups
 from sundog.cli.parts.session import EXITS, NO_DAEMON, Failed, Session, json_option, pass_session, until_interrupted
 from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
-from sundog.solaris.log import harmless
+from sundog.solaris.log import sanitize
 from sundog.support import elsewhere
 from sundog.terminal import show
 from sundog.terminal.overview import overview
@@ -122,7 +122,7 @@ def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: 
     status = elsewhere.better_status(session.path)
     if status is not None:
         session.close()
-        click.echo(harmless(f"sundog: {reason}"), err=True)
+        click.echo(sanitize(f"sundog: {reason}"), err=True)
         session.print_result(overview(filter_status(status, groups), {}, show.page(), every, remote=True), status)
     return status is not None
 

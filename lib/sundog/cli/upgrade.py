@@ -15,7 +15,7 @@ from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_opti
 from sundog.cli.parts.stretch import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.cli.parts.wait import is_online
 from sundog.control.client import NoDaemon, Refused
-from sundog.solaris.log import harmless
+from sundog.solaris.log import sanitize
 
 Status = Mapping[str, Any]
 
@@ -171,7 +171,7 @@ def _version(status: Status, node: str) -> str:
 
 def _print_progress(session: Session, text: str) -> None:
     session.close()
-    click.echo(harmless(text), err=session.json)
+    click.echo(sanitize(text), err=session.json)
 
 
 @contextmanager

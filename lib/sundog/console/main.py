@@ -25,7 +25,7 @@ from sundog.folders import make_directory, make_run_directory
 from sundog.journal.audited import AuditedJournal
 from sundog.link.tcp.connections import raise_descriptor_limit
 from sundog.solaris.log import log
-from sundog.solaris.output import printing
+from sundog.solaris.output import run_with_output
 from sundog.version import VERSION
 
 OK = 0
@@ -193,11 +193,11 @@ def serve(path: str, background: bool) -> int:
 def main(arguments: Optional[list[str]] = None) -> int:
     options = build_parser().parse_args(arguments)
     if options.check:
-        return printing("sundog-console", lambda: check_settings(options.config, options.json))
+        return run_with_output("sundog-console", lambda: check_settings(options.config, options.json))
     if options.openapi or options.dashboard:
-        return printing("sundog-console", lambda: print_description(options.dashboard))
+        return run_with_output("sundog-console", lambda: print_description(options.dashboard))
     if options.alert_rules:
-        return printing("sundog-console", print_alert_rules)
+        return run_with_output("sundog-console", print_alert_rules)
     try:
         return serve(options.config, options.background)
     except KeyboardInterrupt:

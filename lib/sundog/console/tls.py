@@ -76,7 +76,7 @@ def listening_addresses(listen: str, run: Run = run) -> list[str]:
     if not ip_address(listen).is_unspecified:
         return [listen]
     try:
-        configured = [entry.address for entry in ipadm.addresses(run) if entry.state == "ok"]
+        configured = [entry.address for entry in ipadm.list_addresses(run) if entry.state == "ok"]
     except SundogError:
         return []  # the certificate still has the host's name
     usable = []

@@ -46,7 +46,7 @@ def look_up_account(user_id: Union[int, str]) -> Account:
         return str(user_id), []
     if entry.pw_name == CONSOLE_USER:
         return entry.pw_name, []
-    return entry.pw_name, ["solaris.*"] if entry.pw_uid == 0 else rbac.authorisations(run, entry.pw_name)
+    return entry.pw_name, ["solaris.*"] if entry.pw_uid == 0 else rbac.list_authorisations(run, entry.pw_name)
 
 
 class CallerDirectory:

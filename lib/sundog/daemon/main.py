@@ -83,10 +83,10 @@ from sundog.resource.parts.layout import SmfSyncFailed
 from sundog.secret.store import SecretStore
 from sundog.solaris import spawner
 from sundog.solaris.globalzone import require_global_zone
-from sundog.solaris.lock import OnlyOne
+from sundog.solaris.lock import SingleInstanceLock
 from sundog.solaris.log import log
 from sundog.solaris.smf import UNFINISHED
-from sundog.solaris.urgency import be_urgent
+from sundog.solaris.urgency import enter_realtime_class
 
 OK = 0
 RETRY = 1
@@ -136,7 +136,7 @@ class DaemonRun:
         self.types = types
         self._layout_digest_path = os.path.join(paths.run, "laid_out")
         self._fingerprint_path = os.path.join(paths.run, "layout_fingerprint")
-        self._lock = OnlyOne(
+        self._lock = SingleInstanceLock(
             os.path.join(paths.run, PRIVATE, "lock"),
             "another sundogd runs on this host",
             "svcs -p svc:/system/sundog/coordinator:default",
@@ -552,7 +552,7 @@ def run_coordinator() -> int:
     """Run this host's coordinator, and return its exit status."""
     raise_descriptor_limit()
     asyncio.set_event_loop_policy(DeadlineClockPolicy())
-    realtime_error = be_urgent()
+    realtime_error = enter_realtime_class()
     if realtime_error:
         log_line(
             f"warning: cannot enter the real-time class, so a busy host may delay the coordinator: {realtime_error}"

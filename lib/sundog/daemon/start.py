@@ -5,7 +5,7 @@ import os
 import sys
 from typing import Optional
 
-from sundog.solaris.urgency import be_urgent
+from sundog.solaris.urgency import enter_realtime_class
 
 OK = 0
 STARTED_BEFORE = "/var/run/sundog/incarnation"
@@ -41,7 +41,7 @@ def main(arguments: Optional[list[str]] = None) -> int:
         sys.stdout.write(HELP)
         return OK
     if os.path.exists(STARTED_BEFORE):
-        be_urgent()  # the lease runs during a restart, and imports take seconds on a busy host
+        enter_realtime_class()  # the lease runs during a restart, and imports take seconds on a busy host
     gc.disable()  # imports create many objects and no garbage
     from sundog.daemon.main import main as coordinator
 

@@ -17,7 +17,7 @@ from sundog.config.sections.agents import (
 )
 from sundog.config.shape import ParsedSection
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, NoAnswer, find_executable, read_password
-from sundog.solaris.run import Done, Run, run
+from sundog.solaris.run import CommandResult, Run, run
 
 TITLE = "ClusterLabs fence agent"
 EXAMPLE = "{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1}, password_file: /etc/sundog/bmc}"
@@ -88,7 +88,7 @@ class AgentDevice(Device):
         if not result.ok:
             raise self._to_error(result)
 
-    def _run_agent(self, action: str, timeout_s: float) -> Done:
+    def _run_agent(self, action: str, timeout_s: float) -> CommandResult:
         params = self.params
         tool = self._find_agent()
         options = [("action", action), *params.options, *self._read_secrets()]
@@ -127,7 +127,7 @@ class AgentDevice(Device):
             )
         return tool
 
-    def _to_error(self, result: Done, detail: str = "") -> FenceFailed:
+    def _to_error(self, result: CommandResult, detail: str = "") -> FenceFailed:
         return FenceFailed(
             f"{self.name} failed with status {result.rc}{detail}", self._remedy("status"), result.last_line or None
         )

@@ -10,8 +10,8 @@ from sundog.config.fields import AbsPath, Address, quoted
 from sundog.config.model import FenceLevel
 from sundog.config.shape import ParsedSection, ProblemCollector
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, read_password
-from sundog.solaris.run import Done, Run, run
-from sundog.solaris.watchdog import program, unread
+from sundog.solaris.run import CommandResult, Run, run
+from sundog.solaris.watchdog import find_ipmitool, password_file_problem
 
 TITLE = "controller by IPMI"
 EXAMPLE = "{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc}"
@@ -72,7 +72,7 @@ class IpmiDevice(Device):
     def on(self, timeout_s: float) -> None:
         self._run_power_command("on", timeout_s)
 
-    def _run_power_command(self, verb: str, timeout_s: float) -> Done:
+    def _run_power_command(self, verb: str, timeout_s: float) -> CommandResult:
         tool = self._check_prerequisites()
         params = self.params
         cipher_args = [] if params.cipher is None else ["-C", str(params.cipher)]
@@ -107,17 +107,17 @@ class IpmiDevice(Device):
 
     def _check_prerequisites(self) -> str:
         """Check that ipmitool and the password file are usable, and return the path of ipmitool. Raises FenceFailed."""
-        tool = program()
+        tool = find_ipmitool()
         if tool is None:
             raise FenceFailed("this host has no ipmitool", "pkg install ipmitool")
         path = self.params.password_file
         read_password(path)  # checks the file's mode, which ipmitool ignores
-        problem = unread(path)
+        problem = password_file_problem(path)
         if problem:
             raise FenceFailed(f"password file {path} {problem}", "")
         return tool
 
-    def _to_error(self, result: Done) -> FenceFailed:
+    def _to_error(self, result: CommandResult) -> FenceFailed:
         output = result.last_line or None
         remedy = f"try: {' '.join(result.argv)}"
         if result.timed_out:

@@ -12,7 +12,7 @@ from sundog.config.sections import scsi
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed
 from sundog.fence.parts.disks import call_on_all_disks, check_no_foreign_keys, seconds_until, with_fence_errors
 from sundog.solaris.run import Run, run
-from sundog.solaris.sgpersist import Disk, tool
+from sundog.solaris.sgpersist import ScsiDisk, find_sg_persist
 
 TITLE = "SCSI-3 persistent reservations"
 EXAMPLE = "{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}"
@@ -42,10 +42,10 @@ class ScsiDevice(Device):
         self.me = me
         self.victim_key = scsi.reservation_key(self.params.cluster, node)
         self.own_key = scsi.reservation_key(self.params.cluster, me)
-        self.disks = [Disk(path, run) for path in self.params.on(me)]
+        self.disks = [ScsiDisk(path, run) for path in self.params.on(me)]
 
     def ready(self) -> None:
-        with_fence_errors(tool)
+        with_fence_errors(find_sg_persist)
         self._require_disks()
         missing = [disk.path for disk in self.disks if not os.path.exists(disk.path)]
         if missing:
@@ -74,9 +74,9 @@ class ScsiDevice(Device):
                 "add them to its devices in the configuration",
             )
 
-    def _has_victim_key(self, disk: Disk, deadline: float) -> bool:
+    def _has_victim_key(self, disk: ScsiDisk, deadline: float) -> bool:
         keys = disk.keys(seconds_until(deadline))
-        reservation = disk.reservation(seconds_until(deadline))
+        reservation = disk.read_reservation(seconds_until(deadline))
         check_no_foreign_keys(disk, self.params.cluster, keys, reservation)
         if self.own_key not in keys:
             raise FenceFailed(
@@ -90,7 +90,7 @@ class ScsiDevice(Device):
             )
         return self.victim_key in keys
 
-    def _preempt_victim(self, disk: Disk, deadline: float) -> None:
+    def _preempt_victim(self, disk: ScsiDisk, deadline: float) -> None:
         if self.victim_key in disk.keys(seconds_until(deadline)):
             disk.preempt(
                 self.own_key, self.victim_key, self.params.method == scsi.PREEMPT_ABORT, seconds_until(deadline)

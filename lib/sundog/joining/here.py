@@ -51,9 +51,9 @@ def find_primary_addresses(run: Run) -> list[HostAddress]:
 
     Raises SundogError if another machine also uses one of the addresses.
     """
-    ipmp_members = ipadm.groups(run)
+    ipmp_members = ipadm.ipmp_group_by_interface(run)
     by_interface: dict[str, HostAddress] = {}
-    for entry in sorted(ipadm.addresses(run), key=lambda entry: ":" in entry.address):
+    for entry in sorted(ipadm.list_addresses(run), key=lambda entry: ":" in entry.address):
         if (
             entry.kind not in ("static", "dhcp")
             or entry.interface in ipmp_members
@@ -84,7 +84,7 @@ def find_all_addresses(run: Run) -> tuple[str, ...]:
     primary = [chosen.address for chosen in find_primary_addresses(run)]
     rest = [
         entry.address
-        for entry in ipadm.addresses(run)
+        for entry in ipadm.list_addresses(run)
         if entry.state == "ok"
         and entry.kind in ("static", "dhcp")
         and "/" in entry.cidr
@@ -147,14 +147,14 @@ def is_coordinator_in_maintenance(run: Run) -> bool:
     That happens if it was enabled before a configuration existed.
     """
     try:
-        return any(instance.state == "maintenance" for instance in smf.states(run, COORDINATOR).values())
+        return any(instance.state == "maintenance" for instance in smf.read_states(run, COORDINATOR).values())
     except SundogError:
         return False  # SMF does not respond; starting the coordinator will show the error
 
 
 def find_bmc_address(run: Run) -> str:
     """Return the address of this host's BMC, read through the local driver, or "" if it is unknown."""
-    tool = watchdog.program()
+    tool = watchdog.find_ipmitool()
     for interface in ("bmc", "open") if tool else ():
         try:
             result = run([tool, "-I", interface, "lan", "print"], timeout_s=_BMC_TIMEOUT_S)

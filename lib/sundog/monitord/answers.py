@@ -9,7 +9,7 @@ import time
 from typing import Callable, Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.solaris.run import Done, Run, named, run
+from sundog.solaris.run import CommandResult, Run, describe_command, run
 
 _RETENTION_S = 120.0
 _PRUNE_ABOVE = 64
@@ -23,7 +23,7 @@ class CachedCommand:
     def __init__(self, began_at: float) -> None:
         self.began_at = began_at
         self.finished = threading.Event()
-        self.result: Optional[Done] = None
+        self.result: Optional[CommandResult] = None
         self.error: Optional[SundogError] = None
 
 
@@ -38,7 +38,7 @@ class CommandCache:
 
     def get_or_run(
         self, argv: Sequence[str], after: float, timeout_s: float, input: Optional[str]
-    ) -> tuple[Done, float]:
+    ) -> tuple[CommandResult, float]:
         """Return the command's result and its start time, which is later than `after`. Raises the errors of `run`."""
         key = (tuple(argv), input, timeout_s)
         with self._lock:
@@ -52,7 +52,7 @@ class CommandCache:
             self._execute(entry, argv, timeout_s, input)
         entry.finished.wait()
         if entry.result is None:
-            raise entry.error or SundogError(f"'{named(argv)}' could not be run")
+            raise entry.error or SundogError(f"'{describe_command(argv)}' could not be run")
         return entry.result, entry.began_at
 
     def _execute(self, entry: CachedCommand, argv: Sequence[str], timeout_s: float, input: Optional[str]) -> None:

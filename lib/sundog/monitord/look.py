@@ -18,7 +18,7 @@ from sundog.monitord.judge import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
 from sundog.monitord.watch import CheckOrder
 from sundog.resource import module
 from sundog.solaris.host import Host
-from sundog.solaris.run import Done, Run, run
+from sundog.solaris.run import CommandResult, Run, run
 from sundog.words import build_params, parse_args
 
 STATE_BY_CONDITION = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, Condition.UNKNOWN: UNKNOWN}
@@ -71,13 +71,13 @@ class CheckHost(Host):
         self.newest = order.after
         self.timed_out = False
 
-    def _run_cached(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+    def _run_cached(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
         done, began_at = self._cache.get_or_run(argv, self._after, min(timeout_s, self._within_s), input)
         self.newest = max(self.newest, began_at)
         self.timed_out = self.timed_out or done.timed_out
         return done
 
-    def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> Done:
+    def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> CommandResult:
         self.newest = max(self.newest, time.monotonic())
         return super().run_as(user, argv, timeout_s=self._within_s)
 

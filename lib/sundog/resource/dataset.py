@@ -68,7 +68,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     current = read_properties(host, params)
     for name, value in wanted_properties(params, current).items():
         if current[name] != value:
-            result = host.run([zfs.ZFS, "set", f"{name}={value}", params.dataset], timeout_s=zfs.MOUNT_S)
+            result = host.run([zfs.ZFS, "set", f"{name}={value}", params.dataset], timeout_s=zfs.MOUNT_TIMEOUT_S)
             if name == "quota" and "less than current used" in result.said:  # no other host could set it either
                 log(
                     f"sundog: {params.dataset} uses more than {params.quota}, so its quota is unchanged; raise the "
@@ -76,7 +76,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
                 )
             elif not result.ok:
                 raise CommandFailed(result)
-    file_systems = zfs.file_systems(host.run, params.dataset)
+    file_systems = zfs.list_file_systems(host.run, params.dataset)
     if not file_systems[0].mounted:
         # The import has mounted the descendants, in directories that now block this mount.
         for file_system in reversed(file_systems[1:]):
@@ -85,12 +85,12 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         mounts.refuse_occupied(host.run, params.dataset.pool, file_systems[0].mountpoint)
         mounts.clear_mountpoint(file_systems[0].mountpoint)
         zfs.mount(host.run, params.dataset)
-        file_systems = zfs.file_systems(host.run, params.dataset)
-    for file_system in zfs.mountable(host.run, file_systems):
+        file_systems = zfs.list_file_systems(host.run, params.dataset)
+    for file_system in zfs.find_mountable(host.run, file_systems):
         if file_system.name != params.dataset:
             zfs.mount(host.run, file_system.name)
     # Unlike an import, zfs mount does not apply sharenfs and sharesmb.
-    for error in zfs.share(host.run, params.dataset):
+    for error in zfs.share_pool(host.run, params.dataset):
         log(f"sundog: {error}")
 
 
@@ -117,7 +117,8 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
 def read_properties(host: Host, params: Params) -> dict[str, str]:
     """Return the dataset's canmount, mountpoint and quota. Raises DatasetMissing, CommandFailed."""
     result = host.run(
-        [zfs.ZFS, "get", "-H", "-p", "-o", "property,value", MANAGED_PROPERTIES, params.dataset], timeout_s=zfs.LOOK_S
+        [zfs.ZFS, "get", "-H", "-p", "-o", "property,value", MANAGED_PROPERTIES, params.dataset],
+        timeout_s=zfs.QUERY_TIMEOUT_S,
     )
     if not result.ok and "does not exist" in result.said:
         raise DatasetMissing(
@@ -153,7 +154,7 @@ def list_mounts(host: Host, params: Params) -> list[mnttab.Mount]:
     """Return the mounts of the dataset and its descendants, from the mount table alone. Raises CommandFailed."""
     return [
         mount
-        for mount in mnttab.mounts(host.run)
+        for mount in mnttab.list_mounts(host.run)
         if mount.kind == "zfs" and not mount.in_zone and f"{mount.source}/".startswith(f"{params.dataset}/")
     ]
 
@@ -189,7 +190,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     """Detect whether the dataset is mounted here. A local pool, or one with another GUID, does not count."""
     guid = known.get(f"pool {params.dataset.pool}")
     mounted = list_mounts(host, params)
-    pool = zpool.pools(host.run).get(params.dataset.pool) if mounted and guid else None
+    pool = zpool.list_imported(host.run).get(params.dataset.pool) if mounted and guid else None
     if pool is None or pool.guid != guid:
         return None
     return Activity(

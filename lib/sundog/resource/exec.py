@@ -18,7 +18,15 @@ from sundog.config.fields import AbsPath, Boolean, Command, Duration, Field, str
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus, Condition, Permit, Problem, State
 from sundog.solaris import process
-from sundog.solaris.contract import end_all, halted, left, members, stopped, terminate, wait_for_exit
+from sundog.solaris.contract import (
+    describe_stopped,
+    kill_all,
+    list_members,
+    signal_members,
+    stopped_pids,
+    terminate,
+    wait_for_exit,
+)
 from sundog.solaris.host import Host
 from sundog.solaris.log import log
 from sundog.solaris.process import wait as wait
@@ -142,7 +150,7 @@ def stopped_within_s(params: Params) -> int:
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     """Return the instance's method timeouts, its stop method, and whether SMF monitors its processes."""
     from sundog.resource.parts.instances import method_line
-    from sundog.solaris.smf import quoted
+    from sundog.solaris.smf import quote_value
 
     command = ":kill" if _is_stopped_by_smf(params) else method_line("exec", "stop")
     start_s = max(MIN_START_METHOD_TIMEOUT_S, round(command_timeout_s("start", params)) + START_MARGIN_S)
@@ -150,7 +158,7 @@ def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
         "start method": {"timeout_seconds": f"count: {start_s}"},
         "stop method": {
             "type": "astring: method",
-            "exec": f"astring: {quoted(command)}",
+            "exec": f"astring: {quote_value(command)}",
             "timeout_seconds": f"count: {stopped_within_s(params)}",
         },
         "startd framework": {"duration": f"astring: {'transient' if is_oneshot(params) else 'contract'}"},
@@ -171,7 +179,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     except (SundogError, OSError) as error:
         # svc.startd ignores the processes of a failed start, and would run the command again beside them.
         try:
-            end_all(host.run, fmri)
+            kill_all(host.run, fmri)
         except SundogError as kill_error:
             if isinstance(error, CommandStatus):
                 raise CommandStatus(
@@ -208,12 +216,12 @@ def _has_left_processes(host: Host, fmri: str, process_group: int) -> bool:
         os.killpg(process_group, 0)
     except ProcessLookupError:
         with contextlib.suppress(SundogError):
-            return bool(left(host.run, fmri))
+            return bool(signal_members(host.run, fmri))
     return True
 
 
 def stop(host: Host, params: Params) -> None:
-    """Run the stop command, then terminate the remaining processes. Raises CommandStatus, NotEnded."""
+    """Run the stop command, then terminate the remaining processes. Raises CommandStatus, ProcessStuck."""
     _stop(host, params, os.environ.get("SMF_FMRI", ""))
 
 
@@ -236,12 +244,12 @@ def end(host: Host, params: Params, fmri: str) -> None:
         if params.stop is not None:
             _stop(host, params, fmri)
     finally:
-        end_all(host.run, fmri)
+        kill_all(host.run, fmri)
 
 
 def has_ended(host: Host, params: Params) -> bool:
     """Return whether all processes of the instance have exited. Raises CommandFailed."""
-    return can_die(params) and not left(host.run, os.environ.get("SMF_FMRI", ""))
+    return can_die(params) and not signal_members(host.run, os.environ.get("SMF_FMRI", ""))
 
 
 def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> None:
@@ -251,7 +259,7 @@ def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> Non
         if pid:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGTERM)
-            left(host.run, fmri, signal.SIGCONT)
+            signal_members(host.run, fmri, signal.SIGCONT)
             wait_for_exit([pid], deadline)
         return
     has_exited = False
@@ -260,7 +268,7 @@ def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> Non
         with contextlib.suppress(SundogError):
             # Send SIGCONT, because a stopped process could not respond to the command.
             has_exited = (
-                not left(host.run, fmri, signal.SIGCONT)
+                not signal_members(host.run, fmri, signal.SIGCONT)
                 or params.pidfile is not None
                 and not _main_pid(host, params, fmri)
             )
@@ -344,9 +352,9 @@ def check_processes(host: Host, params: Params) -> State:
         return State(Condition.UNKNOWN, "no probe command")
     if is_oneshot(params):
         return _state_of_oneshot(host)
-    pids = stopped(host.run, host.fmri)
+    pids = stopped_pids(host.run, host.fmri)
     if pids:
-        return State(Condition.UNKNOWN, halted(pids), code=HALTED)
+        return State(Condition.UNKNOWN, describe_stopped(pids), code=HALTED)
     if params.pidfile is not None:
         from sundog.resource.parts import pidfile
 
@@ -356,7 +364,7 @@ def check_processes(host: Host, params: Params) -> State:
             if main.pid
             else State(Condition.OFFLINE, main.problem)
         )
-    if not members(host.run, host.fmri):
+    if not list_members(host.run, host.fmri):
         return State(Condition.OFFLINE, "none of its processes is running")
     return State(Condition.ONLINE, "its processes are running")
 
@@ -365,7 +373,7 @@ def _state_of_oneshot(host: Host) -> State:
     """Return the state of a one-shot. Without a probe command, only SMF knows whether it has been started."""
     from sundog.solaris import smf
 
-    instance = smf.states(host.run, f"{INSTANCE_PREFIX}*").get(host.fmri)
+    instance = smf.read_states(host.run, f"{INSTANCE_PREFIX}*").get(host.fmri)
     if instance is None or instance.moving:
         return State(Condition.UNKNOWN, "its start or stop command is running")
     return (

@@ -14,7 +14,7 @@ from sundog.resource.parts import mounting
 from sundog.resource.parts.mounting import FileSystemBusy, MountOptions, Mountpoint
 from sundog.solaris.host import Host
 from sundog.solaris.log import log
-from sundog.solaris.run import CommandFailed, Done
+from sundog.solaris.run import CommandFailed, CommandResult
 from sundog.solaris.storage import mnttab
 
 TITLE = "file system on a shared disk"
@@ -144,7 +144,7 @@ def list_mountpoints(host: Host, params: Params) -> list[str]:
 
 def list_mounts(host: Host, params: Params) -> list[mnttab.Mount]:
     """Return the mounts of the device on this host, the latest first. Raises CommandFailed."""
-    return [mount for mount in reversed(mnttab.mounts(host.run)) if is_same_disk(mount.source, params.device)]
+    return [mount for mount in reversed(mnttab.list_mounts(host.run)) if is_same_disk(mount.source, params.device)]
 
 
 def is_same_disk(name: str, device: str) -> bool:
@@ -184,7 +184,7 @@ def second_look(host: Host, params: Params) -> State:
     return State(Condition.UNKNOWN, f"{params.device} can be read") if result.ok else unreadable_state(params)
 
 
-def read_first_block(host: Host, params: Params, timeout_s: float = READ_TIMEOUT_S) -> Done:
+def read_first_block(host: Host, params: Params, timeout_s: float = READ_TIMEOUT_S) -> CommandResult:
     return host.run([DD, f"if={params.device.raw}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=timeout_s)
 
 

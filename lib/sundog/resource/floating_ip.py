@@ -13,7 +13,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
-from sundog.solaris.net.addresses import numeric, same
+from sundog.solaris.net.addresses import is_same_address, to_number
 from sundog.solaris.net.ipadm import AddressObject
 from sundog.solaris.run import Run
 
@@ -96,12 +96,12 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         if zoneaddress.is_exclusive_ip(host, params.zone, start=True):
             zoneaddress.wait_for_address(host, params.zone, params.address.address)
             return
-    run_group_query = host.ahead(ipadm.GROUPS, timeout_s=ipadm.PATIENCE_S)
-    addresses = ipadm.addresses(host.run)
+    run_group_query = host.ahead(ipadm.IPMP_GROUPS_COMMAND, timeout_s=ipadm.COMMAND_TIMEOUT_S)
+    addresses = ipadm.list_addresses(host.run)
     refuse_unmanaged_address(params, addresses)
     existing = find_address_object(params, addresses)
     is_in_right_zone = existing is not None and (
-        params.zone is None or ipadm.zones_of(host.run).get(existing.name) == params.zone
+        params.zone is None or ipadm.address_zones(host.run).get(existing.name) == params.zone
     )
     if existing is not None and is_in_right_zone and existing.state == "ok":
         return
@@ -119,7 +119,7 @@ def create_address_object(host: Host, params: Params, addresses: list[AddressObj
     For `run_group_query`, see `choose_interface`.
     """
     interface, properties = choose_interface(params, addresses, run_group_query)
-    used_names = {entry.name for entry in addresses if not same(entry.address, params.address.address)}
+    used_names = {entry.name for entry in addresses if not is_same_address(entry.address, params.address.address)}
     name = next(
         name
         for name in (f"{interface}/{address_label(params.address.address)}{suffix}" for suffix in NAME_SUFFIXES)
@@ -132,7 +132,7 @@ def create_address_object(host: Host, params: Params, addresses: list[AddressObj
 
     try:
         create_object()
-    except ipadm.NameTaken:
+    except ipadm.AddressObjectExists:
         # The name exists without its address: ipadm was killed between its two steps, or the zone was halted.
         ipadm.delete_address(host.run, name)
         create_object()
@@ -147,7 +147,7 @@ def create_address_object(host: Host, params: Params, addresses: list[AddressObj
         try:
             for prop, value in properties.items():
                 ipadm.set_property(host.run, name, prop, value)
-            ipadm.up_address(host.run, name)
+            ipadm.bring_up_address(host.run, name)
         except SundogError:
             ipadm.delete_address(host.run, name)
             raise
@@ -162,7 +162,7 @@ def choose_interface(
     `run_group_query` runs the command that lists the IPMP groups.
     """
     interface = find_interface(params, addresses)
-    groups = ipadm.groups(run_group_query)
+    groups = ipadm.ipmp_group_by_interface(run_group_query)
     interface = groups.get(interface, interface)
     if params.zone is not None:
         return interface, {"zone": params.zone}
@@ -175,7 +175,7 @@ def wait_until_usable(host: Host, name: str, cidr: Cidr) -> None:
     started_at = time.monotonic()
     deadline = started_at + DUPLICATE_DETECTION_TIMEOUT_S
     for pause_s in poll_intervals():
-        state = next((entry.state for entry in ipadm.addresses(host.run, name)), "absent")
+        state = next((entry.state for entry in ipadm.list_addresses(host.run, name)), "absent")
         if state == "ok":
             return
         if state == "tentative" and time.monotonic() < deadline:
@@ -183,7 +183,7 @@ def wait_until_usable(host: Host, name: str, cidr: Cidr) -> None:
             continue
         if state == "duplicate" and time.monotonic() < started_at + DUPLICATE_GRACE_S:
             time.sleep(DUPLICATE_RETRY_INTERVAL_S)
-            ipadm.up_address(host.run, name, again=True)
+            ipadm.bring_up_address(host.run, name, again=True)
             continue
         ipadm.delete_address(host.run, name)
         if state == "duplicate":
@@ -205,7 +205,7 @@ def describe_arp_entry(host: Host, cidr: Cidr) -> str:
     if ":" in cidr:
         return ""
     try:
-        return ipadm.neighbour(host.run, cidr.address)
+        return ipadm.lookup_arp_entry(host.run, cidr.address)
     except SundogError as error:
         # Do not let this error hide the more important one, that the address is in use.
         return error.what
@@ -220,21 +220,21 @@ def poll_intervals() -> Iterator[float]:
 
 def stop(host: Host, params: Params) -> None:
     """Remove the address if it is present. An address that was configured outside the cluster is left alone."""
-    existing = find_address_object(params, ipadm.addresses(host.run))
+    existing = find_address_object(params, ipadm.list_addresses(host.run))
     if existing is not None:
         ipadm.delete_address(host.run, existing.name)
 
 
 def probe(host: Host, params: Params) -> State:
     """Check the address's state, and whether another machine uses it. One ipadm command serves all addresses."""
-    existing = find_address_object(params, ipadm.addresses(host.run))
+    existing = find_address_object(params, ipadm.list_addresses(host.run))
     if existing is None and params.zone is not None:
         from sundog.resource.parts import zoneaddress
 
         return zoneaddress.check_address(host, params.zone, params.address.address)
     if existing is None:
         return State(Condition.OFFLINE, f"address {params.address} is not on this host")
-    if params.zone is not None and ipadm.zones_of(host.run).get(existing.name) != params.zone:
+    if params.zone is not None and ipadm.address_zones(host.run).get(existing.name) != params.zone:
         return State(Condition.FAILED, f"address {params.address} is not in zone {params.zone}")
     if existing.state == "ok":
         return State(Condition.ONLINE, f"{existing.name} is ok", warning=duplicate_warning(host, existing, params))
@@ -258,9 +258,9 @@ def duplicate_warning(host: Host, existing: AddressObject, params: Params) -> st
     from sundog.solaris.net import neighbours
 
     def first_responder(interface: str, address: str) -> str:
-        return "".join(neighbours.answering(host.run, interface, address, most=1))
+        return "".join(neighbours.probe_interface(host.run, interface, address, most=1))
 
-    mac = neighbours.watched(existing.interface, params.address.address, first_responder)
+    mac = neighbours.probe_with_cache(existing.interface, params.address.address, first_responder)
     return f"duplicate address: another machine, {mac}, also uses {params.address.address}" if mac else ""
 
 
@@ -271,13 +271,15 @@ def conflicts(host: Host, params: Params) -> list[Problem]:
     """
     from sundog.solaris.net import neighbours
 
-    addresses = ipadm.addresses(host.run)
+    addresses = ipadm.list_addresses(host.run)
     refuse_unmanaged_address(params, addresses)
     try:
         interface = choose_interface(params._replace(interface=None), addresses, host.run)[0]
         source = local_address(interface, params, addresses)
         macs = (
-            neighbours.answering(host.run, interface, params.address.address, most=1, source=source) if source else []
+            neighbours.probe_interface(host.run, interface, params.address.address, most=1, source=source)
+            if source
+            else []
         )
     except (ConfigProblem, OSError):
         return []  # this host cannot send a query in that network
@@ -294,7 +296,7 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     """Run the checks of `preflight` that also apply while the address is up under the previous configuration."""
     if params.zone is not None:
         return []
-    name, _ = choose_interface(params, ipadm.addresses(host.run), host.run)
+    name, _ = choose_interface(params, ipadm.list_addresses(host.run), host.run)
     return interface_problems(host, name, params) + link_problems(host, params, known)
 
 
@@ -306,8 +308,8 @@ def link_problems(host: Host, params: Params, known: Mapping[str, str]) -> list[
     if (
         params.interface is None
         or zoneneeds.link_key(params.interface) in known
-        or params.interface in ipadm.interfaces(host.run)
-        or params.interface in dladm.links(host.run)
+        or params.interface in ipadm.list_interfaces(host.run)
+        or params.interface in dladm.list_datalinks(host.run)
     ):
         return []
     return [
@@ -325,7 +327,7 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
 
 
 def interface_problems(host: Host, name: str, params: Params) -> list[Problem]:
-    state = ipadm.interfaces(host.run).get(name, "")
+    state = ipadm.list_interfaces(host.run).get(name, "")
     # The start creates a missing interface, and an interface is down until it has an address that is up.
     if state in ("", "ok", "down"):
         return []
@@ -337,9 +339,9 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
     A duplicate counts too, because the kernel brings it up as soon as the other host releases the address.
     """
-    addresses = ipadm.addresses(host.run)
+    addresses = ipadm.list_addresses(host.run)
     for entry in addresses:
-        if same(entry.address, params.address.address) and entry.state not in ("disabled", "down"):
+        if is_same_address(entry.address, params.address.address) and entry.state not in ("disabled", "down"):
             return Activity(
                 f"address {params.address} is on {entry.name}",
                 f"ipadm delete-addr {entry.name}",
@@ -353,8 +355,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     from sundog.resource.parts import netprofile
 
     problems = netprofile.profile_problems(host)
-    addresses = ipadm.addresses(host.run)
-    existing = next((entry for entry in addresses if same(entry.address, params.address.address)), None)
+    addresses = ipadm.list_addresses(host.run)
+    existing = next((entry for entry in addresses if is_same_address(entry.address, params.address.address)), None)
     if existing is not None:
         return [
             *problems,
@@ -396,7 +398,7 @@ def local_address(interface: str, params: Params, addresses: list[AddressObject]
             if entry.interface == interface
             and entry.state == "ok"
             and entry.address
-            and numeric(entry.address)[0] == numeric(params.address.address)[0]
+            and to_number(entry.address)[0] == to_number(params.address.address)[0]
         ),
         "",
     )
@@ -411,11 +413,11 @@ def duplicate_problems(host: Host, interface: str, params: Params, addresses: li
         return []
 
     def list_responders(interface: str, address: str) -> str:
-        macs = neighbours.answering(host.run, interface, address, source=source)
+        macs = neighbours.probe_interface(host.run, interface, address, source=source)
         return " and ".join(macs) if len(macs) > 1 else ""
 
-    responders = neighbours.watched(
-        interface, params.address.address, list_responders, neighbours.AFTER_ANSWER_S, "both."
+    responders = neighbours.probe_with_cache(
+        interface, params.address.address, list_responders, neighbours.CONFLICT_PROBE_INTERVAL_S, "both."
     )
     return (
         [
@@ -434,7 +436,7 @@ def duplicate_problems(host: Host, interface: str, params: Params, addresses: li
 
 def address_label(address: str) -> str:
     """Return the second part of the address object's name: a letter, then at most 30 letters and digits (ipadm(8))."""
-    _, number = numeric(address)
+    _, number = to_number(address)
     digits = ""
     while number:
         number, digit = divmod(number, 36)
@@ -449,7 +451,8 @@ def find_address_object(params: Params, addresses: list[AddressObject]) -> Optio
         (
             entry
             for entry in addresses
-            if entry.name.endswith(suffixes) and (not entry.address or same(entry.address, params.address.address))
+            if entry.name.endswith(suffixes)
+            and (not entry.address or is_same_address(entry.address, params.address.address))
         ),
         None,
     )
@@ -459,7 +462,7 @@ def refuse_unmanaged_address(params: Params, addresses: list[AddressObject]) -> 
     """Raise ConfigProblem if the address was configured outside the cluster: it would stay after the group stops."""
     existing = find_address_object(params, addresses)
     for entry in addresses:
-        if entry is not existing and same(entry.address, params.address.address):
+        if entry is not existing and is_same_address(entry.address, params.address.address):
             raise ConfigProblem(
                 f"address {params.address} is configured on this host outside the cluster, as {entry.name}",
                 f"ipadm delete-addr {entry.name}",
@@ -470,12 +473,12 @@ def find_interface(params: Params, addresses: list[AddressObject]) -> str:
     """Return the configured interface, or the first one with an address in the same network. Raises ConfigProblem."""
     if params.interface is not None:
         return params.interface
-    family, wanted = numeric(params.address.address)
+    family, wanted = to_number(params.address.address)
     host_bits = (32 if family == socket.AF_INET else 128) - params.address.prefix
     for entry in addresses:
         if not entry.address or entry.state != "ok" or entry.name.partition("/")[2] == address_label(entry.address):
             continue
-        entry_family, number = numeric(entry.address)
+        entry_family, number = to_number(entry.address)
         # A /32 or /128 address goes on the interface whose own network contains it.
         bits = host_bits or (32 if family == socket.AF_INET else 128) - entry.prefix
         if entry_family == family and (host_bits or entry.prefix) and number >> bits == wanted >> bits:

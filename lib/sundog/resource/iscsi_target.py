@@ -15,9 +15,9 @@ from sundog.kinds import Activity, Condition, Permit, Problem, State, accept
 from sundog.resource import service
 from sundog.solaris import smf
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, Done
+from sundog.solaris.run import CommandFailed, CommandResult
 from sundog.solaris.storage import units, zfs
-from sundog.solaris.storage.units import ITADM, STMFADM, change
+from sundog.solaris.storage.units import ITADM, STMFADM, run_change
 
 TITLE = "iSCSI target"
 EXAMPLE = "{type: iscsi-target, target: 'iqn.2026-01.com.example:shop', volumes: [shopweb/disk1]}"
@@ -78,7 +78,7 @@ class VolumeName(Field):
 
     @property
     def file(self) -> str:
-        return units.VOLUMES[0] + self
+        return units.VOLUME_DIRECTORIES[0] + self
 
     @property
     def beneath(self) -> tuple[tuple[str, str], ...]:
@@ -120,10 +120,10 @@ def identity_key(volume: str) -> str:
 def with_retries(host: Host) -> Host:
     """Return a Host that retries commands after transient errors, which occur when targets start or stop together."""
 
-    def run(argv: Sequence[str], *, timeout_s: float) -> Done:
+    def run(argv: Sequence[str], *, timeout_s: float) -> CommandResult:
         for pause_s in RETRY_DELAYS_S:
             result = host.run(argv, timeout_s=timeout_s)
-            if not any(message in result.err for message in units.PASSING):
+            if not any(message in result.err for message in units.TRANSIENT_ERRORS):
                 return result
             time.sleep(pause_s)
         return host.run(argv, timeout_s=timeout_s)
@@ -144,9 +144,9 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     problems = group_membership_problems(host, params)
     if problems:
         raise ConfigProblem(problems[0].what, problems[0].remedy)
-    for volume in set(params.volumes) - set(units.served(host.run)):
+    for volume in set(params.volumes) - set(units.list_logical_units(host.run)):
         import_logical_unit(host, volume)
-    served = units.served(host.run)
+    served = units.list_logical_units(host.run)
     for volume in params.volumes:
         wanted = permit.known.get(identity_key(volume), "")
         if wanted and served.get(volume) != wanted:
@@ -161,18 +161,18 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         for number, volume in enumerate(params.volumes)
     ):
         return
-    change(host.run, ITADM, "create-target", "-n", params.target, fine=ALREADY_CONFIGURED)
+    run_change(host.run, ITADM, "create-target", "-n", params.target, fine=ALREADY_CONFIGURED)
     # A target can join a target group only while offline. Without a group, it would serve other targets' units.
-    if units.targets(host.run).get(params.target) != "Offline":
-        change(host.run, STMFADM, "offline-target", params.target)
-    change(host.run, STMFADM, "create-tg", params.target, fine=ALREADY_EXISTS)
-    change(host.run, STMFADM, "add-tg-member", "-g", params.target, params.target, fine=ALREADY_EXISTS)
+    if units.list_targets(host.run).get(params.target) != "Offline":
+        run_change(host.run, STMFADM, "offline-target", params.target)
+    run_change(host.run, STMFADM, "create-tg", params.target, fine=ALREADY_EXISTS)
+    run_change(host.run, STMFADM, "add-tg-member", "-g", params.target, params.target, fine=ALREADY_EXISTS)
     for name in params.initiators or ():
-        change(host.run, STMFADM, "create-hg", name, fine=ALREADY_EXISTS)
-        change(host.run, STMFADM, "add-hg-member", "-g", name, name, fine=ALREADY_EXISTS)
+        run_change(host.run, STMFADM, "create-hg", name, fine=ALREADY_EXISTS)
+        run_change(host.run, STMFADM, "add-hg-member", "-g", name, name, fine=ALREADY_EXISTS)
     for number, volume in enumerate(params.volumes):
         create_views(host, params, served[volume], number)
-    change(host.run, STMFADM, "online-target", params.target)
+    run_change(host.run, STMFADM, "online-target", params.target)
 
 
 def group_membership_problems(host: Host, params: Params) -> list[Problem]:
@@ -188,14 +188,14 @@ def group_membership_problems(host: Host, params: Params) -> list[Problem]:
         )
         for kind, names in (("tg", (params.target,)), ("hg", params.initiators))
         if names
-        for name, group in units.groups(host.run, kind).items()
+        for name, group in units.list_group_members(host.run, kind).items()
         if name in names and group != name
     ]
 
 
 def import_logical_unit(host: Host, volume: VolumeName) -> None:
     try:
-        change(host.run, STMFADM, "import-lu", volume.file)
+        run_change(host.run, STMFADM, "import-lu", volume.file)
     except CommandFailed as failed:
         failed.remedy = (
             f"add the pool's resource to its needs; if it was never a logical unit: stmfadm create-lu {volume.file}"
@@ -210,13 +210,16 @@ def set_sync(host: Host, params: Params) -> None:
     """
     wanted = params.sync or "always"
     for volume in params.volumes:
-        if host.run([zfs.ZFS, "get", "-H", "-o", "value", "sync", volume], timeout_s=zfs.LOOK_S).out.strip() != wanted:
-            change(host.run, zfs.ZFS, "set", f"sync={wanted}", volume)
+        if (
+            host.run([zfs.ZFS, "get", "-H", "-o", "value", "sync", volume], timeout_s=zfs.QUERY_TIMEOUT_S).out.strip()
+            != wanted
+        ):
+            run_change(host.run, zfs.ZFS, "set", f"sync={wanted}", volume)
 
 
 def list_views(host: Host, unit: str) -> dict[str, ViewEntry]:
     """Return the unit's views by entry number. For a unit without views the command fails, and the result is empty."""
-    output = host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.LOOK_S).out
+    output = host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.QUERY_TIMEOUT_S).out
     entries = re.findall(r"View Entry: *(\d+)\s+Host group *: (.*)\s+Target group *: (.*)\s+LUN *: (.*)", output, re.I)
     return {entry: ViewEntry(*view) for entry, *view in entries}
 
@@ -230,18 +233,18 @@ def wanted_views(params: Params, number: int) -> set[ViewEntry]:
 
 def remove_stale_views(host: Host, params: Params, own_units: Sequence[str]) -> None:
     """Remove the target's views of other units. After a crash, a view outlives its unit and keeps its LUN in use."""
-    for unit in re.findall(r"LU Name: (\w+)", change(host.run, STMFADM, "list-lu").out):
+    for unit in re.findall(r"LU Name: (\w+)", run_change(host.run, STMFADM, "list-lu").out):
         for entry, view in ({} if unit in own_units else list_views(host, unit)).items():
             if view.targets == params.target:
-                change(host.run, STMFADM, "remove-view", "-l", unit, entry)
+                run_change(host.run, STMFADM, "remove-view", "-l", unit, entry)
 
 
 def create_views(host: Host, params: Params, unit: str, number: int) -> None:
     """Replace the unit's views with those of the configured initiators. Views that a crash left may be outdated."""
-    if host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.LOOK_S).ok:
-        change(host.run, STMFADM, "remove-view", "-l", unit, "-a")
+    if host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.QUERY_TIMEOUT_S).ok:
+        run_change(host.run, STMFADM, "remove-view", "-l", unit, "-a")
     for initiator in ("",) if params.initiators is None else params.initiators:
-        change(
+        run_change(
             host.run,
             STMFADM,
             "add-view",
@@ -257,30 +260,30 @@ def create_views(host: Host, params: Params, unit: str, number: int) -> None:
 def stop(host: Host, params: Params) -> None:
     """Delete the target and then its logical units, so that the pool can be exported. Raises CommandFailed."""
     # Continue if the service is only disabled, as in a shutdown: its units are then offline, but keep the pool busy.
-    if SERVICES[0] not in smf.states(host.run, SERVICES[0]):
+    if SERVICES[0] not in smf.read_states(host.run, SERVICES[0]):
         return
     host = with_retries(host)
-    if params.target in units.targets(host.run):
-        change(host.run, STMFADM, "offline-target", params.target, fine=NOT_FOUND)
-        change(host.run, ITADM, "delete-target", "-f", params.target, fine=NOT_FOUND)
-    served = units.served(host.run)
+    if params.target in units.list_targets(host.run):
+        run_change(host.run, STMFADM, "offline-target", params.target, fine=NOT_FOUND)
+        run_change(host.run, ITADM, "delete-target", "-f", params.target, fine=NOT_FOUND)
+    served = units.list_logical_units(host.run)
     for volume in params.volumes:
         if volume in served:
-            change(host.run, STMFADM, "delete-lu", served[volume], fine=NOT_FOUND)
+            run_change(host.run, STMFADM, "delete-lu", served[volume], fine=NOT_FOUND)
 
 
 def is_comstar_running(host: Host) -> bool:
     """Return whether COMSTAR is running. If it is not, nothing is served."""
-    instance = smf.states(host.run, SERVICES[0]).get(SERVICES[0])
+    instance = smf.read_states(host.run, SERVICES[0]).get(SERVICES[0])
     return instance is not None and instance.state in service.RUNNING_STATES
 
 
 def probe(host: Host, params: Params) -> State:
     """Check the target and its units in COMSTAR. Two commands serve all targets of the host."""
-    state = units.targets(host.run).get(params.target, "")
+    state = units.list_targets(host.run).get(params.target, "")
     if not state:
         return State(Condition.OFFLINE, f"there is no target {params.target} on this host")
-    served = units.served(host.run, online=True)
+    served = units.list_logical_units(host.run, online=True)
     missing = [volume for volume in params.volumes if volume not in served]
     if state != "Online" or missing:
         return State(
@@ -291,20 +294,20 @@ def probe(host: Host, params: Params) -> State:
 
 def known(host: Host, params: Params) -> dict[str, str]:
     """Return the GUIDs by which initiators identify the volumes."""
-    served = units.served(host.run)
+    served = units.list_logical_units(host.run)
     return {identity_key(volume): served[volume] for volume in params.volumes if volume in served}
 
 
 def came_up(host: Host, params: Params) -> bool:
     """Delete a target that a crash left in the host's configuration. It would accept logins but have no volumes."""
-    if is_comstar_running(host) and params.target in units.targets(host.run):
-        change(host.run, ITADM, "delete-target", "-f", params.target, fine=NOT_FOUND)
+    if is_comstar_running(host) and params.target in units.list_targets(host.run):
+        run_change(host.run, ITADM, "delete-target", "-f", params.target, fine=NOT_FOUND)
     return False
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether one of the volumes is served here. A target without volumes is only left over from a crash."""
-    served = units.served(host.run) if is_comstar_running(host) else {}
+    served = units.list_logical_units(host.run) if is_comstar_running(host) else {}
     volume = next((name for name in params.volumes if name in served), None)
     if volume is None:
         return None
@@ -313,7 +316,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that COMSTAR and its iSCSI target service are installed, and that the names are free."""
-    installed = smf.states(host.run, *SERVICES)
+    installed = smf.read_states(host.run, *SERVICES)
     missing = [
         Problem(f"this host has no {fmri}", "pkg install storage-server, or network/iscsi/target")
         for fmri in SERVICES
@@ -329,7 +332,7 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     """Check that the volumes exist. Raises ConfigProblem."""
     for volume in params.volumes:
-        if not zfs.exists(host.run, volume):
+        if not zfs.has_dataset(host.run, volume):
             raise ConfigProblem(
                 f"this host has no volume {volume}",
                 f"correct its name, or: zfs create -V SIZE {volume}; stmfadm create-lu {volume.file}",

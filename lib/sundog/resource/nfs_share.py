@@ -110,8 +110,8 @@ def share_directory(host: Host, path: str, options: str) -> None:
             raise
     with contextlib.ExitStack() as afterwards:
         for smb_share in nested:
-            shares.unshare(host.run, "smb", smb_share.place)
-            afterwards.callback(shares.share, host.run, "smb", smb_share.place, smb_share.name, smb_share.options)
+            shares.unshare(host.run, "smb", smb_share.path)
+            afterwards.callback(shares.share, host.run, "smb", smb_share.path, smb_share.name, smb_share.options)
         shares.share(host.run, "nfs", path, options=options)
 
 
@@ -122,7 +122,7 @@ def has_different_options(listed: str, wanted: str) -> bool:
 
 def share_lock() -> ContextManager[bool]:
     """Return the lock that serialises changes of shares. SMF runs their methods in parallel, on one server."""
-    return lock.exclusive(LOCK, wait=True)
+    return lock.exclusive_lock(LOCK, wait=True)
 
 
 def is_share_changing() -> bool:
@@ -151,13 +151,13 @@ def clients_directory(params: Params) -> str:
 def restart_server(host: Host) -> None:
     """Restart the server so that it reads the client records, and restore the temporary shares that its stop drops."""
     server = service.Params(Fmri(SERVER))
-    if smf.states(host.run, SERVER).get(SERVER, smf.Seen(smf.DISABLED, "-")).state != smf.ONLINE:
+    if smf.read_states(host.run, SERVER).get(SERVER, smf.InstanceState(smf.DISABLED, "-")).state != smf.ONLINE:
         return
-    previous = [entry for entry in shares.shares() if entry.kind == "nfs"]
-    cluster_paths = smf.each(host.run, "sundog/path", INSTANCES).values()
+    previous = [entry for entry in shares.list_shares() if entry.protocol == "nfs"]
+    cluster_paths = smf.read_property_of_instances(host.run, "sundog/path", INSTANCES).values()
     service.stop(host, server)
     # A server that runs without a share would tell its clients that their files are gone.
-    restore_shares(host, [entry for entry in previous if entry.place in cluster_paths])
+    restore_shares(host, [entry for entry in previous if entry.path in cluster_paths])
     sharing.start_server(host, SERVER)
     # The host's own shares come last: the server restores the persistent ones, and share(8) would overwrite them.
     restore_shares(host, previous)
@@ -166,11 +166,11 @@ def restart_server(host: Host) -> None:
 def restore_shares(host: Host, previous: list[shares.Share]) -> None:
     """Recreate the shares that are missing. A failure is logged, and blocks neither other shares nor the server."""
     for entry in previous:
-        if sharing.find_share("nfs", entry.place) is None:
+        if sharing.find_share("nfs", entry.path) is None:
             try:
-                share_directory(host, entry.place, entry.options)
+                share_directory(host, entry.path, entry.options)
             except SundogError as error:
-                log(f"sundog: cannot share {entry.place} again: {error}")
+                log(f"sundog: cannot share {entry.path} again: {error}")
 
 
 def stop(host: Host, params: Params) -> None:

@@ -48,7 +48,7 @@ def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
             "grouping": "astring: optional_all",
             "restart_on": "astring: error",
             "type": "astring: service",
-            "entities": f"fmri: {smf.quoted(params.fmri)}",
+            "entities": f"fmri: {smf.quote_value(params.fmri)}",
         }
     }
 
@@ -66,7 +66,7 @@ def before_start(host: Host, params: Params) -> None:
 
     It is added only while the service is disabled, because a refresh would disturb a running service.
     """
-    holds.Holds().lift(params.fmri)
+    holds.HoldFiles().remove(params.fmri)
     try:
         if not holds.has_dependency(host.run, params.fmri) and is_settled(read_state(host, params), smf.DISABLED):
             holds.add_dependency(host.run, params.fmri)
@@ -83,16 +83,16 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
 def stop(host: Host, params: Params) -> None:
     """Disable the service until the next boot and wait until it has stopped. Raises ServiceFailed."""
-    instance = smf.states(host.run, params.fmri).get(params.fmri)
+    instance = smf.read_states(host.run, params.fmri).get(params.fmri)
     if instance is not None and not is_settled(instance, smf.DISABLED):
         with contextlib.suppress(SundogError):  # a stopped process cannot handle SIGTERM
-            contract.go_on(host.run, [params.fmri])
+            contract.continue_stopped(host.run, [params.fmri])
         smf.disable(host.run, [params.fmri])
         wait_for_state(host, params, smf.DISABLED)
 
 
-def read_state(host: Host, params: Params) -> smf.Seen:
-    instance = smf.states(host.run, params.fmri).get(params.fmri)
+def read_state(host: Host, params: Params) -> smf.InstanceState:
+    instance = smf.read_states(host.run, params.fmri).get(params.fmri)
     if instance is None:
         raise ConfigProblem(
             f"there is no service {params.fmri} on this host", "install it, or correct its name: svcs -a -H -o FMRI"
@@ -100,7 +100,7 @@ def read_state(host: Host, params: Params) -> smf.Seen:
     return instance
 
 
-def is_settled(instance: smf.Seen, *states: str) -> bool:
+def is_settled(instance: smf.InstanceState, *states: str) -> bool:
     return instance.state in states and not instance.moving
 
 
@@ -120,8 +120,8 @@ def wait_for_state(host: Host, params: Params, *states: str) -> None:
 
 def probe(host: Host, params: Params) -> State:
     """Check the service's SMF state, and that its processes are not stopped. Four commands serve all services."""
-    names = {params.fmri, *smf.each(host.run, "sundog/fmri", SERVICE_INSTANCES).values()}
-    instance = smf.states(host.run, *sorted(names)).get(params.fmri)
+    names = {params.fmri, *smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES).values()}
+    instance = smf.read_states(host.run, *sorted(names)).get(params.fmri)
     if instance is None:
         return State(Condition.FAILED, f"there is no service {params.fmri} on this host", MOVE)
     if instance.moving:  # SMF enforces the methods' timeouts and retries them
@@ -129,9 +129,9 @@ def probe(host: Host, params: Params) -> State:
     if instance.state not in RUNNING_STATES:
         conditions = {smf.DISABLED: Condition.OFFLINE, smf.MAINTENANCE: Condition.FAILED}
         return State(conditions.get(instance.state, Condition.UNKNOWN), f"{params.fmri} is {instance.state}")
-    pids = contract.stopped(host.run, params.fmri)
+    pids = contract.stopped_pids(host.run, params.fmri)
     if pids:
-        return State(Condition.UNKNOWN, contract.halted(pids))
+        return State(Condition.UNKNOWN, contract.describe_stopped(pids))
     degraded = f"{params.fmri} is degraded: svcs -x {params.fmri}" if instance.state == smf.DEGRADED else ""
     return State(Condition.ONLINE, instance.state, warning=degraded)
 
@@ -143,8 +143,8 @@ def second_look(host: Host, params: Params) -> State:
         return State(Condition.UNKNOWN, f"{params.fmri} is {instance.state}, in transition to {instance.next_state}")
     if instance.state not in RUNNING_STATES:
         return State(Condition.FAILED, f"{params.fmri} is {instance.state}: svcs -x {params.fmri}")
-    pids = contract.stopped(host.run, params.fmri)
-    return State(Condition.FAILED, contract.halted(pids)) if pids else State(Condition.ONLINE, instance.state)
+    pids = contract.stopped_pids(host.run, params.fmri)
+    return State(Condition.FAILED, contract.describe_stopped(pids)) if pids else State(Condition.ONLINE, instance.state)
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
@@ -154,11 +154,11 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     """
     if params.fmri in STARTED_BY_OTHER_TYPES:
         return None
-    names = {params.fmri, *smf.each(host.run, "sundog/fmri", SERVICE_INSTANCES).values()}
-    instance = smf.states(host.run, *sorted(names)).get(params.fmri)
+    names = {params.fmri, *smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES).values()}
+    instance = smf.read_states(host.run, *sorted(names)).get(params.fmri)
     if instance is None or not (instance.state in RUNNING_STATES or instance.moving):
         return None
-    is_persistent = smf.values(host.run, params.fmri, "general/enabled", current=True) == "true"
+    is_persistent = smf.read_property(host.run, params.fmri, "general/enabled", current=True) == "true"
     return Activity(
         f"service {params.fmri} is {instance.state}", f"svcadm disable {params.fmri}", adoptable=not is_persistent
     )
@@ -166,10 +166,10 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that the service exists, and that the host does not start it at boot."""
-    instance = smf.states(host.run, params.fmri).get(params.fmri)
+    instance = smf.read_states(host.run, params.fmri).get(params.fmri)
     if instance is None:
         return [Problem(f"there is no service {params.fmri} on this host", "install it, or correct its name")]
-    if smf.values(host.run, params.fmri, "general/enabled", current=True) == "true":
+    if smf.read_property(host.run, params.fmri, "general/enabled", current=True) == "true":
         return [
             Problem(
                 f"service {params.fmri} is persistently enabled on this host, so it runs here without its group",

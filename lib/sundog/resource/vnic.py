@@ -10,11 +10,11 @@ from sundog.config.fields import Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.resource.floating_ip import InterfaceName, address_label
-from sundog.solaris.columns import fields
+from sundog.solaris.columns import split_fields
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.dladm import DLADM
-from sundog.solaris.run import CommandFailed, Done
+from sundog.solaris.run import CommandFailed, CommandResult
 
 TITLE = "virtual network interface"
 EXAMPLE = "{type: vnic, vnic: shop0, over: net0, mac: '2:8:20:1:2:3'}"
@@ -123,7 +123,7 @@ def stop(host: Host, params: Params) -> None:
     if existing is None or (existing.kind, existing.over) != ("vnic", params.over):
         return
     blockers = holders(host, params, everybody=True)
-    if not blockers and params.vnic in ipadm.interfaces(host.run):
+    if not blockers and params.vnic in ipadm.list_interfaces(host.run):
         ipadm.delete_interface(host.run, params.vnic)
     result = run_dladm(host, "delete-vnic", "-t", params.vnic)
     if not result.ok and "busy" in result.said:
@@ -135,7 +135,7 @@ def stop(host: Host, params: Params) -> None:
         raise CommandFailed(result)
 
 
-def run_dladm(host: Host, *args: str) -> Done:
+def run_dladm(host: Host, *args: str) -> CommandResult:
     return host.run([DLADM, *args], timeout_s=DLADM_TIMEOUT_S)
 
 
@@ -144,7 +144,7 @@ def list_links(host: Host) -> dict[str, Datalink]:
     result = run_dladm(host, "show-link", "-p", "-o", "link,class,state,over")
     if not result.ok:
         raise CommandFailed(result)
-    rows = [fields(line) for line in result.out.splitlines()]
+    rows = [split_fields(line) for line in result.out.splitlines()]
     return {row[0]: Datalink(*row[1:4]) for row in rows if len(row) == 4}
 
 
@@ -179,7 +179,7 @@ def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:
     """
     addresses = [
         entry
-        for entry in ipadm.addresses(host.run)
+        for entry in ipadm.list_addresses(host.run)
         if entry.interface == params.vnic and entry.address and entry.name != f"{params.vnic}/linklocal"
     ]  # the link-local address came with an IPv6 address, and is deleted with the interface
     return [

@@ -25,7 +25,7 @@ from sundog.solaris.host import Host
 from sundog.solaris.release import is_solaris
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.zone import services, zoneroot, zones
-from sundog.solaris.zone.brands import Brand, brand
+from sundog.solaris.zone.brands import Brand, get_brand
 from sundog.solaris.zone.zones import ZoneFailed
 
 TITLE = "zone"
@@ -64,7 +64,7 @@ class Params(NamedTuple):
 def start(host: Host, params: Params, permit: Permit) -> None:
     """Configure, attach and boot the zone, skipping the steps that are already done.
 
-    Raises ConfigProblem, ZoneNotInstalled, ZoneFailed, RootUnknown.
+    Raises ConfigProblem, ZoneNotInstalled, ZoneFailed, ZoneRootAmbiguous.
     """
     with zone_lock(params.zone, wait=True):
         bring_up(host, params, permit)
@@ -75,11 +75,11 @@ def zone_lock(zone: str, wait: bool) -> ContextManager[bool]:
 
     The context yields whether the caller may proceed. A full /var/run does not fail a start.
     """
-    return lock.exclusive(f"{LOCK_DIR}/zone.{zone}.lock", wait)
+    return lock.exclusive_lock(f"{LOCK_DIR}/zone.{zone}.lock", wait)
 
 
 def bring_up(host: Host, params: Params, permit: Permit) -> None:
-    existing = zones.zones(host.run).get(params.zone)
+    existing = zones.list_zones(host.run).get(params.zone)
     state = existing.state if existing is not None else "configured"
     problem = mismatch_problem(params, existing)
     if problem is not None:
@@ -87,11 +87,11 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
     if state == "running":
         return
     if existing is not None and state == "installed" and needs_reattach(host, existing):
-        state = release_zone(host, params.zone, brand(existing.brand))
+        state = release_zone(host, params.zone, get_brand(existing.brand))
     if state == "unavailable" and has_config_changed(params):
         # Its configuration can only be deleted when it is detached (zonecfg(8)).
         attach_zone(host, params.zone, permit)
-        zones.act(host.run, params.zone, "detach", timeout_s=ATTACH_TIMEOUT_S)
+        zones.run_zoneadm(host.run, params.zone, "detach", timeout_s=ATTACH_TIMEOUT_S)
         state = "configured"
     if state == "configured":
         configure_zone(host, params, existing)
@@ -100,7 +100,7 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
     with zoneedits.accept_brand_changes(host, params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone)):
         if state in ("configured", "unavailable"):
             attach_zone(host, params.zone, permit)
-        zones.act(host.run, params.zone, "boot", timeout_s=BOOT_TIMEOUT_S)
+        zones.run_zoneadm(host.run, params.zone, "boot", timeout_s=BOOT_TIMEOUT_S)
 
 
 def state_remedy(zone: str, state: str) -> str:
@@ -120,8 +120,12 @@ def needs_reattach(host: Host, existing: zones.Zone) -> bool:
 
     Another host may have run the zone since, and only an attach finds its newest root.
     """
-    rules = brand(existing.brand)
-    return rules.let_go == brand("solaris").let_go or rules.roots and bool(zoneroot.roots(host.run, existing.path))
+    rules = get_brand(existing.brand)
+    return (
+        rules.mark_args == get_brand("solaris").mark_args
+        or rules.has_root_datasets
+        and bool(zoneroot.list_roots(host.run, existing.path))
+    )
 
 
 def config_path(params: Params) -> str:
@@ -169,7 +173,7 @@ def configure_zone(host: Host, params: Params, existing: Optional[zones.Zone]) -
     if text is None:
         raise ConfigProblem(f"zone {params.zone}: {path} does not exist", "run 'sundog apply' again")
     by_hand = existing is not None and previous is None
-    if zonefile.sets_autoboot(text) or by_hand and zones.boots_by_itself(host.run, params.zone):
+    if zonefile.sets_autoboot(text) or by_hand and zones.has_autoboot(host.run, params.zone):
         raise autoboot_error(params.zone)
     if existing is not None and previous in (None, text):
         return
@@ -180,13 +184,13 @@ def configure_zone(host: Host, params: Params, existing: Optional[zones.Zone]) -
         zonevnics.delete_vnics(
             host, params.zone, config_versions(params)
         )  # the brand would reuse a VNIC of the old configuration unchanged
-        zones.forget(host.run, params.zone)
+        zones.delete_config(host.run, params.zone)
     try:
         zones.configure(host.run, params.zone, ensure_file_with_text(text, path, f"{copy}~"))
     except CommandFailed:
         # zonecfg(8) keeps the subcommands before the error. That partial configuration would look like a manual one.
-        if params.zone in zones.zones(host.run):
-            zones.forget(host.run, params.zone)
+        if params.zone in zones.list_zones(host.run):
+            zones.delete_config(host.run, params.zone)
         raise
     os.makedirs(CONFIG_COPIES_DIR, 0o700, exist_ok=True)
     with open(copy, "w", encoding="utf-8") as file:
@@ -215,14 +219,14 @@ def autoboot_error(zone: str) -> ConfigProblem:
 
 def stop(host: Host, params: Params) -> None:
     """Shut the zone down, halt it if that times out, and detach it. Raises ZoneFailed with any blocking processes."""
-    existing = zones.zones(host.run).get(params.zone)
+    existing = zones.list_zones(host.run).get(params.zone)
     if existing is not None and existing.state not in ("configured", "unavailable", "incomplete"):
         take_down(host, params, existing)
     zonevnics.delete_vnics(host, params.zone, config_versions(params))
 
 
 def take_down(host: Host, params: Params, existing: zones.Zone) -> None:
-    rules = brand(existing.brand)
+    rules = get_brand(existing.brand)
     if existing.state == "running":
         shut_down(host, params.zone, rules)
     empty = rules.files and not has_files(existing.path)
@@ -240,7 +244,7 @@ def take_down(host: Host, params: Params, existing: zones.Zone) -> None:
     try:
         retry_while_busy(host, params, existing.path, "detach", ATTACH_TIMEOUT_S)
     except ZoneFailed as failed:
-        if failed.busy:
+        if failed.is_busy:
             raise
         # A detach writes to the zone's pool, which may be full. The next owner can attach the zone without it.
         release_zone(host, params.zone, rules)
@@ -252,50 +256,50 @@ def shut_down(host: Host, zone: str, rules: Brand) -> None:
     After that time the caller may halt it, because the group must be able to move.
     """
     service_timeout_s = zones_stop_timeout_s(host)
-    timeout_s = min(rules.stop_s + max(service_timeout_s - DEFAULT_ZONES_STOP_TIMEOUT_S, 0), MAX_SHUTDOWN_S)
+    timeout_s = min(rules.stop_timeout_s + max(service_timeout_s - DEFAULT_ZONES_STOP_TIMEOUT_S, 0), MAX_SHUTDOWN_S)
     deadline = time.monotonic() + timeout_s * host.stretch
     try:
-        zones.act(host.run, zone, "shutdown", timeout_s=timeout_s)
+        zones.run_zoneadm(host.run, zone, "shutdown", timeout_s=timeout_s)
         return
     except ZoneFailed as failed:
         # svc:/system/zones shuts all zones down with the host. If its timeout is 0, zoneadmd does not wait at all.
-        while (failed.ending or not service_timeout_s) and time.monotonic() < deadline and is_up(host, zone):
+        while (failed.is_shutting_down or not service_timeout_s) and time.monotonic() < deadline and is_up(host, zone):
             time.sleep(POLL_INTERVAL_S)
-    if rules.machine and is_up(host, zone):
-        host.run([PKILL, "-KILL", "-z", zone, rules.machine], timeout_s=MARK_TIMEOUT_S)
+    if rules.vm_process and is_up(host, zone):
+        host.run([PKILL, "-KILL", "-z", zone, rules.vm_process], timeout_s=MARK_TIMEOUT_S)
 
 
 def zones_stop_timeout_s(host: Host) -> int:
     """Return this host's timeout for a zone's shutdown, which an administrator may have raised for databases."""
     try:
-        output = smf.values(host.run, ZONES_SERVICE, "stop/timeout_seconds")
+        output = smf.read_property(host.run, ZONES_SERVICE, "stop/timeout_seconds")
     except SundogError:
         output = ""
     return int(output) if output.isdigit() else DEFAULT_ZONES_STOP_TIMEOUT_S
 
 
 def is_up(host: Host, zone: str) -> bool:
-    existing = zones.zones(host.run).get(zone)
+    existing = zones.list_zones(host.run).get(zone)
     return existing is not None and existing.state not in INACTIVE_STATES
 
 
 def is_inactive(zone: str, existing: Optional[zones.Zone]) -> bool:
     """Return whether the zone is neither up nor booting here. A booting zone counts as installed until it is ready."""
-    return existing is None or existing.state in INACTIVE_STATES and not zones.attended(zone)
+    return existing is None or existing.state in INACTIVE_STATES and not zones.has_zoneadmd(zone)
 
 
 def retry_while_busy(host: Host, params: Params, path: str, command: str, timeout_s: float) -> None:
     """Run a zoneadm command, and retry while the zone is busy: processes that were just signalled may still exist."""
     for pause_s in (*BUSY_RETRY_DELAYS_S, None):
         try:
-            zones.act(host.run, params.zone, command, timeout_s=timeout_s)
+            zones.run_zoneadm(host.run, params.zone, command, timeout_s=timeout_s)
             return
         except ZoneFailed as failed:
             if pause_s is None:
                 from sundog.resource.parts import holding
 
                 failed.what += holding.format_blocking_processes(host, holding.zfs_mountpoints_below(host, path))
-            if pause_s is None or not failed.busy:
+            if pause_s is None or not failed.is_busy:
                 raise
         time.sleep(pause_s)
 
@@ -310,16 +314,16 @@ def came_up(host: Host, params: Params) -> bool:
 
     On illumos, a host that crashed with the zone still shows it as installed, which makes `pkg update` fail.
     """
-    existing = zones.zones(host.run).get(params.zone)
+    existing = zones.list_zones(host.run).get(params.zone)
     if is_inactive(params.zone, existing):
         zonevnics.delete_vnics(host, params.zone, config_versions(params))
     if (
         existing is not None
         and existing.state == "installed"
-        and brand(existing.brand).files
+        and get_brand(existing.brand).files
         and not has_files(existing.path)
     ):
-        release_zone(host, params.zone, brand(existing.brand))
+        release_zone(host, params.zone, get_brand(existing.brand))
     return False
 
 
@@ -336,7 +340,7 @@ def tidy(host: Host, params: Params) -> None:
     with zone_lock(params.zone, wait=False) as has_lock:
         if not has_lock:
             return
-        existing = zones.zones(host.run).get(params.zone)
+        existing = zones.list_zones(host.run).get(params.zone)
         if is_inactive(params.zone, existing):
             zonevnics.delete_vnics(host, params.zone, config_versions(params))
         if new_admins and existing is not None and existing.state == "configured":
@@ -345,8 +349,8 @@ def tidy(host: Host, params: Params) -> None:
 
 def probe(host: Host, params: Params) -> State:
     """Check that the zone is running, and that its SMF runs its services. On illumos, two commands serve all zones."""
-    existing = zones.zones(host.run).get(params.zone)
-    if existing is not None and existing.state == "installed" and zones.attended(params.zone):
+    existing = zones.list_zones(host.run).get(params.zone)
+    if existing is not None and existing.state == "installed" and zones.has_zoneadmd(params.zone):
         return State(Condition.UNKNOWN, f"zone {params.zone} is halted or rebooting")
     if existing is None or existing.state in INACTIVE_STATES:
         return State(Condition.OFFLINE, f"zone {params.zone} is {existing.state if existing else 'not configured'}")
@@ -354,7 +358,7 @@ def probe(host: Host, params: Params) -> State:
         return State(Condition.UNKNOWN, f"zone {params.zone} is {existing.state}")
     if existing.state != "running":
         return State(Condition.FAILED, f"zone {params.zone} is {existing.state}")
-    if brand(existing.brand).smf and is_below_multi_user(host, params.zone):
+    if get_brand(existing.brand).smf and is_below_multi_user(host, params.zone):
         return State(Condition.FAILED, f"zone {params.zone} runs without its services: {MULTI_USER} is disabled in it")
     return State(Condition.ONLINE, existing.state, warning=manual_edit_warning(host, params))
 
@@ -377,7 +381,7 @@ def is_below_multi_user(host: Host, zone: str) -> bool:
     A configured boot milestone does not count.
     """
     try:
-        return services.state(host.run, zone, MULTI_USER) == smf.DISABLED and services.temporary_milestone(
+        return services.read_state(host.run, zone, MULTI_USER) == smf.DISABLED and services.temporary_milestone(
             host.run, zone
         ) not in ("", "all")
     except SundogError:
@@ -387,7 +391,7 @@ def is_below_multi_user(host: Host, zone: str) -> bool:
 def second_look(host: Host, params: Params) -> State:
     """Query the zone's own SMF, for the case that zoneadm gave no result."""
     text = zonefile.read_text(config_path(params)) or ""
-    if not brand(zonefile.global_properties(text).get("brand", "")).smf:
+    if not get_brand(zonefile.global_properties(text).get("brand", "")).smf:
         return State(Condition.UNKNOWN, "a zone of this brand has no SMF to query")
     responding = services.is_responding(host.run, params.zone)
     if responding is None:
@@ -401,7 +405,7 @@ def holders(host: Host, params: Params) -> list[str]:
     """Describe the processes of the global zone that use the zone's files."""
     from sundog.resource.parts import holding
 
-    existing = zones.zones(host.run).get(params.zone)
+    existing = zones.list_zones(host.run).get(params.zone)
     return (
         [] if existing is None else holding.blocking_processes(host, holding.zfs_mountpoints_below(host, existing.path))
     )
@@ -411,7 +415,7 @@ def known(host: Host, params: Params) -> dict[str, str]:
     """Return the zone's requirements of a host, if the zone runs here."""
     from sundog.resource.parts import zoneneeds
 
-    existing = zones.zones(host.run).get(params.zone)
+    existing = zones.list_zones(host.run).get(params.zone)
     if existing is None or existing.state != "running":
         return {}
     return {
@@ -425,7 +429,7 @@ def brings(host: Host, params: Params) -> dict[str, str]:
     """Return the ip-type that the zone would have here, which decides what its address needs of the host."""
     from sundog.resource.parts import zoneaddress
 
-    existing = zones.zones(host.run).get(params.zone)
+    existing = zones.list_zones(host.run).get(params.zone)
     text = read_config(params) or ""
     ip_type = existing.ip if existing is not None and not has_config_changed(params) else zonefile.ip_type(text)
     ip_type = ip_type or zones.template_ip_type(zonefile.template(text))
@@ -451,7 +455,7 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     from sundog.resource.parts import zoneneeds
 
     text = zonefile.normalize(files[params.config])
-    existing = zones.zones(host.run).get(params.zone)
+    existing = zones.list_zones(host.run).get(params.zone)
     links = [link for link in zonefile.links(text) if zoneneeds.link_key(link) not in known]
     problems = [Problem(f"zone {params.zone}: {what}", remedy) for what, remedy in zonefile.find_errors(text)]
     problems += zoneneeds.missing_link_problems(host, params.zone, links)
@@ -475,7 +479,7 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     if (
         path.startswith("/")
         and "%" not in path
-        and brand(zonefile.global_properties(text).get("brand", "")).files
+        and get_brand(zonefile.global_properties(text).get("brand", "")).files
         and not has_files(path)
     ):
         raise not_installed_error(params.zone, path, None)
@@ -494,7 +498,7 @@ def brand_problem(zone: str, text: str) -> Optional[Problem]:
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether the zone is up or in transition here. Another zone with the same name does not count."""
-    existing = zones.zones(host.run).get(params.zone)
+    existing = zones.list_zones(host.run).get(params.zone)
     if (
         existing is None
         or existing.state in (*INACTIVE_STATES, "incomplete")
@@ -516,8 +520,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     if text is None:
         return [Problem(f"zone {params.zone}: {config_path(params)} does not exist", "run 'sundog apply' again")]
     problems = []
-    existing = zones.zones(host.run).get(params.zone)
-    if zonefile.sets_autoboot(text) or existing is not None and zones.boots_by_itself(host.run, params.zone):
+    existing = zones.list_zones(host.run).get(params.zone)
+    if zonefile.sets_autoboot(text) or existing is not None and zones.has_autoboot(host.run, params.zone):
         refused = autoboot_error(params.zone)
         problems.append(Problem(refused.what, refused.remedy))
     problems += [

@@ -34,7 +34,7 @@ IMPORT_TIMEOUT_S = 1700.0
 #: and mounts one by one.
 EXPORT_TIMEOUT_S = 580.0
 BUSY_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0, 2.0)
-WORKING = zpool.WORKING
+WORKING = zpool.WORKING_STATES
 #: Oracle's advice: below 90 %, up to 95 % where data is mostly added (Storage Pool Practices for Performance, 11.4).
 FULL_WARNING_PERCENTS = (98, 95, 90)
 DD = "/usr/bin/dd"
@@ -68,14 +68,14 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     """
     permit = restored.checked_permit(host, params.pool, permit)
     guid = permit.known.get(identity_key(params), "")
-    imported = zpool.pools(host.run).get(params.pool)
+    imported = zpool.list_imported(host.run).get(params.pool)
     if imported is None:
         import_from_known_disks(host, params, permit, guid)
     elif guid and imported.guid not in ("", guid):
         raise wrong_guid_error(params, imported.guid, guid)
     else:
         refuse_broken(
-            params.pool, "SUSPENDED" if is_suspended(host, params, zpool.trouble(host.run)) else imported.health
+            params.pool, "SUSPENDED" if is_suspended(host, params, zpool.find_unhealthy(host.run)) else imported.health
         )
         # The pool is still imported from its creation, or from an import that was interrupted or only partly mounted.
         zpool.uncache_pool(host.run, params.pool)
@@ -88,7 +88,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
 def load_encryption_keys(host: Host, params: Params) -> bool:
     """Load the pool's encryption keys. Return True if this makes more datasets mountable."""
-    if not zpool.encrypts(host.run, params.pool):
+    if not zpool.has_encryption(host.run, params.pool):
         return False
     from sundog.resource.parts import poolkeys  # imported late: most pools are not encrypted
 
@@ -100,7 +100,7 @@ def mount_all(host: Host, params: Params) -> None:
     poolmounts.delete_expected(params.pool)
     mounted = mounts.mount_missing(host.run, params.pool)
     try:
-        wanted = zfs.wanted_shares(host.run, params.pool)
+        wanted = zfs.list_configured_shares(host.run, params.pool)
         poolmounts.save_expected(params.pool, poolmounts.ExpectedMounts(mounted, wanted))
         errors = zfs.share_missing(host.run, wanted)
     except SundogError as error:
@@ -111,15 +111,15 @@ def mount_all(host: Host, params: Params) -> None:
 
 def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: str) -> None:
     """Import the pool from the disks on which this host last saw it, or else search all disks."""
-    known_disks = pooldisks.folder(guid)
+    known_disks = pooldisks.link_directory(guid)
     check = make_device_check(host, params, permit.known)
-    pooldisks.forget(params.pool)
+    pooldisks.forget_raw_devices(params.pool)
     if known_disks and (check is None or check.is_complete_in(known_disks)):
         try:
             zpool.import_pool(
                 host.run, params.pool, force=permit.force, timeout_s=IMPORT_TIMEOUT_S, guid=guid, folder=known_disks
             )
-            pooldisks.imported(guid)
+            pooldisks.mark_imported(guid)
             return
         except zpool.PoolNotFound:
             pass
@@ -132,7 +132,11 @@ def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: st
         else:
             check.import_pool(permit.force, IMPORT_TIMEOUT_S)
     except zpool.PoolNotFound:
-        other = next((entry for entry in zpool.found(host.run) if entry.name == params.pool), None) if guid else None
+        other = (
+            next((entry for entry in zpool.list_importable(host.run) if entry.name == params.pool), None)
+            if guid
+            else None
+        )
         if other is None:
             raise
         raise wrong_guid_error(params, other.guid, guid) from None
@@ -147,7 +151,7 @@ def wrong_guid_error(params: Params, guid: str, wanted: str) -> zpool.PoolForeig
 
 def came_up(host: Host, params: Params) -> bool:
     """Return whether the kernel imported the pool at boot, and keep it from doing so at the next boot."""
-    if zpool.health(host.run, params.pool) is None:
+    if zpool.read_health(host.run, params.pool) is None:
         return False
     with contextlib.suppress(SundogError):  # an export also removes the pool from the cache file
         zpool.uncache_pool(host.run, params.pool)
@@ -162,7 +166,7 @@ def refuse_broken(pool: str, health: str) -> None:
         )
 
 
-def is_suspended(host: Host, params: Params, trouble: zpool.Trouble) -> bool:
+def is_suspended(host: Host, params: Params, trouble: zpool.UnhealthyPools) -> bool:
     """Return whether the pool is suspended.
 
     During a resilver, `zpool status` hides a suspension. The kernel is then queried, or failing that the disks are
@@ -172,16 +176,16 @@ def is_suspended(host: Host, params: Params, trouble: zpool.Trouble) -> bool:
         return True
     if params.pool not in trouble.resilvering:
         return False
-    refuses = zpool.refuses_io(host.run, params.pool)
+    refuses = zpool.is_io_suspended(host.run, params.pool)
     return second_look(host, params).condition is Condition.FAILED if refuses is None else refuses
 
 
 def stop(host: Host, params: Params) -> None:
     """Export the pool if it is imported. Raises PoolBusy, which names the blocking processes, or PoolSuspended."""
-    health = zpool.health(host.run, params.pool)
+    health = zpool.read_health(host.run, params.pool)
     if health is None:
         return
-    if is_suspended(host, params, zpool.trouble(host.run)) or health == "SUSPENDED":
+    if is_suspended(host, params, zpool.find_unhealthy(host.run)) or health == "SUSPENDED":
         refuse_broken(params.pool, "SUSPENDED")
     deadline = time.monotonic() + EXPORT_TIMEOUT_S
     for pause_s in (*BUSY_RETRY_DELAYS_S, None):
@@ -211,10 +215,10 @@ def probe(host: Host, params: Params) -> State:
 
     Four commands serve all pools of the host, and none of them touches a disk of a healthy pool.
     """
-    imported = zpool.pools(host.run).get(params.pool)
+    imported = zpool.list_imported(host.run).get(params.pool)
     if imported is None:
         return State(Condition.OFFLINE, f"pool {params.pool} is not imported")
-    trouble = zpool.trouble(host.run)
+    trouble = zpool.find_unhealthy(host.run)
     health = "SUSPENDED" if is_suspended(host, params, trouble) else imported.health
     if health not in WORKING:
         # Even an export cannot succeed then: it waits for a write that never completes.
@@ -234,7 +238,7 @@ def health_warning(host: Host, params: Params, health: str, others_hang: bool) -
     percent = 0
     if not others_hang:  # `zfs get` goes through all pools, and would wait for them
         with contextlib.suppress(SundogError):
-            percent = zfs.filled(host.run).get(params.pool, 0)
+            percent = zfs.pool_usage_percent(host.run).get(params.pool, 0)
     level = next((level for level in FULL_WARNING_PERCENTS if percent >= level), 0)
     if level:
         return (
@@ -258,7 +262,7 @@ def lost(host: Host, params: Params) -> str:
 
 def second_look(host: Host, params: Params) -> State:
     """Read the pool's disks directly. ZFS does not respond while any pool of the host hangs in an export."""
-    disks: Sequence[str] = pooldisks.raw(params.pool)
+    disks: Sequence[str] = pooldisks.last_raw_devices(params.pool)
     step = max(1, len(disks) // MAX_DISKS_READ)
     sample = disks[::step][:MAX_DISKS_READ]
     if not sample:
@@ -277,21 +281,25 @@ def known(host: Host, params: Params) -> dict[str, str]:
     """Return the pool's GUID if it is imported here, and record its disks and mount points for later starts."""
     from sundog.resource.parts import poolkeys
 
-    imported = zpool.pools(host.run).get(params.pool)
+    imported = zpool.list_imported(host.run).get(params.pool)
     if imported is None or not imported.guid or imported.health not in WORKING:
         return {}
-    pooldisks.note_imported(host.run, params.pool, imported.guid)
-    if pooldisks.mounts_are_old(imported.guid):
-        pooldisks.note_mounts(
+    pooldisks.record_imported_disks(host.run, params.pool, imported.guid)
+    if pooldisks.is_mount_record_stale(imported.guid):
+        pooldisks.record_mounts(
             imported.guid,
-            [file_system.mountpoint for file_system in zfs.file_systems(host.run, params.pool) if file_system.wanted],
+            [
+                file_system.mountpoint
+                for file_system in zfs.list_file_systems(host.run, params.pool)
+                if file_system.wanted
+            ],
         )
     return {identity_key(params): imported.guid, **poolkeys.key_file_identities(host, params.pool)}
 
 
 def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:
     """Return whether the pool's GUID differs from the recorded one. This shares its command with the probe."""
-    imported = zpool.pools(host.run).get(params.pool)
+    imported = zpool.list_imported(host.run).get(params.pool)
     return imported is not None and imported.guid not in ("", known.get(identity_key(params), imported.guid))
 
 
@@ -310,7 +318,7 @@ def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether the group's pool is imported here, under any name. Another pool with its name does not count."""
     guid = known.get(identity_key(params), "")
-    for name, imported in zpool.pools(host.run).items():
+    for name, imported in zpool.list_imported(host.run).items():
         if imported.guid == guid if guid and imported.guid else name == params.pool:
             try:
                 unusual = adoption_blockers(host, params, name, imported.health, known)
@@ -347,7 +355,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
                 "this host has no hostid, which a pool needs to identify its owner",
             )
         )
-    if zpool.health(host.run, params.pool) is not None:
+    if zpool.read_health(host.run, params.pool) is not None:
         return [
             *problems,
             Problem(
@@ -364,7 +372,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     except ConfigProblem as refused:
         return [*problems, Problem(refused.what, refused.remedy)]
     try:
-        listed = zpool.found(host.run)
+        listed = zpool.list_importable(host.run)
     except CommandFailed as failed:
         # With multihost=on a listing takes 25 s for each pool that is imported elsewhere.
         if failed.done.timed_out:
@@ -378,7 +386,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     ]
 
 
-def listing_problems(params: Params, listed: Sequence[zpool.Importable], guid: str) -> list[Problem]:
+def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], guid: str) -> list[Problem]:
     """Return the pool's problems in the listing of `zpool import`, and record its disks."""
     named = [entry for entry in listed if entry.name == params.pool]
     matches = [entry for entry in listed if entry.guid == guid] if guid else named
@@ -400,7 +408,7 @@ def listing_problems(params: Params, listed: Sequence[zpool.Importable], guid: s
                 "rename the others: zpool import ID NEWNAME && zpool export NEWNAME",
             )
         ]
-    pooldisks.note(matches[0])
+    pooldisks.record_disks(matches[0])
     for entry in listed:
         spare = next((disk for disk in matches[0].spares if disk in entry.spares and entry is not matches[0]), None)
         if spare is not None:
@@ -411,14 +419,14 @@ def listing_problems(params: Params, listed: Sequence[zpool.Importable], guid: s
                     f"zpool remove {params.pool} {spare}, where the pool is imported",
                 )
             ]
-    if matches[0].newer:
+    if matches[0].is_newer_version:
         return [
             Problem(
                 f"pool {params.pool} has been upgraded, and the ZFS of this host is too old for it",
                 "update this host; 'zpool import' lists the missing features",
             )
         ]
-    if matches[0].state not in WORKING and not matches[0].elsewhere:
+    if matches[0].state not in WORKING and not matches[0].is_imported_elsewhere:
         return [
             Problem(
                 f"pool {params.pool} would be {matches[0].state or 'unreadable'} here: {matches[0].status}",
@@ -431,7 +439,7 @@ def listing_problems(params: Params, listed: Sequence[zpool.Importable], guid: s
 def mountpoint_problems(host: Host, params: Params, guid: str) -> list[Problem]:
     """Check that the mount points that the pool last had on this host are free."""
     problems = []
-    for mountpoint in pooldisks.mounts(guid):
+    for mountpoint in pooldisks.recorded_mounts(guid):
         try:
             mounts.refuse_occupied(host.run, params.pool, mountpoint)
         except mounts.MountpointNotEmpty as error:

@@ -1,7 +1,7 @@
 """Splits the parsable output of zoneadm and ipadm: ':' separates fields, and a backslash escapes a character."""
 
 
-def fields(line: str) -> list[str]:
+def split_fields(line: str) -> list[str]:
     """Split one line into its fields, and remove the escaping backslashes."""
     values: list[str] = []
     field = ""

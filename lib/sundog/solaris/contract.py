@@ -16,138 +16,145 @@ from sundog.solaris.run import CommandFailed, Run
 
 CTSTAT = "/usr/bin/ctstat"
 PS = "/usr/bin/ps"
-LOOK_S = 20.0
-ENDED_WITHIN_S = 5.0
-_PAUSE_S = 0.05
-_LIST_AGAIN_S = 5.0
+QUERY_TIMEOUT_S = 20.0
+KILL_TIMEOUT_S = 5.0
+_POLL_INTERVAL_S = 0.05
+_RELIST_INTERVAL_S = 5.0
 
 
-class NotEnded(SundogError):
+class ProcessStuck(SundogError):
     """A process does not react to signals because it is blocked in the kernel."""
 
 
 class Contract(NamedTuple):
-    zone: bool  # True if the contract belongs to another zone
+    in_other_zone: bool  # True if the contract belongs to another zone
     fmri: str
     members: tuple[int, ...]
     method: str = ""  # the method that created the contract: "start", "stop"
 
 
-def end_all(run: Run, fmri: str) -> None:
+def kill_all(run: Run, fmri: str) -> None:
     """Kill all processes that the instance's methods have started, except this one, and wait until they have exited.
 
-    Raises CommandFailed, `NotEnded`.
+    Raises CommandFailed, `ProcessStuck`.
     """
-    deadline = time.monotonic() + ENDED_WITHIN_S
+    deadline = time.monotonic() + KILL_TIMEOUT_S
     while True:
-        remaining = left(run, fmri, signal.SIGKILL)
+        remaining = signal_members(run, fmri, signal.SIGKILL)
         if not remaining:
             return
         if time.monotonic() >= deadline:
-            raise NotEnded(
+            raise ProcessStuck(
                 f"process {remaining[0]} does not exit", f"'pstack {remaining[0]}' shows where it is blocked"
             )
-        time.sleep(_PAUSE_S)
+        time.sleep(_POLL_INTERVAL_S)
 
 
 def terminate(run: Run, fmri: str, term_at: float, kill_at: float) -> None:
     """Terminate the processes of an instance, except this one: SIGTERM at `term_at`, SIGKILL at `kill_at`.
 
-    Both are times of the monotonic clock. Returns as soon as no process is left. Raises CommandFailed, `NotEnded`.
+    Both are times of the monotonic clock. Returns as soon as no process is left. Raises CommandFailed, `ProcessStuck`.
     """
-    if _are_gone_by(run, fmri, min(term_at, kill_at)):
+    if _wait_until_gone(run, fmri, min(term_at, kill_at)):
         return
-    for pid in left(run, fmri, signal.SIGTERM):
-        _signal(pid, signal.SIGCONT)
-    if not _are_gone_by(run, fmri, kill_at):
-        end_all(run, fmri)
+    for pid in signal_members(run, fmri, signal.SIGTERM):
+        _send_signal(pid, signal.SIGCONT)
+    if not _wait_until_gone(run, fmri, kill_at):
+        kill_all(run, fmri)
 
 
-def _are_gone_by(run: Run, fmri: str, deadline: float) -> bool:
+def _wait_until_gone(run: Run, fmri: str, deadline: float) -> bool:
     """Wait until the instance has no processes, at most until `deadline`. Return whether all have exited."""
     while True:
-        pids = left(run, fmri)
+        pids = signal_members(run, fmri)
         if not pids or time.monotonic() >= deadline:
             return not pids
-        wait_for_exit(pids, min(deadline, time.monotonic() + _LIST_AGAIN_S))
+        wait_for_exit(pids, min(deadline, time.monotonic() + _RELIST_INTERVAL_S))
 
 
 def wait_for_exit(pids: Sequence[int], deadline: float) -> None:
     """Wait until these processes have exited, at most until the monotonic time `deadline`."""
-    while any(map(exists, pids)) and time.monotonic() < deadline:
-        time.sleep(_PAUSE_S)
+    while any(map(is_process_alive, pids)) and time.monotonic() < deadline:
+        time.sleep(_POLL_INTERVAL_S)
 
 
-def exists(pid: int) -> bool:
+def is_process_alive(pid: int) -> bool:
     try:
-        return _signal(pid, 0)
+        return _send_signal(pid, 0)
     except PermissionError:
         return True
 
 
-def left(run: Run, fmri: str, signal_number: int = 0) -> list[int]:
+def signal_members(run: Run, fmri: str, signal_number: int = 0) -> list[int]:
     """Send the signal `signal_number` (0: none) to the instance's processes, except this one.
 
     Returns the pids of those that still exist. Raises CommandFailed.
     """
-    return [pid for pid in members(run, fmri) if pid != os.getpid() and _signal(pid, signal_number)]
+    return [pid for pid in list_members(run, fmri) if pid != os.getpid() and _send_signal(pid, signal_number)]
 
 
-def go_on(run: Run, fmris: Collection[str]) -> None:
+def continue_stopped(run: Run, fmris: Collection[str]) -> None:
     """Send SIGCONT to the processes of these instances, because a stopped process does not act on SIGTERM.
 
     Raises CommandFailed.
     """
-    for contract in contracts(run):
-        if contract.fmri in fmris and not contract.zone:
+    for contract in list_contracts(run):
+        if contract.fmri in fmris and not contract.in_other_zone:
             for pid in contract.members:
-                _signal(pid, signal.SIGCONT)
+                _send_signal(pid, signal.SIGCONT)
 
 
-def members(run: Run, fmri: str) -> list[int]:
+def list_members(run: Run, fmri: str) -> list[int]:
     """Return the pids in all contracts of an instance. Raises CommandFailed."""
     return [
-        pid for contract in contracts(run) if contract.fmri == fmri and not contract.zone for pid in contract.members
+        pid
+        for contract in list_contracts(run)
+        if contract.fmri == fmri and not contract.in_other_zone
+        for pid in contract.members
     ]
 
 
-def owners(run: Run) -> dict[int, str]:
+def instances_by_pid(run: Run) -> dict[int, str]:
     """Map each pid to the instance whose methods started it, or to "" in another zone. Raises CommandFailed."""
-    return {pid: "" if contract.zone else contract.fmri for contract in contracts(run) for pid in contract.members}
+    return {
+        pid: "" if contract.in_other_zone else contract.fmri
+        for contract in list_contracts(run)
+        for pid in contract.members
+    }
 
 
-def stopped(run: Run, fmri: str) -> tuple[int, ...]:
+def stopped_pids(run: Run, fmri: str) -> tuple[int, ...]:
     """Return the pids of an instance if a signal or a debugger has stopped all of them. Raises CommandFailed."""
-    pids = members(run, fmri)
+    pids = list_members(run, fmri)
     if not pids:
         return ()
-    result = run([PS, "-e", "-o", "pid=", "-o", "s="], timeout_s=LOOK_S)
+    result = run([PS, "-e", "-o", "pid=", "-o", "s="], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
-    rows = _states(result.out)
+    rows = _parse_states(result.out)
     states = {pid: rows[str(pid)] for pid in pids if rows.get(str(pid), "Z")[0] != "Z"}
     return tuple(sorted(states)) if all(state[0] in "Tt" for state in states.values()) else ()
 
 
 @lru_cache(2)  # a monitor parses the same output for each of hundreds of instances
-def _states(text: str) -> dict[str, str]:
+def _parse_states(text: str) -> dict[str, str]:
     return dict(line.split()[:2] for line in text.splitlines() if len(line.split()) > 1)
 
 
-def halted(pids: Sequence[int]) -> str:
+def describe_stopped(pids: Sequence[int]) -> str:
     return f"all its processes are stopped, by a signal or a debugger: {' '.join(map(str, pids))}"
 
 
-def contracts(run: Run) -> list[Contract]:
+def list_contracts(run: Run) -> list[Contract]:
     """Return all process contracts, including those of other zones. Raises CommandFailed."""
-    result = run([CTSTAT, "-v", "-t", "process"], timeout_s=LOOK_S)
+    result = run([CTSTAT, "-v", "-t", "process"], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
-    return list(_listed(result.out))
+    return list(_parse_contracts(result.out))
 
 
 @lru_cache(2)
-def _listed(text: str) -> list[Contract]:
+def _parse_contracts(text: str) -> list[Contract]:
     parsed: list[Contract] = []
     for line in text.splitlines():
         key, _, value = line.strip().partition(":")
@@ -163,7 +170,7 @@ def _listed(text: str) -> list[Contract]:
     return parsed
 
 
-def _signal(pid: int, signal_number: int) -> bool:
+def _send_signal(pid: int, signal_number: int) -> bool:
     """Send a signal, and return whether the process exists. ctstat also lists itself, and has exited by now."""
     try:
         os.kill(pid, signal_number)

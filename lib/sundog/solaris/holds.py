@@ -12,27 +12,27 @@ from sundog.folders import RUN, make_directory
 from sundog.solaris import smf
 from sundog.solaris.run import Run
 
-FOLDER = "suspended"
+DIRECTORY_NAME = "suspended"
 DEPENDENCY = "sundog-suspended"
 
 
-class Holds:
+class HoldFiles:
     """The hold files below `run`, the runtime directory. All methods except `path` and `has` raise OSError."""
 
     def __init__(self, run: str = RUN) -> None:
-        self._folder = os.path.join(run, FOLDER)
+        self._directory = os.path.join(run, DIRECTORY_NAME)
 
     def path(self, fmri: str) -> str:
-        return os.path.join(self._folder, fmri.removeprefix("svc:/").replace("/", "+").replace(":", "@"))
+        return os.path.join(self._directory, fmri.removeprefix("svc:/").replace("/", "+").replace(":", "@"))
 
     def has(self, fmri: str) -> bool:
         return os.path.exists(self.path(fmri))
 
-    def put(self, fmri: str) -> None:
-        make_directory(self._folder, 0o755)
+    def create(self, fmri: str) -> None:
+        make_directory(self._directory, 0o755)
         os.close(os.open(self.path(fmri), os.O_WRONLY | os.O_CREAT, 0o644))
 
-    def lift(self, fmri: str) -> None:
+    def remove(self, fmri: str) -> None:
         with contextlib.suppress(FileNotFoundError):
             os.unlink(self.path(fmri))
 
@@ -40,14 +40,14 @@ class Holds:
         """Remove the hold files of all instances except `fmris`."""
         wanted = set(map(self.path, fmris))
         with contextlib.suppress(FileNotFoundError):
-            for entry in list(os.scandir(self._folder)):
+            for entry in list(os.scandir(self._directory)):
                 if entry.path not in wanted:
                     os.unlink(entry.path)
 
 
 def has_dependency(run: Run, fmri: str) -> bool:
     """Return whether the service has the dependency on its hold file. Raises CommandFailed."""
-    return bool(smf.values(run, fmri, f"{DEPENDENCY}/entities"))
+    return bool(smf.read_property(run, fmri, f"{DEPENDENCY}/entities"))
 
 
 def add_dependency(run: Run, fmri: str) -> None:
@@ -55,12 +55,12 @@ def add_dependency(run: Run, fmri: str) -> None:
 
     The dependency is never removed, because it has no effect without the file.
     """
-    has_group = f"{DEPENDENCY} " in smf.configure(run, f"select {fmri}\nlistpg {DEPENDENCY}\n")
+    has_group = f"{DEPENDENCY} " in smf.run_svccfg(run, f"select {fmri}\nlistpg {DEPENDENCY}\n")
     properties = {
         "grouping": "astring: exclude_all",
         "restart_on": "astring: none",
         "type": "astring: path",
-        "entities": f"fmri: {smf.quoted('file://localhost' + Holds().path(fmri))}",
+        "entities": f"fmri: {smf.quote_value('file://localhost' + HoldFiles().path(fmri))}",
     }
     lines = [
         f"select {fmri}",
@@ -68,4 +68,4 @@ def add_dependency(run: Run, fmri: str) -> None:
         *(f"setprop {DEPENDENCY}/{name} = {value}" for name, value in properties.items()),
         "refresh",
     ]
-    smf.configure(run, "".join(line + "\n" for line in lines))
+    smf.run_svccfg(run, "".join(line + "\n" for line in lines))

@@ -5,10 +5,10 @@ A `Host` has no mutable state, so SMF methods and the daemon's threads can share
 
 from typing import Any, Sequence
 
-from sundog.solaris.run import CommandFailed, Done, Run, begin, run
+from sundog.solaris.run import CommandFailed, CommandResult, Run, run, start_command
 
 HOSTID = "/usr/bin/hostid"
-PATIENCE_S = 20.0
+COMMAND_TIMEOUT_S = 20.0
 
 
 class Host:
@@ -34,10 +34,10 @@ class Host:
         """Start a command in the background. Return a `Run` that must be called exactly once, for that command."""
         if self.run is not run:
             return self.run
-        wait = begin(argv, timeout_s=timeout_s)
+        wait = start_command(argv, timeout_s=timeout_s)
         return lambda *_, **__: wait()
 
-    def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> Done:
+    def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> CommandResult:
         """Run an operator's command as `user`; see solaris/user.py."""
         from sundog.solaris.user import run_as
 
@@ -45,7 +45,7 @@ class Host:
 
     def hostid(self) -> str:
         """Return the hostid as eight hexadecimal digits, "00000000" if the host has none. Raises CommandFailed."""
-        result = self.run([HOSTID], timeout_s=PATIENCE_S)
+        result = self.run([HOSTID], timeout_s=COMMAND_TIMEOUT_S)
         if not result.ok:
             raise CommandFailed(result)
         return result.out.strip().lower().rjust(8, "0")

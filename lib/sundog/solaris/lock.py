@@ -12,16 +12,16 @@ from typing import BinaryIO, Iterator
 
 from sundog.errors import ConfigProblem
 
-_TAKEN = (errno.EACCES, errno.EAGAIN)
+_LOCK_BUSY_ERRNOS = (errno.EACCES, errno.EAGAIN)
 #: On Solaris, flock is implemented with fcntl locks. These belong to the process: they do not exclude its threads from
 #: each other, and closing any descriptor of the file releases them. So a thread must hold the file's entry in this
 #: table before it opens the file.
 _thread_locks: dict[str, "_thread.LockType"] = {}
 #: Held while `is_locked` has a file open.
-_testing = _thread.allocate_lock()
+_probe_lock = _thread.allocate_lock()
 
 
-class OnlyOne:
+class SingleInstanceLock:
     """A lock that allows only one instance of a program. It is held from construction until `close`.
 
     Raises ConfigProblem with the message `taken` and `remedy` if another process holds the lock, and OSError.
@@ -47,7 +47,7 @@ class OnlyOne:
         try:
             fcntl.lockf(descriptor, kind | fcntl.LOCK_NB)
         except OSError as error:
-            if error.errno in _TAKEN:
+            if error.errno in _LOCK_BUSY_ERRNOS:
                 raise ConfigProblem(taken, remedy) from None
             raise
 
@@ -57,12 +57,12 @@ class OnlyOne:
 
 
 @contextlib.contextmanager
-def exclusive(path: str, wait: bool) -> Iterator[bool]:
+def exclusive_lock(path: str, wait: bool) -> Iterator[bool]:
     """Lock out other threads and processes, and yield whether the lock was acquired.
 
     The lock is not acquired if it is held and `wait` is false, or if the file cannot be created, as in a full /var/run.
     """
-    with _testing:
+    with _probe_lock:
         thread_lock = _thread_locks.setdefault(path, _thread.allocate_lock())
     if not thread_lock.acquire(wait):
         yield False
@@ -70,7 +70,7 @@ def exclusive(path: str, wait: bool) -> Iterator[bool]:
     with contextlib.ExitStack() as cleanup:
         cleanup.callback(thread_lock.release)
         try:
-            with _testing:
+            with _probe_lock:
                 descriptor = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
             cleanup.callback(os.close, descriptor)
             fcntl.flock(descriptor, fcntl.LOCK_EX if wait else fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -81,8 +81,10 @@ def exclusive(path: str, wait: bool) -> Iterator[bool]:
 
 
 def is_locked(path: str) -> bool:
-    """Return whether a thread of this process, or another process, holds the lock that `exclusive` takes on `path`."""
-    with _testing:
+    """Return whether a thread of this process, or another process, holds the lock that `exclusive_lock` takes on
+    `path`.
+    """
+    with _probe_lock:
         if path in _thread_locks and _thread_locks[path].locked():
             return True
         try:
@@ -92,7 +94,7 @@ def is_locked(path: str) -> bool:
         try:
             fcntl.flock(descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
         except OSError as error:
-            return error.errno in _TAKEN
+            return error.errno in _LOCK_BUSY_ERRNOS
         finally:
             os.close(descriptor)
         return False

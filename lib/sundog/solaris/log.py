@@ -5,7 +5,7 @@ import os
 from sundog.text import printable
 
 
-def harmless(text: str) -> str:
+def sanitize(text: str) -> str:
     """Return `text` without the control characters that a terminal would interpret."""
     return printable(text, keep="\n\t")
 
@@ -16,6 +16,6 @@ def log(text: str) -> None:
     This bypasses sys.stderr, whose unwritten buffer would fail again at exit and change the exit status.
     """
     try:
-        os.write(2, f"{harmless(text)}\n".encode("utf-8", "backslashreplace"))
+        os.write(2, f"{sanitize(text)}\n".encode("utf-8", "backslashreplace"))
     except OSError:
         pass

@@ -67,7 +67,7 @@ def set_credentials(user: str) -> None:
         raise CredentialsRefused(b": ".join(reasons).decode(errors="replace"))
 
 
-def become(user: str) -> None:
+def switch_user(user: str) -> None:
     """Take on the user's credentials, groups and uid. Raises CredentialsRefused, OSError, KeyError."""
     entry = pwd.getpwnam(user)
     set_credentials(user)
@@ -89,7 +89,7 @@ def undo_python_startup(locale: str) -> None:
 def main(arguments: Sequence[str]) -> int:
     user, locale, *argv = arguments
     try:
-        become(user)
+        switch_user(user)
         undo_python_startup(locale)
         os.execv(argv[0], argv)
     except (CredentialsRefused, OSError, KeyError) as error:

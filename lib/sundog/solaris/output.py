@@ -11,7 +11,7 @@ from sundog.solaris.log import log
 FAILED = 1
 
 
-def printing(program: str, command: Callable[[], int]) -> int:
+def run_with_output(program: str, command: Callable[[], int]) -> int:
     """Call `command`, which prints. Return its exit status, or `FAILED` if its output cannot be written.
 
     A closed pipe, as in `sundog log | head`, is not reported.

@@ -11,7 +11,7 @@ import signal
 import time
 from typing import Any, Mapping, Optional, Protocol, Sequence
 
-from sundog.solaris.urgency import calm, for_children
+from sundog.solaris.urgency import child_spawn_options, restore_child_class
 
 #: An entry of passwd(5), as the pwd module returns it.
 Account = Any
@@ -54,7 +54,7 @@ def start(argv: Sequence[str], environment: Mapping[str, str], streams: Optional
         # An SMF method has no threads, and should not pay for importing ctypes.
         from sundog.solaris.unlocked import posix_spawn
 
-        return posix_spawn(argv[0], argv, environment, ends=streams, sigdef=[signal.SIGPIPE], **for_children())
+        return posix_spawn(argv[0], argv, environment, ends=streams, sigdef=[signal.SIGPIPE], **child_spawn_options())
     actions = [
         (os.POSIX_SPAWN_OPEN, number, os.devnull, os.O_RDONLY, 0) if fd is None else (os.POSIX_SPAWN_DUP2, fd, number)
         for number, fd in enumerate(streams or ())
@@ -66,7 +66,7 @@ def start(argv: Sequence[str], environment: Mapping[str, str], streams: Optional
         setpgroup=0,
         setsigdef=[signal.SIGPIPE],
         file_actions=actions,
-        **for_children(),
+        **child_spawn_options(),
     )
 
 
@@ -92,7 +92,7 @@ def start_as(
         extra_groups=os.getgrouplist(user.pw_name, user.pw_gid),
     )
     child.returncode = 0  # `wait` reaps it, not subprocess
-    calm(child.pid)
+    restore_child_class(child.pid)
     return child.pid
 
 

@@ -14,7 +14,7 @@ AUTHS = "/usr/bin/auths"
 USERMOD = "/usr/sbin/usermod"
 ROLEMOD = "/usr/sbin/rolemod"
 USER_ATTR = "/etc/user_attr"
-WITHIN_S = 15.0
+COMMAND_TIMEOUT_S = 15.0
 
 
 def is_user_name(text: str) -> bool:
@@ -49,12 +49,12 @@ def ucred_uid(libc: Any, descriptor: int) -> Optional[int]:
     return uid & 0xFFFFFFFF if uid != -1 and zone == libc.getzoneid() else None
 
 
-def authorisations(run: Run, user: str) -> list[str]:
+def list_authorisations(run: Run, user: str) -> list[str]:
     """Return all authorisations of a user, including those from profiles and name services. Raises SundogError."""
     # Solaris 11 treats these names as subcommands, and 'auths list' would print the authorisations of root.
     if not is_user_name(user) or user in ("list", "info", "check", "add", "modify", "remove", "help"):
         return []
-    result = run([AUTHS, user], timeout_s=WITHIN_S)
+    result = run([AUTHS, user], timeout_s=COMMAND_TIMEOUT_S)
     if result.ok:
         return result.out.replace(",", " ").split()
     if re.search("No authorizations|No such user", result.out + result.err):
@@ -62,7 +62,7 @@ def authorisations(run: Run, user: str) -> list[str]:
     raise CommandFailed(result)
 
 
-def all_attributes(path: str = USER_ATTR) -> dict[str, dict[str, str]]:
+def read_all_attributes(path: str = USER_ATTR) -> dict[str, dict[str, str]]:
     """Map each user to the attributes on that user's line of user_attr(5). Raises SundogError."""
     try:
         with open(path, encoding="utf-8", errors="replace") as file:
@@ -77,40 +77,41 @@ def all_attributes(path: str = USER_ATTR) -> dict[str, dict[str, str]]:
     return attributes
 
 
-def own_attributes(user: str, path: str = USER_ATTR) -> dict[str, str]:
+def read_user_attributes(user: str, path: str = USER_ATTR) -> dict[str, str]:
     """Return the attributes on the user's line of user_attr(5). Raises SundogError."""
-    return all_attributes(path).get(user, {})
+    return read_all_attributes(path).get(user, {})
 
 
-def items(attributes: Mapping[str, str], key: str) -> list[str]:
+def split_attribute(attributes: Mapping[str, str], key: str) -> list[str]:
     """Return the entries of an attribute that holds a comma-separated list."""
     return [name.strip() for name in attributes.get(key, "").split(",") if name.strip()]
 
 
-def assign(run: Run, user: str, names: Sequence[str], remove: bool, path: str = USER_ATTR) -> bool:
+def assign_authorisations(run: Run, user: str, names: Sequence[str], remove: bool, path: str = USER_ATTR) -> bool:
     """Add authorisations to a user, or remove them. Return whether anything changed. Raises SundogError."""
-    attributes = own_attributes(user, path)
+    attributes = read_user_attributes(user, path)
     current = attributes.get("auths", "").replace(",", " ").split()
     wanted = [name for name in current if name not in names] if remove else list(dict.fromkeys([*current, *names]))
     if wanted != current:
-        _modify(run, user, attributes, "-A", wanted)
+        _modify_user(run, user, attributes, "-A", wanted)
     return wanted != current
 
 
 def add_profiles(run: Run, user: str, names: Sequence[str], path: str = USER_ATTR) -> bool:
     """Add rights profiles to a user. Return whether any was new. Raises SundogError."""
-    attributes = own_attributes(user, path)
-    current = items(attributes, "profiles")
+    attributes = read_user_attributes(user, path)
+    current = split_attribute(attributes, "profiles")
     new = [name for name in names if name not in current]
     if new:
-        _modify(run, user, attributes, "-P", current + new)
+        _modify_user(run, user, attributes, "-P", current + new)
     return bool(new)
 
 
-def _modify(run: Run, user: str, attributes: Mapping[str, str], option: str, names: Sequence[str]) -> None:
+def _modify_user(run: Run, user: str, attributes: Mapping[str, str], option: str, names: Sequence[str]) -> None:
     # Pass the whole list, because illumos does not support '-A +NAME'.
     result = run(
-        [ROLEMOD if attributes.get("type") == "role" else USERMOD, option, ",".join(names), user], timeout_s=WITHIN_S
+        [ROLEMOD if attributes.get("type") == "role" else USERMOD, option, ",".join(names), user],
+        timeout_s=COMMAND_TIMEOUT_S,
     )
     if not result.ok:
         raise CommandFailed(result, "if the user comes from a name service, assign the authorisations there")

@@ -6,14 +6,14 @@ from typing import Optional
 from sundog.solaris.run import CommandFailed, Run
 
 UNAME = "/usr/bin/uname"
-LOOK_S = 20.0
+QUERY_TIMEOUT_S = 20.0
 #: Solaris 11.4 (11.4.42.111.0) and OmniOS (omnios-r151050-1f2e3d). OpenIndiana names a commit, which has no order.
-_KINDS = (re.compile(r"(\d+(?:\.\d+)+)$"), re.compile(r"omnios-r(\d+)\b"))
+_RELEASE_PATTERNS = (re.compile(r"(\d+(?:\.\d+)+)$"), re.compile(r"omnios-r(\d+)\b"))
 
 
-def release(run: Run) -> str:
+def read_release(run: Run) -> str:
     """Return the output of `uname -v`. Raises CommandFailed."""
-    result = run([UNAME, "-v"], timeout_s=LOOK_S)
+    result = run([UNAME, "-v"], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
     return result.out.strip()
@@ -21,13 +21,13 @@ def release(run: Run) -> str:
 
 def is_solaris(run: Run) -> bool:
     """Return whether the host runs Oracle Solaris rather than illumos. Raises CommandFailed."""
-    return release(run).startswith("11.")
+    return read_release(run).startswith("11.")
 
 
 def is_later(candidate: str, other: str) -> bool:
     """Return whether `candidate` is known to be a later release than `other`."""
-    candidate_version = _numbers(candidate)
-    other_version = _numbers(other)
+    candidate_version = _parse_release(candidate)
+    other_version = _parse_release(other)
     return (
         candidate_version is not None
         and other_version is not None
@@ -36,9 +36,9 @@ def is_later(candidate: str, other: str) -> bool:
     )
 
 
-def _numbers(text: str) -> Optional[tuple[int, tuple[int, ...]]]:
+def _parse_release(text: str) -> Optional[tuple[int, tuple[int, ...]]]:
     """Return the index of the matching pattern and the version numbers, or None if no pattern matches."""
-    for kind, pattern in enumerate(_KINDS):
+    for kind, pattern in enumerate(_RELEASE_PATTERNS):
         match = pattern.match(text)
         if match:
             return kind, tuple(int(part) for part in match.group(1).split("."))

@@ -17,16 +17,16 @@ from sundog.solaris import process, unended
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"}
 #: How often to check for the command's exit while another process, such as a daemon that it started, holds the pipes
 #: open.
-LOOK_EACH_S = 0.05
+EXIT_POLL_INTERVAL_S = 0.05
 #: How long to wait for a command after SIGKILL. A command that hangs in the kernel exits later, or never.
-KILLED_WITHIN_S = 1.5
+KILL_TIMEOUT_S = 1.5
 #: A command is not started again while this many of its processes hang in the kernel.
-MOST_UNENDED = 4
-#: If a command has an output limit (`most`), output beyond this size is counted but discarded.
+MAX_STUCK_PROCESSES = 4
+#: If a command has an output limit (`max_output_bytes`), output beyond this size is counted but discarded.
 KEPT_BYTES = 4096
 
 
-class Done(NamedTuple):
+class CommandResult(NamedTuple):
     """The result of a command. `rc` is its exit status, or the negated number of the signal that killed it."""
 
     argv: tuple[str, ...]
@@ -54,13 +54,13 @@ class Done(NamedTuple):
 
 
 #: The function that adapters call: run(argv, timeout_s=…, input=…).
-Run = Callable[..., Done]
+Run = Callable[..., CommandResult]
 #: Starts a command in its own process group. Takes argv and the descriptors of input (None: no input), output and
 #: error.
 Start = Callable[[Sequence[str], Optional[int], int, int], int]
 
 
-def named(argv: Sequence[str]) -> str:
+def describe_command(argv: Sequence[str]) -> str:
     """Return a command as error messages show it.
 
     A shell's script is omitted: an operator may have put a secret in it.
@@ -71,8 +71,8 @@ def named(argv: Sequence[str]) -> str:
 class CommandFailed(SundogError):
     """A command of the host failed in a way for which its adapter has no more specific error."""
 
-    def __init__(self, done: Done, remedy: str = "") -> None:
-        name = named(done.argv)
+    def __init__(self, done: CommandResult, remedy: str = "") -> None:
+        name = describe_command(done.argv)
         problem = f"did not end within {done.took_s:.0f} s" if done.timed_out else f"failed with status {done.rc}"
         super().__init__(f"'{name}' {problem}", remedy or f"run '{name}' by hand to see why", done.last_line or None)
         self.done = done
@@ -86,7 +86,7 @@ class CommandMissing(CommandNotRun):
     """The command, or its interpreter, does not exist on this host."""
 
 
-def never() -> bool:
+def never_cancelled() -> bool:
     return False
 
 
@@ -95,32 +95,32 @@ def run(
     *,
     timeout_s: float,
     input: Optional[str] = None,
-    over: Callable[[], bool] = never,
+    over: Callable[[], bool] = never_cancelled,
     start: Optional[Start] = None,
     most: Optional[int] = None,
-) -> Done:
+) -> CommandResult:
     """Run `argv` and return its result. After `timeout_s` the command is killed together with its process group.
 
     A command that survives SIGKILL, because it hangs in the kernel, is left behind. The command is also killed when
-    `over` returns True (the caller has cancelled it), or when it has printed `most` bytes.
+    `over` returns True (the caller has cancelled it), or when it has printed `max_output_bytes` bytes.
 
     A non-zero exit status raises no error: the adapter interprets the output. Raises CommandNotRun.
     """
-    return begin(argv, timeout_s=timeout_s, input=input, over=over, start=start, most=most)()
+    return start_command(argv, timeout_s=timeout_s, input=input, over=over, start=start, most=most)()
 
 
-def begin(
+def start_command(
     argv: Sequence[str],
     *,
     timeout_s: float,
     input: Optional[str] = None,
-    over: Callable[[], bool] = never,
+    over: Callable[[], bool] = never_cancelled,
     start: Optional[Start] = None,
     most: Optional[int] = None,
-) -> Callable[[], Done]:
+) -> Callable[[], CommandResult]:
     """Start a command as `run` does. Return a function that waits for the result and must be called exactly once."""
     started_at = time.monotonic()
-    _refuse_to_pile_up(argv)
+    _check_stuck_limit(argv)
     pipe_fds: list[int] = []
     try:
         for _ in range(2 if input is None else 3):
@@ -129,36 +129,37 @@ def begin(
     except OSError as error:
         for fd in pipe_fds:
             os.close(fd)
-        raise _not_run(argv[0], error) from None
+        raise _start_error(argv[0], error) from None
     for fd in pipe_fds[1], pipe_fds[3], *pipe_fds[4:5]:
         os.close(fd)
     stdin = None if input is None else pipe_fds[5]
-    running = Conversation(pid, argv, {pipe_fds[0]: [], pipe_fds[2]: []}, stdin, (input or "").encode(), over, most)
+    running = RunningCommand(pid, argv, {pipe_fds[0]: [], pipe_fds[2]: []}, stdin, (input or "").encode(), over, most)
 
-    def wait() -> Done:
-        timed_out = running.hold(started_at + timeout_s)
-        texts = [b"".join(parts).decode("utf-8", "replace") for parts in running.heard.values()]
-        return Done(
-            tuple(argv), running.rc, texts[0], texts[1], timed_out, time.monotonic() - started_at, running.floods
+    def wait() -> CommandResult:
+        timed_out = running.communicate(started_at + timeout_s)
+        texts = [b"".join(parts).decode("utf-8", "replace") for parts in running.output.values()]
+        return CommandResult(
+            tuple(argv), running.rc, texts[0], texts[1], timed_out, time.monotonic() - started_at, running.is_flooding
         )
 
     return wait
 
 
-def _refuse_to_pile_up(argv: Sequence[str]) -> None:
+def _check_stuck_limit(argv: Sequence[str]) -> None:
     """Raise CommandNotRun if too many processes of this command hang.
 
     Repeated calls must not fill the process table.
     """
-    pids = unended.same(argv)
-    if len(pids) >= MOST_UNENDED:
+    pids = unended.pids_of_command(argv)
+    if len(pids) >= MAX_STUCK_PROCESSES:
         raise CommandNotRun(
-            f"'{named(argv)}' is not started again: {len(pids)} earlier runs were killed and have not exited",
+            f"'{describe_command(argv)}' is not started again: {len(pids)} earlier runs were killed and have "
+            "not exited",
             f"they are blocked on a device: ps -fp {','.join(map(str, pids))}; iostat -En; a host reset ends them",
         )
 
 
-def _not_run(command: str, error: OSError) -> CommandNotRun:
+def _start_error(command: str, error: OSError) -> CommandNotRun:
     message = f"{command} cannot be run: {error.strerror}"
     if error.errno in (errno.EAGAIN, errno.ENOMEM):
         return CommandNotRun(message, "'prstat -s rss' and 'swap -s' show what uses this host's memory")
@@ -175,7 +176,7 @@ def spawn(
     return process.start(argv, environment, (stdin, out, err))
 
 
-class Conversation:
+class RunningCommand:
     """A running command, and the pipes to it."""
 
     def __init__(
@@ -190,15 +191,15 @@ class Conversation:
     ) -> None:
         self.pid = pid
         self.argv = argv
-        self.heard = output
-        self.feed = feed
-        self.text = text
-        self.over = over
-        self.most = most
-        self.printed = 0
+        self.output = output
+        self.stdin = feed
+        self.pending_input = text
+        self.is_cancelled = over
+        self.max_output_bytes = most
+        self.output_bytes = 0
         self.rc = 0
-        self.ended = self.killed = False
-        self.open = set(output)
+        self.has_exited = self.killed = False
+        self.open_pipes = set(output)
         self.poll = select.poll()
         for fd in output:
             self.poll.register(fd, select.POLLIN)
@@ -207,33 +208,38 @@ class Conversation:
             self.poll.register(feed, select.POLLOUT)
 
     @property
-    def floods(self) -> bool:
-        return self.most is not None and self.printed >= self.most
+    def is_flooding(self) -> bool:
+        return self.max_output_bytes is not None and self.output_bytes >= self.max_output_bytes
 
-    def hold(self, deadline: float) -> bool:
+    def communicate(self, deadline: float) -> bool:
         """Transfer data until the command exits, and close the pipes. Return True if the command had to be killed."""
-        timed_out = not self.ends_by(deadline)
+        timed_out = not self.wait_until(deadline)
         if timed_out:
             self.kill()
-        while not self.floods and self.exchange(0):
+        while not self.is_flooding and self.transfer(0):
             continue
-        for fd in (*self.open, *(() if self.feed is None else (self.feed,))):
+        for fd in (*self.open_pipes, *(() if self.stdin is None else (self.stdin,))):
             os.close(fd)
         return timed_out
 
-    def ends_by(self, deadline: float) -> bool:
+    def wait_until(self, deadline: float) -> bool:
         """Transfer data until the command exits, at most until `deadline`. Return whether it has exited."""
         remaining_s = deadline - time.monotonic()
-        while not self.ended and remaining_s > 0 and not self.over() and (self.killed or not self.floods):
-            if not self.exchange(min(LOOK_EACH_S, remaining_s)):
+        while (
+            not self.has_exited
+            and remaining_s > 0
+            and not self.is_cancelled()
+            and (self.killed or not self.is_flooding)
+        ):
+            if not self.transfer(min(EXIT_POLL_INTERVAL_S, remaining_s)):
                 self.reap()
-            if not self.open and not self.ended:
+            if not self.open_pipes and not self.has_exited:
                 # The command has closed its output, usually because it is about to exit.
-                self.reap(min(LOOK_EACH_S, remaining_s))
+                self.reap(min(EXIT_POLL_INTERVAL_S, remaining_s))
             remaining_s = deadline - time.monotonic()
-        if not self.ended:
+        if not self.has_exited:
             self.reap()
-        return self.ended
+        return self.has_exited
 
     def kill(self) -> None:
         """Kill the command and its process group. A command that survives is left behind, and reported as killed."""
@@ -244,19 +250,19 @@ class Conversation:
         except ProcessLookupError:
             # illumos reports this for a group whose processes have all exited but are not yet reaped.
             pass
-        if self.ends_by(time.monotonic() + KILLED_WITHIN_S):
+        if self.wait_until(time.monotonic() + KILL_TIMEOUT_S):
             unended.discard(self.pid)
         else:
             self.rc = -signal.SIGKILL
-            unended.leave(self.pid)
+            unended.abandon(self.pid)
 
-    def exchange(self, wait_s: float) -> bool:
+    def transfer(self, wait_s: float) -> bool:
         """Read and write the pipes that are ready. Return False if none became ready within `wait_s`."""
-        if not self.open:
+        if not self.open_pipes:
             return False
         ready = self.poll.poll(max(wait_s, 0) * 1000)
         for fd, _ in ready:
-            if fd == self.feed:
+            if fd == self.stdin:
                 self.write(fd)
             else:
                 self.read(fd)
@@ -264,27 +270,27 @@ class Conversation:
 
     def read(self, fd: int) -> None:
         chunk = os.read(fd, 65536)
-        if self.most is None or self.printed < KEPT_BYTES:
-            self.heard[fd].append(chunk)
-        self.printed += len(chunk)
+        if self.max_output_bytes is None or self.output_bytes < KEPT_BYTES:
+            self.output[fd].append(chunk)
+        self.output_bytes += len(chunk)
         if not chunk:
-            self.open.discard(fd)
+            self.open_pipes.discard(fd)
             self.poll.unregister(fd)
             os.close(fd)
 
     def write(self, fd: int) -> None:
         try:
-            self.text = self.text[os.write(fd, self.text) :]
+            self.pending_input = self.pending_input[os.write(fd, self.pending_input) :]
         except BrokenPipeError:
             # The command reads no more input. Its exit status shows whether that is an error.
-            self.text = b""
-        if not self.text:
+            self.pending_input = b""
+        if not self.pending_input:
             self.poll.unregister(fd)
             os.close(fd)
-            self.feed = None
+            self.stdin = None
 
     def reap(self, within_s: float = 0.0) -> None:
         code = process.wait(self.pid, within_s)
         if code is not None:
-            self.ended = True
+            self.has_exited = True
             self.rc = code

@@ -10,7 +10,7 @@ import re
 from typing import NamedTuple, Optional
 
 from sundog.errors import SundogError
-from sundog.solaris.run import Done, Run, run
+from sundog.solaris.run import CommandResult, Run, run
 
 PATHS = (
     "/usr/sbin/sg_persist",
@@ -32,28 +32,28 @@ _ERRNO = range(51, 97)
 #: illumos returns EACCES if a reservation command meets a conflict (sd.c).
 _CONFLICT_ON_ILLUMOS = 50 + errno.EACCES
 #: A disk reports each event, such as a reset or a removed key, once, instead of executing the command.
-_ATTENTIONS = 4
+_MAX_UNIT_ATTENTIONS = 4
 _KEY = re.compile(r"^\s+0x([0-9a-fA-F]{1,16})\s*$", re.MULTILINE)
-_HELD = re.compile(r"Key=0x([0-9a-fA-F]{1,16})\s+scope: ([A-Z_]+|\d+)\s*,?\s*type: ([^\n]*)")
+_RESERVATION = re.compile(r"Key=0x([0-9a-fA-F]{1,16})\s+scope: ([A-Z_]+|\d+)\s*,?\s*type: ([^\n]*)")
 
 
 class ReservationFailed(SundogError):
     """A reservation command failed on a disk, or its output could not be parsed."""
 
 
-class NoTool(ReservationFailed):
+class SgPersistMissing(ReservationFailed):
     """The host has no sg_persist."""
 
 
-class NotSupported(ReservationFailed):
+class ReservationsNotSupported(ReservationFailed):
     """The disk does not support persistent reservations, or this particular command."""
 
 
-class Conflict(ReservationFailed):
+class ReservationConflict(ReservationFailed):
     """The disk refuses the command because this host has no key on it (status RESERVATION CONFLICT)."""
 
 
-class DiskSilent(ReservationFailed):
+class DiskNotResponding(ReservationFailed):
     """The disk cannot be opened, or does not respond in time."""
 
 
@@ -64,44 +64,44 @@ class Reservation(NamedTuple):
     type: str
 
 
-class Abilities(NamedTuple):
+class DiskCapabilities(NamedTuple):
     """The result of REPORT CAPABILITIES: whether the disk supports our reservation type, and keeps keys after a power
     loss.
     """
 
     registrants_only: bool
-    lasting: bool
+    persists_through_power_loss: bool
 
 
-class Disk:
+class ScsiDisk:
     """One disk, named by a path such as /dev/rdsk/c0t3d0s2. Every method raises ReservationFailed."""
 
     def __init__(self, path: str, run: Run = run) -> None:
         self.path = path
         self.run = run
 
-    def abilities(self, within_s: float) -> Abilities:
-        output = self._ask(within_s, "--in", "--report-capabilities").out
+    def read_capabilities(self, within_s: float) -> DiskCapabilities:
+        output = self._run_sg_persist(within_s, "--in", "--report-capabilities").out
         has_type_mask = "Type Mask Valid(TMV): 1" in output
-        return Abilities(
+        return DiskCapabilities(
             not has_type_mask or f"{REGISTRANTS_ONLY}: 1" in output,
             "Persist Through Power Loss Capable(PTPL_C): 1" in output,
         )
 
     def keys(self, within_s: float) -> frozenset[int]:
         """Return the registered keys of all initiators."""
-        result = self._ask(within_s, "--in", "--read-keys")
+        result = self._run_sg_persist(within_s, "--in", "--read-keys")
         registered = frozenset(int(digits, 16) for digits in _KEY.findall(result.out))
         if not registered and "NO registered reservation keys" not in result.out:
-            raise self._failure(result)
+            raise self._to_error(result)
         return registered
 
-    def reservation(self, within_s: float) -> Optional[Reservation]:
+    def read_reservation(self, within_s: float) -> Optional[Reservation]:
         """Return the disk's reservation, or None if it has none."""
-        result = self._ask(within_s, "--in", "--read-reservation")
-        match = _HELD.search(result.out)
+        result = self._run_sg_persist(within_s, "--in", "--read-reservation")
+        match = _RESERVATION.search(result.out)
         if match is None and "NO reservation held" not in result.out:
-            raise self._failure(result)
+            raise self._to_error(result)
         return None if match is None else Reservation(int(match[1], 16), match[3].strip())
 
     def register(self, key: int, lasting: bool, within_s: float) -> None:
@@ -109,20 +109,20 @@ class Disk:
 
         With `lasting`, the key survives a power loss of the disk.
         """
-        self._ask(
+        self._run_sg_persist(
             within_s, "--out", "--register-ignore", f"--param-sark={key:#x}", *(["--param-aptpl"] if lasting else [])
         )
 
     def reserve(self, key: int, within_s: float) -> None:
         """Reserve the disk, so that only hosts with a key can write.
 
-        Raises `Conflict` also if it is already reserved.
+        Raises `ReservationConflict` also if it is already reserved.
         """
-        self._ask(within_s, "--out", "--reserve", f"--param-rk={key:#x}", f"--prout-type={_TYPE}")
+        self._run_sg_persist(within_s, "--out", "--reserve", f"--param-rk={key:#x}", f"--prout-type={_TYPE}")
 
     def preempt(self, key: int, victim: int, abort: bool, within_s: float) -> None:
         """Remove the key `victim` from all initiators. With `abort`, also abort their commands in the disk."""
-        self._ask(
+        self._run_sg_persist(
             within_s,
             "--out",
             "--preempt-abort" if abort else "--preempt",
@@ -131,41 +131,41 @@ class Disk:
             f"--prout-type={_TYPE}",
         )
 
-    def _ask(self, within_s: float, *args: str) -> Done:
-        argv = [tool(), "--no-inquiry", *args, self.path]
-        for _ in range(_ATTENTIONS):
+    def _run_sg_persist(self, within_s: float, *args: str) -> CommandResult:
+        argv = [find_sg_persist(), "--no-inquiry", *args, self.path]
+        for _ in range(_MAX_UNIT_ATTENTIONS):
             result = self.run(argv, timeout_s=within_s)
             if result.rc != _UNIT_ATTENTION or result.timed_out:
                 break
         if result.ok:
             return result
-        raise self._failure(result)
+        raise self._to_error(result)
 
-    def _failure(self, result: Done) -> ReservationFailed:
+    def _to_error(self, result: CommandResult) -> ReservationFailed:
         remedy = f"try: {' '.join(result.argv)}"
         last_line = result.last_line or None
         if result.timed_out:
-            return DiskSilent(f"disk {self.path} did not answer within {result.took_s:.0f} s", remedy, last_line)
+            return DiskNotResponding(f"disk {self.path} did not answer within {result.took_s:.0f} s", remedy, last_line)
         opened = "error opening" not in result.said
         if result.rc == _CONFLICT or result.rc == _CONFLICT_ON_ILLUMOS and opened:
-            return Conflict(f"disk {self.path} refuses the command: reservation conflict", remedy, last_line)
+            return ReservationConflict(f"disk {self.path} refuses the command: reservation conflict", remedy, last_line)
         if result.rc in (_ILLEGAL_REQUEST, _INVALID_OPCODE):
-            return NotSupported(
+            return ReservationsNotSupported(
                 f"disk {self.path} does not support {result.argv[3].lstrip('-')} of SCSI-3 persistent reservations",
                 remedy,
                 last_line,
             )
         if result.rc == _FILE_ERROR or result.rc in _ERRNO:
             problem = "does not answer" if opened else "cannot be opened"
-            return DiskSilent(
+            return DiskNotResponding(
                 f"disk {self.path} {problem}", "check the path to the disk on this node with 'format'", last_line
             )
         return ReservationFailed(f"sg_persist failed on disk {self.path} with status {result.rc}", remedy, last_line)
 
 
-def tool() -> str:
-    """Return the path of sg_persist. Raises `NoTool`."""
+def find_sg_persist() -> str:
+    """Return the path of sg_persist. Raises `SgPersistMissing`."""
     executable = next((path for path in PATHS if os.access(path, os.X_OK)), None)
     if executable is None:
-        raise NoTool("this host has no sg_persist", "pkg install sg3_utils")
+        raise SgPersistMissing("this host has no sg_persist", "pkg install sg3_utils")
     return executable

@@ -11,8 +11,8 @@ SVCADM = "/usr/sbin/svcadm"
 SVCPROP = "/usr/bin/svcprop"
 SVCCFG = "/usr/sbin/svccfg"
 RESTARTER = "svc:/system/svc/restarter:default"
-PATIENCE_S = 60.0
-BATCH_PATIENCE_S = 300.0
+COMMAND_TIMEOUT_S = 60.0
+BATCH_TIMEOUT_S = 300.0
 
 DISABLED = "disabled"
 OFFLINE = "offline"
@@ -24,7 +24,7 @@ MAINTENANCE = "maintenance"
 UNFINISHED = ("-", "uninitialized", "incomplete")
 
 
-class Seen(NamedTuple):
+class InstanceState(NamedTuple):
     """The state of an instance as svcs shows it. `next_state` is "-" if no method is running."""
 
     state: str
@@ -35,8 +35,8 @@ class Seen(NamedTuple):
         return self.next_state != "-"
 
 
-class Restarter(NamedTuple):
-    """The properties that svc.startd records for an instance, in the property group `restarter`."""
+class RestarterProperties(NamedTuple):
+    """The properties that svc.startd records for an instance, in the property group `read_restarter_properties`."""
 
     state: str = ""
     next_state: str = "none"
@@ -45,7 +45,7 @@ class Restarter(NamedTuple):
     start_pid: str = ""  # the pid of the last start method
 
     @property
-    def is_moving(self) -> bool:
+    def is_in_transition(self) -> bool:
         return self.next_state != "none"
 
     @property
@@ -58,7 +58,7 @@ class Restarter(NamedTuple):
         return self.reason in ("restart_request", "clear_request", "enable_request")
 
 
-_NOTED = {
+_RESTARTER_FIELDS = {
     "state": "state",
     "next_state": "next_state",
     "auxiliary_state": "reason",
@@ -67,46 +67,46 @@ _NOTED = {
 }
 
 
-def restarter(run: Run, fmris: Sequence[str]) -> dict[str, Restarter]:
+def read_restarter_properties(run: Run, fmris: Sequence[str]) -> dict[str, RestarterProperties]:
     """Read the restarter properties with one svcprop call, omitting instances that do not exist.
 
     Raises CommandFailed.
     """
-    result = run([SVCPROP, "-f", "-p", "restarter", *fmris], timeout_s=PATIENCE_S)
+    result = run([SVCPROP, "-f", "-p", "restarter", *fmris], timeout_s=COMMAND_TIMEOUT_S)
     if not result.ok and not result.out:
         raise CommandFailed(result)
     properties: dict[str, dict[str, str]] = {}
     for row in (line.split(None, 2) for line in result.out.splitlines()):
         fmri, _, name = row[0].partition("/:properties/restarter/") if len(row) == 3 else ("", "", "")
-        if name in _NOTED:
-            properties.setdefault(fmri, {})[_NOTED[name]] = row[2].strip()
-    return {fmri: Restarter(**fields) for fmri, fields in properties.items()}
+        if name in _RESTARTER_FIELDS:
+            properties.setdefault(fmri, {})[_RESTARTER_FIELDS[name]] = row[2].strip()
+    return {fmri: RestarterProperties(**fields) for fmri, fields in properties.items()}
 
 
-def states(run: Run, *patterns: str) -> dict[str, Seen]:
+def read_states(run: Run, *patterns: str) -> dict[str, InstanceState]:
     """Map each instance that matches one of `patterns` to its state, with one svcs call. Raises CommandFailed.
 
     A pattern that matches nothing is not an error: a host without any group has no instances.
     """
-    result = run([SVCS, "-H", "-o", "state,nstate,fmri", *patterns], timeout_s=PATIENCE_S)
-    if not result.ok and not (result.rc == 1 and only_unmatched(result.err)):
+    result = run([SVCS, "-H", "-o", "state,nstate,fmri", *patterns], timeout_s=COMMAND_TIMEOUT_S)
+    if not result.ok and not (result.rc == 1 and has_only_unmatched_patterns(result.err)):
         raise CommandFailed(result)
-    return dict(_seen(result.out))
+    return dict(_parse_states(result.out))
 
 
 @lru_cache(2)  # a monitor parses the same output for each of hundreds of resources
-def _seen(text: str) -> dict[str, Seen]:
+def _parse_states(text: str) -> dict[str, InstanceState]:
     rows = (line.split() for line in text.splitlines())
-    return {row[2]: Seen(row[0].rstrip("*"), row[1]) for row in rows if len(row) == 3}
+    return {row[2]: InstanceState(row[0].rstrip("*"), row[1]) for row in rows if len(row) == 3}
 
 
-def explanation(run: Run, fmris: Sequence[str]) -> str:
+def explain_states(run: Run, fmris: Sequence[str]) -> str:
     """Return the output of `svcs -x`, or its error message."""
-    result = run([SVCS, "-x", *fmris], timeout_s=PATIENCE_S)
+    result = run([SVCS, "-x", *fmris], timeout_s=COMMAND_TIMEOUT_S)
     return (result.out or result.err).strip()
 
 
-def only_unmatched(err: str) -> bool:
+def has_only_unmatched_patterns(err: str) -> bool:
     """Return whether the error output of svcs reports nothing but patterns that match no instance."""
     lines = [line for line in err.splitlines() if line.strip()]
     return bool(lines) and all("doesn't match any instances" in line for line in lines)
@@ -114,12 +114,12 @@ def only_unmatched(err: str) -> bool:
 
 def enable(run: Run, fmris: Sequence[str]) -> None:
     """Enable until the next boot (-t). Raises CommandFailed."""
-    act(run, "enable", ["-t"], fmris)
+    run_svcadm(run, "enable", ["-t"], fmris)
 
 
 def disable(run: Run, fmris: Sequence[str], *, lasting: bool = False) -> None:
     """Disable until the next boot, or permanently with `lasting`. Raises CommandFailed."""
-    act(run, "disable", [] if lasting else ["-t"], fmris)
+    run_svcadm(run, "disable", [] if lasting else ["-t"], fmris)
 
 
 def enable_once(run: Run, fmri: str) -> None:
@@ -127,26 +127,26 @@ def enable_once(run: Run, fmri: str) -> None:
 
     The property sundog/begun records that this was done. Raises CommandFailed.
     """
-    if values(run, fmri, "sundog/begun", current=True) == "false":
-        act(run, "enable", [], [fmri])
-        configure(run, f"select {fmri.rpartition(':')[0]}\nsetprop sundog/begun = boolean: true\n")
+    if read_property(run, fmri, "sundog/begun", current=True) == "false":
+        run_svcadm(run, "enable", [], [fmri])
+        run_svccfg(run, f"select {fmri.rpartition(':')[0]}\nsetprop sundog/begun = boolean: true\n")
 
 
-def act(run: Run, subcommand: str, options: list[str], fmris: Sequence[str]) -> None:
+def run_svcadm(run: Run, subcommand: str, options: list[str], fmris: Sequence[str]) -> None:
     """Run an svcadm subcommand for these instances, if there are any. Raises CommandFailed."""
     if not fmris:
         return
-    result = run([SVCADM, subcommand, *options, *fmris], timeout_s=PATIENCE_S)
+    result = run([SVCADM, subcommand, *options, *fmris], timeout_s=COMMAND_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
 
 
-def values(run: Run, fmri: str, prop: str, *, current: bool = False) -> str:
+def read_property(run: Run, fmri: str, prop: str, *, current: bool = False) -> str:
     """Return a property as svcprop prints it, or "" if the instance does not have it.
 
     With `current`, read the current value instead of the one in the running snapshot.
     """
-    result = run([SVCPROP, *(["-c"] if current else []), "-p", prop, fmri], timeout_s=PATIENCE_S)
+    result = run([SVCPROP, *(["-c"] if current else []), "-p", prop, fmri], timeout_s=COMMAND_TIMEOUT_S)
     if result.ok:
         return result.out.strip()
     if "Couldn't find property" in result.err:
@@ -154,26 +154,26 @@ def values(run: Run, fmri: str, prop: str, *, current: bool = False) -> str:
     raise CommandFailed(result)
 
 
-def each(run: Run, prop: str, pattern: str) -> dict[str, str]:
+def read_property_of_instances(run: Run, prop: str, pattern: str) -> dict[str, str]:
     """Map each matching instance that has the single-valued property `prop` to its value. Raises CommandFailed."""
-    result = run([SVCPROP, "-f", "-p", prop, pattern], timeout_s=PATIENCE_S)
+    result = run([SVCPROP, "-f", "-p", prop, pattern], timeout_s=COMMAND_TIMEOUT_S)
     if not result.ok and not result.out and "doesn't match any entities" not in result.err:
         raise CommandFailed(result)
-    return dict(_valued(result.out))
+    return dict(_parse_properties(result.out))
 
 
 @lru_cache(2)
-def _valued(text: str) -> dict[str, str]:
+def _parse_properties(text: str) -> dict[str, str]:
     rows = (line.split(None, 2) for line in text.splitlines())  # FMRI/:properties/PG/PROP TYPE VALUE
-    return {row[0].partition("/:properties/")[0]: unquoted(row[2]) for row in rows if len(row) == 3}
+    return {row[0].partition("/:properties/")[0]: unquote_value(row[2]) for row in rows if len(row) == 3}
 
 
-def quoted(value: str) -> str:
+def quote_value(value: str) -> str:
     """Return a value in double quotes, escaped for svccfg."""
     return '"' + value.replace("\\", "\\\\").replace('"', '\\"') + '"'
 
 
-def unquoted(value: str) -> str:
+def unquote_value(value: str) -> str:
     """Return a value without the backslashes that svcprop adds to protect it from the shell."""
     import shlex
 
@@ -183,13 +183,13 @@ def unquoted(value: str) -> str:
         return value
 
 
-def enabled(run: Run, fmri: str) -> bool:
+def is_enabled(run: Run, fmri: str) -> bool:
     """Return whether the instance is enabled now. An instance that does not exist is not enabled.
 
     A temporary setting, made by `svcadm -t` or a milestone, takes precedence (smf(7)). Raises CommandFailed.
     """
     try:
-        value = values(run, fmri, "general_ovr/enabled", current=True) or values(
+        value = read_property(run, fmri, "general_ovr/enabled", current=True) or read_property(
             run, fmri, "general/enabled", current=True
         )
     except CommandFailed as error:
@@ -199,20 +199,20 @@ def enabled(run: Run, fmri: str) -> bool:
     return value == "true"
 
 
-def milestone(run: Run) -> str:
+def current_milestone(run: Run) -> str:
     """Return the milestone that svc.startd is heading for or has reached: "all", a milestone, or "none" at shutdown.
 
     svc.startd writes it before it disables the first instance for that milestone (dgraph_set_runlevel). Raises
     CommandFailed.
     """
     return (
-        values(run, RESTARTER, "options_ovr/milestone", current=True)
-        or values(run, RESTARTER, "options/milestone", current=True)
+        read_property(run, RESTARTER, "options_ovr/milestone", current=True)
+        or read_property(run, RESTARTER, "options/milestone", current=True)
         or "all"
     )
 
 
-def configure(run: Run, batch: str) -> str:
+def run_svccfg(run: Run, batch: str) -> str:
     """Run a batch of svccfg subcommands, and return their output. Raises CommandFailed at the first that fails."""
     if not batch:
         return ""
@@ -222,7 +222,7 @@ def configure(run: Run, batch: str) -> str:
         file.write(batch)
         file.flush()
         os.chmod(file.name, 0o600)
-        result = run([SVCCFG, "-f", file.name], timeout_s=BATCH_PATIENCE_S)
+        result = run([SVCCFG, "-f", file.name], timeout_s=BATCH_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(
             result,

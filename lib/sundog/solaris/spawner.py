@@ -23,18 +23,18 @@ from typing import Mapping, Optional, Sequence
 
 from sundog.solaris import process, spawner_main, unlocked
 from sundog.solaris.log import log
-from sundog.solaris.urgency import for_children
+from sundog.solaris.urgency import child_spawn_options
 
 COMMAND = (sys.executable, "-IS", spawner_main.__file__)
 #: A thread that waits for the spawner sends it SIGCONT at this interval.
-CONTINUE_EACH_S = 0.5
+CONTINUE_INTERVAL_S = 0.5
 #: The spawner is killed after this many intervals without a reply. Intervals are counted instead of time, because the
 #: whole host may have been paused.
-MOST_WAITS = 40
+MAX_WAITS = 40
 #: A command that is still in exec(2) after this long counts as started, so that its timeout applies.
-EXEC_WITHIN_S = 5.0
+EXEC_TIMEOUT_S = 5.0
 #: The exit code that is reported for a command whose real exit code was lost with the spawner.
-LOST = -signal.SIGKILL
+LOST_EXIT_CODE = -signal.SIGKILL
 _PAUSE_S = 0.02
 _ATTEMPTS = 3
 
@@ -80,7 +80,7 @@ class Spawner:
         folder: Optional[str],
     ) -> int:
         """Start a command as solaris/process.py does, and return its pid. Raises OSError."""
-        scheduler = for_children().get("scheduler")
+        scheduler = child_spawn_options().get("scheduler")
         command = marshal.dumps(
             {
                 "argv": [os.fsencode(arg) for arg in argv],
@@ -109,11 +109,11 @@ class Spawner:
         deadline = time.monotonic() + within_s
         while True:
             remaining_s = max(deadline - time.monotonic(), 0.0)
-            code = self._exit_code(pid, min(remaining_s, CONTINUE_EACH_S))
+            code = self._exit_code(pid, min(remaining_s, CONTINUE_INTERVAL_S))
             if code is not None:
                 del self._statuses[pid]
                 return code
-            if time.monotonic() >= self._continued_at + CONTINUE_EACH_S:
+            if time.monotonic() >= self._continued_at + CONTINUE_INTERVAL_S:
                 self._continue()
             if not remaining_s:
                 return None
@@ -123,7 +123,7 @@ class Spawner:
         if status is None:
             # An orphan may finish its work, but its exit code is lost.
             time.sleep(min(within_s, _PAUSE_S))
-            return None if _exists(pid) else LOST
+            return None if _is_process_alive(pid) else LOST_EXIT_CODE
         if not _is_readable(status, within_s):
             return None
         with status:
@@ -138,13 +138,13 @@ class Spawner:
             with their_setup, their_status:
                 self._send(kind, [their_setup.fileno(), their_status.fileno(), *streams])
             pid = self._receive_pid(setup)
-            setup.settimeout(CONTINUE_EACH_S * MOST_WAITS)
+            setup.settimeout(CONTINUE_INTERVAL_S * MAX_WAITS)
             try:
                 setup.sendall(command)
                 setup.shutdown(socket.SHUT_WR)
             except OSError:
                 raise OSError(errno.EAGAIN, "the new process was killed or stopped") from None
-            failure = _receive_number(setup) if _is_readable(setup, EXEC_WITHIN_S) else None
+            failure = _receive_number(setup) if _is_readable(setup, EXEC_TIMEOUT_S) else None
             if failure is not None:
                 raise OSError(failure, os.strerror(failure))
             unless_started.pop_all()
@@ -152,7 +152,7 @@ class Spawner:
         return pid
 
     def _send(self, kind: bytes, fds: Sequence[int]) -> None:
-        for _ in range(round(MOST_WAITS * CONTINUE_EACH_S / _PAUSE_S)):
+        for _ in range(round(MAX_WAITS * CONTINUE_INTERVAL_S / _PAUSE_S)):
             try:
                 with self._lock:
                     assert self._control is not None
@@ -166,8 +166,8 @@ class Spawner:
         raise self._give_up()
 
     def _receive_pid(self, setup: socket.socket) -> int:
-        for _ in range(MOST_WAITS):
-            if _is_readable(setup, CONTINUE_EACH_S):
+        for _ in range(MAX_WAITS):
+            if _is_readable(setup, CONTINUE_INTERVAL_S):
                 pid = _receive_number(setup)
                 if pid is None:
                     raise SpawnerGone
@@ -223,7 +223,7 @@ def _receive_number(sock: socket.socket) -> Optional[int]:
     return int.from_bytes(raw, "big", signed=True) if raw else None
 
 
-def _exists(pid: int) -> bool:
+def _is_process_alive(pid: int) -> bool:
     try:
         os.kill(pid, 0)
     except ProcessLookupError:

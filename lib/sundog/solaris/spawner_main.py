@@ -64,7 +64,7 @@ def execute(kind: bytes, setup: int, streams: "list[int]") -> None:
     posix.execve(command["argv"][0], command["argv"], command["environment"])
 
 
-class Server:
+class SpawnServer:
     """Serves the daemon at the other end of standard input."""
 
     def __init__(self) -> None:
@@ -88,10 +88,10 @@ class Server:
                     self._report_exits()
                 elif fd in self._reported:
                     self._reap(fd)
-                elif not self._take_request():
+                elif not self._handle_request():
                     return
 
-    def _take_request(self) -> bool:
+    def _handle_request(self) -> bool:
         """Handle one request. Return False if the daemon has closed its socket."""
         try:
             kind, ancillary, _, _ = self._control.recvmsg(1, _socket.CMSG_SPACE(_DESCRIPTORS * NUMBER_BYTES))
@@ -148,7 +148,7 @@ def main() -> int:
     for number in _IGNORED:
         _signal.signal(number, _signal.SIG_IGN)
     posix.closerange(3, posix.sysconf("SC_OPEN_MAX"))  # commands must not get the descriptors that the daemon inherited
-    Server().serve()
+    SpawnServer().serve()
     return 0
 
 

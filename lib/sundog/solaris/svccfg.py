@@ -9,7 +9,7 @@ from sundog.solaris.run import CommandFailed, Run
 
 MAX_TOKEN_BYTES = 1024
 _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|[^\s"=()>]+')
-_PLACE = re.compile(r"svccfg(?: \(.*?, line (\d+)\))?: ")
+_ERROR_PREFIX = re.compile(r"svccfg(?: \(.*?, line (\d+)\))?: ")
 #: The line that `list` prints when an instance is selected.
 _LIST_OF_INSTANCE = ":properties"
 
@@ -24,11 +24,11 @@ class BatchFailed(CommandFailed):
         super().__init__(failed.done, failed.remedy)
         message = failed.done.last_line
         lines = batch.splitlines()
-        prefix = _PLACE.match(message)
+        prefix = _ERROR_PREFIX.match(message)
         line_number = int(prefix[1]) if prefix and prefix[1] else 0
         self.said = message[prefix.end() :] if prefix else message or None
         if failed.done.timed_out:
-            self.what = f"svccfg did not finish within {smf.BATCH_PATIENCE_S:g} s"
+            self.what = f"svccfg did not finish within {smf.BATCH_TIMEOUT_S:g} s"
         elif 0 < line_number <= len(lines):
             self.what = f"svccfg refused '{_without_value(lines[line_number - 1])}'"
         else:
@@ -51,7 +51,7 @@ def run_batch(run: Run, batch: str) -> str:
                 f"{MAX_TOKEN_BYTES} bytes that svccfg accepts"
             )
     try:
-        return smf.configure(run, batch)
+        return smf.run_svccfg(run, batch)
     except CommandFailed as failed:
         raise BatchFailed(failed, batch) from failed
 

@@ -9,7 +9,7 @@ from typing import Sequence
 from sundog.solaris import process
 
 _killed: dict[int, tuple[str, ...]] = {}
-_left: list[int] = []  # the killed processes for which no thread waits any more
+_abandoned: list[int] = []  # the killed processes for which no thread waits any more
 
 
 def add(pid: int, argv: Sequence[str]) -> None:
@@ -17,9 +17,9 @@ def add(pid: int, argv: Sequence[str]) -> None:
     _killed[pid] = tuple(argv)
 
 
-def leave(pid: int) -> None:
+def abandon(pid: int) -> None:
     """Record that the sender no longer waits for the process. The next query checks whether it has exited."""
-    _left.append(pid)
+    _abandoned.append(pid)
 
 
 def discard(pid: int) -> None:
@@ -27,26 +27,26 @@ def discard(pid: int) -> None:
     _killed.pop(pid, None)
 
 
-def same(argv: Sequence[str]) -> list[int]:
+def pids_of_command(argv: Sequence[str]) -> list[int]:
     """Return the pids of the stuck processes that run exactly this command."""
     _reap()
     return sorted(pid for pid, args in list(_killed.items()) if args == tuple(argv))
 
 
-def about(path: str) -> list[int]:
+def pids_using_path(path: str) -> list[int]:
     """Return the pids of the stuck processes that have `path` among their arguments."""
     _reap()
     return sorted(pid for pid, args in list(_killed.items()) if path in args)
 
 
 def _reap() -> None:
-    for _ in range(len(_left)):
+    for _ in range(len(_abandoned)):
         try:
-            pid = _left.pop(0)
+            pid = _abandoned.pop(0)
         except IndexError:
             # Another thread is checking the remaining processes.
             return
         if process.wait(pid, 0) is not None:
             discard(pid)
         else:
-            _left.append(pid)
+            _abandoned.append(pid)

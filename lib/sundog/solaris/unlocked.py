@@ -10,7 +10,7 @@ import os
 from typing import Iterable, Mapping, Optional, Sequence
 
 _LIBC = ctypes.CDLL(None)
-_ROOM = 1024  # larger than any object in spawn.h and signal.h
+_OBJECT_BYTES = 1024  # larger than any object in spawn.h and signal.h
 # spawn.h of illumos, Solaris and glibc
 _SETPGROUP = 0x02
 _SETSIGDEF = 0x04
@@ -30,12 +30,12 @@ def posix_spawn(
 
     `ends` lists the child's descriptors 0, 1, 2 and so on. None stands for /dev/null, opened for reading.
     """
-    actions, attributes, signals = (ctypes.create_string_buffer(_ROOM) for _ in range(3))
-    _must(_LIBC.posix_spawn_file_actions_init(actions))
-    _must(_LIBC.posix_spawnattr_init(attributes))
+    actions, attributes, signals = (ctypes.create_string_buffer(_OBJECT_BYTES) for _ in range(3))
+    _check_errno(_LIBC.posix_spawn_file_actions_init(actions))
+    _check_errno(_LIBC.posix_spawnattr_init(attributes))
     try:
         for number, fd in enumerate(ends):
-            _must(
+            _check_errno(
                 _LIBC.posix_spawn_file_actions_addopen(actions, number, b"/dev/null", os.O_RDONLY, 0)
                 if fd is None
                 else _LIBC.posix_spawn_file_actions_adddup2(actions, fd, number)
@@ -43,22 +43,24 @@ def posix_spawn(
         _LIBC.sigemptyset(signals)
         for signal_number in sigdef:
             _LIBC.sigaddset(signals, int(signal_number))
-        _must(_LIBC.posix_spawnattr_setsigdefault(attributes, signals))
-        _must(_LIBC.posix_spawnattr_setpgroup(attributes, 0))
+        _check_errno(_LIBC.posix_spawnattr_setsigdefault(attributes, signals))
+        _check_errno(_LIBC.posix_spawnattr_setpgroup(attributes, 0))
         if scheduler is not None:
-            _must(_LIBC.posix_spawnattr_setschedpolicy(attributes, scheduler[0]))
-            _must(_LIBC.posix_spawnattr_setschedparam(attributes, ctypes.create_string_buffer(_ROOM)))  # priority 0
+            _check_errno(_LIBC.posix_spawnattr_setschedpolicy(attributes, scheduler[0]))
+            _check_errno(
+                _LIBC.posix_spawnattr_setschedparam(attributes, ctypes.create_string_buffer(_OBJECT_BYTES))
+            )  # priority 0
         flags = _SETPGROUP | _SETSIGDEF | (_SETSCHEDULER if scheduler is not None else 0)
-        _must(_LIBC.posix_spawnattr_setflags(attributes, ctypes.c_short(flags)))
+        _check_errno(_LIBC.posix_spawnattr_setflags(attributes, ctypes.c_short(flags)))
         pid = ctypes.c_int()
-        _must(
+        _check_errno(
             _LIBC.posix_spawn(
                 ctypes.byref(pid),
                 os.fsencode(path),
                 actions,
                 attributes,
-                _strings(argv),
-                _strings([f"{name}={value}" for name, value in environment.items()]),
+                _to_c_strings(argv),
+                _to_c_strings([f"{name}={value}" for name, value in environment.items()]),
             )
         )
         return pid.value
@@ -67,11 +69,11 @@ def posix_spawn(
         _LIBC.posix_spawnattr_destroy(attributes)
 
 
-def _must(number: int) -> None:
+def _check_errno(number: int) -> None:
     """Raise OSError unless `number`, the errno that a spawn function returned, is 0."""
     if number:
         raise OSError(number, os.strerror(number))
 
 
-def _strings(strings: Sequence[str]) -> "ctypes.Array[ctypes.c_char_p]":
+def _to_c_strings(strings: Sequence[str]) -> "ctypes.Array[ctypes.c_char_p]":
     return (ctypes.c_char_p * (len(strings) + 1))(*map(os.fsencode, strings), None)

@@ -7,10 +7,10 @@ import contextlib
 import os
 from typing import Any
 
-_inherited: dict[str, Any] = {}
+_child_options: dict[str, Any] = {}
 
 
-def be_urgent() -> str:
+def enter_realtime_class() -> str:
     """Enter the real-time class at its lowest priority, also for future threads.
 
     Return "" or the reason for failure.
@@ -23,18 +23,18 @@ def be_urgent() -> str:
     except OSError as error:
         return f"{error.strerror}; the privilege proc_priocntl is required"
     if previous_policy != os.SCHED_RR:
-        _inherited["scheduler"] = (previous_policy, os.sched_param(0))
+        _child_options["scheduler"] = (previous_policy, os.sched_param(0))
     return ""
 
 
-def for_children() -> dict[str, Any]:
+def child_spawn_options() -> dict[str, Any]:
     """Return the options for posix_spawn(3C) that keep a child out of the real-time class."""
-    return dict(_inherited)
+    return dict(_child_options)
 
 
-def calm(pid: int) -> None:
+def restore_child_class(pid: int) -> None:
     """Take a child that was not started by posix_spawn(3C) out of the real-time class. Raises OSError."""
-    if _inherited:
+    if _child_options:
         # illumos reports this for a child that has already exited, whether or not it has been reaped.
         with contextlib.suppress(ProcessLookupError):
-            os.sched_setscheduler(pid, *_inherited["scheduler"])
+            os.sched_setscheduler(pid, *_child_options["scheduler"])

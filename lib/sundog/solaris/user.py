@@ -8,12 +8,12 @@ import sys
 from typing import Any, Mapping, Optional, Sequence
 
 from sundog.solaris import process
-from sundog.solaris.run import Done, run, spawn
+from sundog.solaris.run import CommandResult, run, spawn
 
 #: A command that prints this much is killed.
-MOST_BYTES = 1_000_000
+MAX_OUTPUT_BYTES = 1_000_000
 PATH = "/usr/sbin:/usr/bin"
-LOGIN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "login.py")
+LOGIN_SCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "login.py")
 
 
 def start_as(
@@ -33,11 +33,11 @@ def start_as(
     import pwd
 
     locale = f"LC_CTYPE={environment['LC_CTYPE']}" if "LC_CTYPE" in environment else "-"
-    login_argv = [sys.executable, "-IS", LOGIN, user.pw_name, locale, *argv]
+    login_argv = [sys.executable, "-IS", LOGIN_SCRIPT, user.pw_name, locale, *argv]
     return process.start_as(pwd.getpwuid(os.geteuid()), folder, login_argv, environment, streams)
 
 
-def run_as(user: Any, argv: Sequence[str], *, timeout_s: float) -> Done:
+def run_as(user: Any, argv: Sequence[str], *, timeout_s: float) -> CommandResult:
     """Run a command as `user`, an entry of passwd(5), or as the current user if that is None.
 
     Only the beginning of the output is kept.
@@ -49,4 +49,4 @@ def run_as(user: Any, argv: Sequence[str], *, timeout_s: float) -> Done:
         environment = {"PATH": PATH, "HOME": user.pw_dir, "LOGNAME": user.pw_name, "USER": user.pw_name}
         return start_as(user, "/", args, environment, (None, out, err))
 
-    return run(argv, timeout_s=timeout_s, start=start, most=MOST_BYTES)
+    return run(argv, timeout_s=timeout_s, start=start, most=MAX_OUTPUT_BYTES)

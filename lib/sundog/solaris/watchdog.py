@@ -11,17 +11,17 @@ INTERRUPTS = {"none": 0, "nmi": 2, "message": 3}
 #: The driver for the host's own BMC, by ipmitool interface. Solaris has the first, and illumos on x86 the second.
 DRIVERS = {"bmc": "/dev/bmc", "open": "/dev/ipmi0"}
 #: The longest password that IPMI 2.0 accepts (22.30). `ipmitool -f` reads no more than this.
-PASSWORD_BYTES = 20
+MAX_PASSWORD_BYTES = 20
 #: Solaris 11.4 delivers the first, illumos distributions one of the others.
-_IPMITOOL = ("/usr/sbin/ipmitool", "/usr/bin/ipmitool", "/opt/ooce/bin/ipmitool")
+_IPMITOOL_PATHS = ("/usr/sbin/ipmitool", "/usr/bin/ipmitool", "/opt/ooce/bin/ipmitool")
 
 
-def program() -> Optional[str]:
+def find_ipmitool() -> Optional[str]:
     """Return the path of ipmitool, or None if it is not installed."""
-    return next((path for path in _IPMITOOL if shutil.which(path)), None)
+    return next((path for path in _IPMITOOL_PATHS if shutil.which(path)), None)
 
 
-def unread(path: str) -> str:
+def password_file_problem(path: str) -> str:
     """Return why ipmitool would misread the password in this file, as the end of a sentence, or "" if it would not.
 
     Raises OSError.
@@ -32,40 +32,40 @@ def unread(path: str) -> str:
         return "begins with a byte order mark (BOM): save it as text without one"
     if b"\t" in line:
         return "has a tab, at which ipmitool ends the password: choose another password"
-    if len(line) > PASSWORD_BYTES:
-        return f"has a password of {len(line)} bytes, and IPMI takes {PASSWORD_BYTES}: choose a shorter one"
+    if len(line) > MAX_PASSWORD_BYTES:
+        return f"has a password of {len(line)} bytes, and IPMI takes {MAX_PASSWORD_BYTES}: choose a shorter one"
     return ""
 
 
-def missing(watchdog: Watchdog) -> list[str]:
+def missing_prerequisites(watchdog: Watchdog) -> list[str]:
     """Return a message for each prerequisite of the watchdog that is missing on this host."""
     problems = []
-    if program() is None:
+    if find_ipmitool() is None:
         problems.append("protection.watchdog: there is no ipmitool on this host; pkg install ipmitool")
     path = watchdog.password_file
     if path and not os.path.isfile(path):
         problems.append(f"protection.watchdog.password_file: {path} does not exist; write the BMC's password into it")
     elif path and os.stat(path).st_mode & 0o077:
         problems.append(f"protection.watchdog.password_file: {path} can be read by others; chmod 600 {path}")
-    elif path and unread(path):
-        problems.append(f"protection.watchdog.password_file: {path} {unread(path)}")
+    elif path and password_file_problem(path):
+        problems.append(f"protection.watchdog.password_file: {path} {password_file_problem(path)}")
     return problems
 
 
-def own(interface: str) -> str:
+def local_interface(interface: str) -> str:
     """Return the ipmitool interface for the local BMC: `interface`, unless only the other one has a driver."""
     available = [name for name, device in DRIVERS.items() if os.path.exists(device)]
     return interface if interface in available or not available else available[0]
 
 
-def ipmitool(watchdog: Watchdog, node: str) -> list[str]:
+def watchdog_command(watchdog: Watchdog, node: str) -> list[str]:
     """Return the ipmitool(1) command line for this node's BMC, without the subcommand.
 
     ipmitool makes only one attempt, because failfast retries by itself.
     """
-    tool = program() or _IPMITOOL[0]
+    tool = find_ipmitool() or _IPMITOOL_PATHS[0]
     if watchdog.interface != "lanplus":
-        return [tool, "-I", own(watchdog.interface)]
+        return [tool, "-I", local_interface(watchdog.interface)]
     return [
         tool,
         "-I",

@@ -7,7 +7,7 @@ from functools import lru_cache
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.language import localise
-from sundog.solaris.log import harmless
+from sundog.solaris.log import sanitize
 from sundog.terminal.colour import coloured
 from sundog.text import printable as printable
 from sundog.text import shorten
@@ -38,7 +38,7 @@ _DRAWN = re.compile(r"(\x1b\[(?:0|1|31|32|33)(?:;(?:1|31|32|33))*m)")
 
 def fit(text: str) -> str:
     """Remove all control sequences except Sundog's own colours, because `text` may quote untrusted output."""
-    return "".join(part if place % 2 else harmless(part) for place, part in enumerate(_DRAWN.split(text)))
+    return "".join(part if place % 2 else sanitize(part) for place, part in enumerate(_DRAWN.split(text)))
 
 
 class Page(NamedTuple):

@@ -15,7 +15,7 @@ from sundog.resource import floating_ip as resource
 from sundog.resource.floating_ip import TargetZoneName
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm, neighbours
-from sundog.solaris.net.addresses import numeric, same
+from sundog.solaris.net.addresses import is_same_address, to_number
 from sundog.solaris.run import CommandFailed
 from sundog.trial.made import NAME, Made, TrialFailed
 
@@ -51,7 +51,7 @@ class Address:
 
     def make_network(self) -> None:
         """Create the private network, and choose the test address on it. Raises CommandFailed, TrialFailed."""
-        network = free_network(ipadm.addresses(self.host.run))
+        network = free_network(ipadm.list_addresses(self.host.run))
         self.made.note("network")
         self.dladm("create-etherstub", "-t", STUB)
         for link in (OWN, WORLD):
@@ -63,7 +63,7 @@ class Address:
 
     def await_ok(self, name: str) -> None:
         until = time.monotonic() + LOOK_S
-        while not any(one.state == "ok" for one in ipadm.addresses(self.host.run, name)):
+        while not any(one.state == "ok" for one in ipadm.list_addresses(self.host.run, name)):
             if time.monotonic() > until:
                 raise TrialFailed(f"address object {name} is not ok after {LOOK_S:g} s", f"ipadm show-addr {name}")
             time.sleep(0.1)
@@ -87,14 +87,14 @@ class Address:
     def answers(self, cidr: str) -> list[str]:
         """Return the MAC addresses of the other machines that answer for the address. Raises TrialFailed."""
         address = cidr.partition("/")[0]
-        present = ipadm.addresses(self.host.run)
+        present = ipadm.list_addresses(self.host.run)
         if "network" in self.made.things:
             source = (
                 next(existing.address for existing in present if existing.name == f"{OWN}/host").rpartition(".")[0]
                 + ".3"
             )
             return self.ask(WORLD, address, source)
-        if any(same(existing.address, address) for existing in present):
+        if any(is_same_address(existing.address, address) for existing in present):
             raise TrialFailed(f"this host has {address} itself", FREE)
         try:
             interface = resource.find_interface(resource.Params(Cidr(cidr)), present)
@@ -105,13 +105,13 @@ class Address:
             for existing in present
             if existing.interface == interface
             and existing.state == "ok"
-            and numeric(existing.address)[0] == numeric(address)[0]
+            and to_number(existing.address)[0] == to_number(address)[0]
         )
         return self.ask(interface, address, source)
 
     def ask(self, interface: str, address: str, source: str) -> list[str]:
         try:
-            return neighbours.answering(self.host.run, interface, address, source=source)
+            return neighbours.probe_interface(self.host.run, interface, address, source=source)
         except OSError as error:
             raise TrialFailed(
                 f"cannot probe for {address} on {interface}: {error}", "the host needs libdlpi.so.1"
@@ -148,15 +148,18 @@ class Address:
         if self.cidr:
             self.stop()
             name = self.cidr.address.replace(":", ".")
-            for path in (*glob.glob(f"{neighbours.ASKED}/{name}"), *glob.glob(f"{neighbours.ASKED}/*.{name}")):
+            for path in (
+                *glob.glob(f"{neighbours.CACHE_DIRECTORY}/{name}"),
+                *glob.glob(f"{neighbours.CACHE_DIRECTORY}/*.{name}"),
+            ):
                 os.unlink(path)
             self.made.gone("address")
         if "network" not in self.made.things:
             return
-        for one in ipadm.addresses(self.host.run):
+        for one in ipadm.list_addresses(self.host.run):
             if one.interface in (OWN, WORLD):
                 ipadm.delete_address(self.host.run, one.name)
-        plumbed = ipadm.interfaces(self.host.run)
+        plumbed = ipadm.list_interfaces(self.host.run)
         links = self.links()
         for link in (OWN, WORLD):
             if link in plumbed:

@@ -56,7 +56,7 @@ def obstacle(run: Run) -> str:
     for path in (INSTALLED, f"{STATE}/ledger"):
         if os.path.lexists(path):
             return f"{path} belongs to a cluster"
-    for fmri, seen in smf.states(run, *SERVICES).items():
+    for fmri, seen in smf.read_states(run, *SERVICES).items():
         if seen.state != "disabled" or seen.moving:
             return f"{fmri} is not disabled"
     return ""
@@ -125,7 +125,7 @@ class TrialCoordinator:
         self._apply(configuration("zone" in self.made.things, self.made.things.get("address", "")))
         self._command(SUNDOG, "group", "online", NAME, "--timeout", f"{GROUP_TIMEOUT_S:.0f}s")
         self._wait_for_group("online")
-        return f"{len(smf.states(self.run, *INSTANCES))} SMF instances are online"
+        return f"{len(smf.read_states(self.run, *INSTANCES))} SMF instances are online"
 
     def check_health(self) -> None:
         def is_good() -> bool:
@@ -190,11 +190,11 @@ class TrialCoordinator:
             return False
 
     def _remove_instances(self) -> None:
-        found = sorted(smf.states(self.run, *INSTANCES))
+        found = sorted(smf.read_states(self.run, *INSTANCES))
         if found:
             smf.disable(self.run, found)
             self._wait("the group is not disabled", lambda: self._are_all("disabled", *INSTANCES), GROUP_TIMEOUT_S)
-            smf.configure(self.run, instances.deletion_batch(set(found)))
+            smf.run_svccfg(self.run, instances.deletion_batch(set(found)))
 
     def _remove_files(self) -> None:
         existed = json.loads(self.made.things["coordinator"])
@@ -232,7 +232,7 @@ class TrialCoordinator:
 
     def _are_all(self, state: str, *patterns: str) -> bool:
         """Return True if every instance rests in `state`. Raises TrialFailed if one that should run never will."""
-        found = smf.states(self.run, *patterns)
+        found = smf.read_states(self.run, *patterns)
         for fmri, seen in found.items():
             if state == "online" and seen.state == "maintenance" and not seen.moving:
                 self._collect_evidence()

@@ -4,7 +4,7 @@ import time
 from typing import Any, Callable, NamedTuple, Protocol, Sequence
 
 from sundog.errors import SundogError
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from sundog.trial.record import Ended
 
 PASSED = "passed"
@@ -23,7 +23,7 @@ class Host(Protocol):
 
 
 #: The commands that have run since the last step, in order, each with its host.
-Log = list[tuple[str, Done]]
+Log = list[tuple[str, CommandResult]]
 
 
 class Step(NamedTuple):
@@ -42,7 +42,7 @@ class Outcome(NamedTuple):
     verdict: str
     said: str  # the step's result or error message
     took_s: float
-    commands: Sequence[tuple[str, Done]]
+    commands: Sequence[tuple[str, CommandResult]]
     is_ended: bool = False  # the operator interrupted the self-test during this step
 
 

@@ -15,7 +15,7 @@ import threading
 from typing import Any, Callable, Optional
 
 from sundog.errors import SundogError
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from sundog.trial.course import Log
 from sundog.trial.made import TrialFailed
 from sundog.trial.player import CLEAN, Player
@@ -59,7 +59,7 @@ class Far:
         """Run an action on the remote host, and return its result. Raises Ended, TrialFailed."""
         self.say({"do": name, "given": given})
         answer = json.loads(self.line())
-        self.log += [(self.name, Done(tuple(done[0]), *done[1:])) for done in answer["commands"]]
+        self.log += [(self.name, CommandResult(tuple(done[0]), *done[1:])) for done in answer["commands"]]
         if answer.get("ended") or self.ended():
             raise Ended
         if "error" in answer:
@@ -143,7 +143,7 @@ class Served:
         self.run.end()
         self.requests.put(None)
 
-    def answer(self, request: dict[str, Any]) -> tuple[dict[str, Any], list[Done]]:
+    def answer(self, request: dict[str, Any]) -> tuple[dict[str, Any], list[CommandResult]]:
         try:
             answer = {"answer": self.player.do(request["do"], **request["given"])}
         except Ended:

@@ -14,7 +14,7 @@ FOLDER = "/var/sundog/trial"
 #: The name of the test pool and the test zone.
 NAME = "sundog-trial"
 #: Directories that the resource code creates on first use. They are removed afterwards if they are empty.
-EMPTIED = (pooldisks.FOLDER, zone.CONFIG_COPIES_DIR)
+EMPTIED = (pooldisks.CACHE_DIRECTORY, zone.CONFIG_COPIES_DIR)
 
 
 class TrialFailed(SundogError):

@@ -69,7 +69,7 @@ class Player:
         """Return a description of this host."""
         return {
             "name": os.uname().nodename,
-            "release": release.release(self.run),
+            "release": release.read_release(self.run),
             "machine": platform.machine(),
             "brands": zone.brands(),
             "python": platform.python_version(),
@@ -87,8 +87,8 @@ class Player:
                 f"an earlier trial has left objects on this host: {', '.join(self.made.things)}",
                 f"remove them with: {CLEAN}",
             )
-        taken = [f"a pool {NAME}"] if NAME in zpool.pools(self.run) else []
-        taken += [f"a zone {NAME}"] if NAME in zones.zones(self.run) else []
+        taken = [f"a pool {NAME}"] if NAME in zpool.list_imported(self.run) else []
+        taken += [f"a zone {NAME}"] if NAME in zones.list_zones(self.run) else []
         taken += [path for path in (pool.PLACE, *pool.DEVICE_LINKS) if os.path.lexists(path)]
         taken += [f"a link {link}" for link in self.address.links() if link in address.LINKS]
         if taken:

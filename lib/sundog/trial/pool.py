@@ -24,7 +24,7 @@ CRASHED = f"{FOLDER}/crashed"
 PLACE = f"/{NAME}"
 #: A coordinator finds a pool by searching these directories, which may contain links to files (zutil_import.c).
 DEVICE = "sdtrial0s0"
-DEVICE_LINKS = (f"{pooldisks.DISKS}/{DEVICE}", f"{pooldisks.RAW}/{DEVICE}")
+DEVICE_LINKS = (f"{pooldisks.BLOCK_DEVICES}/{DEVICE}", f"{pooldisks.RAW_DEVICES}/{DEVICE}")
 PARAMS = resource.Params(PoolName(NAME))
 MAKE_S = 120.0
 #: cat exits when its input closes, so it ends with the self-test even if that is killed.
@@ -52,11 +52,11 @@ class Pool:
         result = self.host.run([zpool.ZPOOL, "create", "-o", "cachefile=none", NAME, DISK], timeout_s=MAKE_S)
         if not result.ok:
             raise CommandFailed(result)
-        self.made.note("pool", zpool.pools(self.host.run)[NAME].guid)
+        self.made.note("pool", zpool.list_imported(self.host.run)[NAME].guid)
 
     def start(self, force: bool = False) -> None:
         """Import the pool through the host's directory of links to its disks, because no other search finds a file."""
-        directory = f"{pooldisks.FOLDER}/{self.guid}"
+        directory = f"{pooldisks.CACHE_DIRECTORY}/{self.guid}"
         os.makedirs(directory, 0o700, exist_ok=True)
         if not os.path.lexists(f"{directory}/disk"):
             os.symlink(DISK, f"{directory}/disk")
@@ -150,12 +150,12 @@ class Pool:
 
     def remove(self) -> None:
         """Destroy the pool if it belongs to the self-test, and remove its files. Raises TrialFailed, CommandFailed."""
-        imported = zpool.pools(self.host.run).get(NAME)
+        imported = zpool.list_imported(self.host.run).get(NAME)
         if imported is not None:
             result = self.host.run([zpool.ZPOOL, "status", NAME], timeout_s=MAKE_S)
-            if not any(name in result.out for name in (FOLDER, pooldisks.FOLDER, DEVICE)):
+            if not any(name in result.out for name in (FOLDER, pooldisks.CACHE_DIRECTORY, DEVICE)):
                 raise TrialFailed(f"pool {NAME} is on other disks than the trial's", f"zpool status {NAME}")
-            if NAME in zpool.suspended(self.host.run):  # the file system was full, and has space again
+            if NAME in zpool.list_suspended(self.host.run):  # the file system was full, and has space again
                 self.host.run([zpool.ZPOOL, "clear", NAME], timeout_s=MAKE_S)
             result = self.host.run([zpool.ZPOOL, "destroy", "-f", NAME], timeout_s=MAKE_S)
             if "busy" in result.said:
@@ -168,8 +168,8 @@ class Pool:
                 raise CommandFailed(result)
         guid = self.guid or (imported.guid if imported else "")
         if guid:
-            shutil.rmtree(f"{pooldisks.FOLDER}/{guid}", ignore_errors=True)
-        notes = [path for name in (NAME, guid) if name for path in glob.glob(f"{pooldisks.FOLDER}/{name}.*")]
+            shutil.rmtree(f"{pooldisks.CACHE_DIRECTORY}/{guid}", ignore_errors=True)
+        notes = [path for name in (NAME, guid) if name for path in glob.glob(f"{pooldisks.CACHE_DIRECTORY}/{name}.*")]
         for path in (DISK, CRASHED, *DEVICE_LINKS, *filter(os.path.isfile, notes)):
             if os.path.lexists(path):
                 os.unlink(path)

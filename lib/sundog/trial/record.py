@@ -6,7 +6,7 @@ Ctrl-C kills the running command.
 from functools import partial
 from typing import Any, Callable, Optional, Sequence
 
-from sundog.solaris.run import CommandNotRun, Done, Run, never
+from sundog.solaris.run import CommandNotRun, CommandResult, Run, never_cancelled
 from sundog.solaris.run import run as run_command
 
 NOT_RUN = 127
@@ -26,10 +26,10 @@ class Recorder:
     """
 
     def __init__(self, run: Optional[Run] = None) -> None:
-        self.kept: list[Done] = []
+        self.kept: list[CommandResult] = []
         self.ended = self.finishing = False
         # returns True if nothing can succeed any more, which also kills the running command
-        self.hopeless: Callable[[], bool] = never
+        self.hopeless: Callable[[], bool] = never_cancelled
         self.run: Run = run or partial(run_command, over=self.gives_up)
 
     def is_over(self) -> bool:
@@ -47,21 +47,23 @@ class Recorder:
         self.finishing = True
         self.ended = False
 
-    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None, **more: Any) -> Done:
+    def __call__(
+        self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None, **more: Any
+    ) -> CommandResult:
         """Run a command and record its result. Raises Ended, CommandNotRun."""
         if self.ended:
             raise Ended
         try:
             result = self.run(argv, timeout_s=timeout_s, input=input, **more)
         except CommandNotRun as error:
-            self.kept.append(Done(tuple(argv), NOT_RUN, "", error.what, False, 0.0))
+            self.kept.append(CommandResult(tuple(argv), NOT_RUN, "", error.what, False, 0.0))
             raise
         self.kept.append(result)
         if self.ended:
             raise Ended
         return result
 
-    def take(self) -> list[Done]:
+    def take(self) -> list[CommandResult]:
         """Return the commands that have run since the last call."""
         taken = self.kept
         self.kept = []

@@ -7,8 +7,8 @@ import re
 import shlex
 from typing import Any, Mapping, Sequence
 
-from sundog.solaris.columns import fields
-from sundog.solaris.run import Done
+from sundog.solaris.columns import split_fields
+from sundog.solaris.run import CommandResult
 from sundog.text import shorten
 from sundog.trial.course import FAILED, PASSED, SKIPPED, Outcome
 from sundog.trial.made import NAME
@@ -30,14 +30,14 @@ LISTINGS = (
 )
 
 
-def learn(standins: StandIns, done: Done) -> None:
+def learn(standins: StandIns, done: CommandResult) -> None:
     """Register for anonymisation the names in a command's output that do not belong to the self-test."""
     command = " ".join([done.argv[0].rpartition("/")[2], *done.argv[1:]])
     if command.startswith("fuser"):
         standins.learn("user", re.findall(r"\(([^)]*)\)", done.err))
     for beginning, kind, at, separator in LISTINGS:
         if command.startswith(beginning) and done.ok:
-            rows = [fields(line) if separator == ":" else line.split(separator) for line in done.out.splitlines()]
+            rows = [split_fields(line) if separator == ":" else line.split(separator) for line in done.out.splitlines()]
             names = [row[at].partition("/")[0] for row in rows if len(row) > at]
             standins.learn(kind, [name for name in names if not name.startswith(OURS)])
 
@@ -93,7 +93,7 @@ def row(number: int, one: Outcome) -> str:
     return f"{number:2d} {one.verdict:7s} {one.took_s:6.1f} s  {one.text}" + (f": {one.said}" if one.said else "")
 
 
-def commanded(prompt: str, done: Done, ours: Sequence[str]) -> list[str]:
+def commanded(prompt: str, done: CommandResult, ours: Sequence[str]) -> list[str]:
     status = "timed out" if done.timed_out else f"status {done.rc}"
     command = " ".join(map(shlex.quote, done.argv))
     about_us = any(word in command for word in ours) or done.argv[0].rpartition("/")[2] in WHOLE

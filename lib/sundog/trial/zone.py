@@ -18,7 +18,7 @@ from sundog.resource.parts.zoneattach import release_zone
 from sundog.resource.parts.zonefile import ZoneFile
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zones
-from sundog.solaris.zone.brands import brand
+from sundog.solaris.zone.brands import get_brand
 from sundog.trial.made import FOLDER, NAME, Made, TrialFailed
 from sundog.trial.pool import PLACE, synced
 
@@ -83,9 +83,9 @@ class Zone:
         Raises SundogError.
         """
         zones.configure(self.host.run, NAME, FILE)
-        zones.act(self.host.run, NAME, "install", *words, timeout_s=INSTALL_S)
-        zones.act(self.host.run, NAME, "detach", timeout_s=UNINSTALL_S)
-        zones.forget(self.host.run, NAME)
+        zones.run_zoneadm(self.host.run, NAME, "install", *words, timeout_s=INSTALL_S)
+        zones.run_zoneadm(self.host.run, NAME, "detach", timeout_s=UNINSTALL_S)
+        zones.delete_config(self.host.run, NAME)
 
     def start(self, force: bool = False) -> None:
         """Start the zone, and wait until it is online. Raises SundogError, TrialFailed."""
@@ -121,24 +121,24 @@ class Zone:
 
     def crash(self) -> None:
         """Halt the zone without detaching it, which leaves the host in the same state as after a reset."""
-        zones.act(self.host.run, NAME, "halt", timeout_s=resource.HALT_TIMEOUT_S)
+        zones.run_zoneadm(self.host.run, NAME, "halt", timeout_s=resource.HALT_TIMEOUT_S)
 
     def remove(self) -> None:
         """Remove the zone if it belongs to the self-test, and its files. Raises TrialFailed, SundogError."""
-        existing = zones.zones(self.host.run).get(NAME)
+        existing = zones.list_zones(self.host.run).get(NAME)
         if existing is not None:
             if existing.path != PATH:
                 raise TrialFailed(
                     f"zone {NAME} is at {existing.path}, so no trial has created it", f"zonecfg -z {NAME} info"
                 )
             if existing.state not in (*resource.INACTIVE_STATES, "incomplete"):
-                zones.act(self.host.run, NAME, "halt", timeout_s=resource.HALT_TIMEOUT_S)
+                zones.run_zoneadm(self.host.run, NAME, "halt", timeout_s=resource.HALT_TIMEOUT_S)
             if existing.state != "configured":
                 try:
-                    zones.act(self.host.run, NAME, "uninstall", "-F", timeout_s=UNINSTALL_S)
+                    zones.run_zoneadm(self.host.run, NAME, "uninstall", "-F", timeout_s=UNINSTALL_S)
                 except SundogError:  # the pool is destroyed next, with the zone's files
-                    release_zone(self.host, NAME, brand(existing.brand))
-            zones.forget(self.host.run, NAME)
+                    release_zone(self.host, NAME, get_brand(existing.brand))
+            zones.delete_config(self.host.run, NAME)
         logs = [path for pattern in LOGS for path in glob.glob(pattern) if is_own_file(path)]
         zoneedits.delete_baseline(f"{resource.CONFIG_COPIES_DIR}/{NAME}")
         for path in (FILE, f"{resource.CONFIG_COPIES_DIR}/{NAME}", *logs):

@@ -19,7 +19,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.link.key import load_key, require_trusted_owner
 from sundog.link.tcp.connections import raise_descriptor_limit
 from sundog.solaris.log import log
-from sundog.solaris.output import printing
+from sundog.solaris.output import run_with_output
 from sundog.witness.server import WitnessServer
 
 OK = 0
@@ -133,7 +133,7 @@ def problems(path: str) -> list[Problem]:
 def main(arguments: list[str]) -> int:
     options = parser().parse_args(arguments)
     if options.check:
-        return printing("sundogd", lambda: check(options.config, options.json))
+        return run_with_output("sundogd", lambda: check(options.config, options.json))
     raise_descriptor_limit()
     try:
         return asyncio.run(serve(load(options.config), options.config))

@@ -19,7 +19,7 @@ from sundog.link.key import load_key
 from sundog.link.tcp import proof
 from sundog.link.tcp.connections import HandshakeLimiter, peer_address
 from sundog.link.tcp.proof import LENGTH, AuthenticationFailed, MessageSigner
-from sundog.solaris.lock import OnlyOne
+from sundog.solaris.lock import SingleInstanceLock
 from sundog.witness.store import MOST_WRITERS, StoreFailed, WitnessStore
 
 _SILENT_FOR_S = 300.0
@@ -82,7 +82,7 @@ class WitnessServer:
             raise ConfigProblem("no cluster has a key that can be used", "'sundogd --witness --check' shows the reason")
         return keys
 
-    def _alone(self) -> OnlyOne:
+    def _alone(self) -> SingleInstanceLock:
         """Lock the directory, because two witnesses would write the same blocks with independent write numbers.
 
         No cluster can have the name of the lock file.
@@ -96,7 +96,7 @@ class WitnessServer:
                     f"warning: other users can replace the votes in {directory}; to prevent that, run "
                     f"'chown root {directory}; chmod 700 {directory}'"
                 )
-            return OnlyOne(
+            return SingleInstanceLock(
                 os.path.join(directory, ".witness.lock"),
                 f"another witness serves {directory}",
                 "stop it, or give each witness.yaml its own directory",

@@ -4,7 +4,7 @@ from pathlib import Path
 from typing import Callable, Optional, Sequence
 
 from lab.two_hosts import until
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from sundog.solaris.smf import SVCCFG
 from sunlab.lab import Lab
 
@@ -26,17 +26,19 @@ class Site:
             node, ["/bin/sh", "-c", f"SMF_FMRI=svc:/test {METHOD} {words}"], check=False, timeout=90
         ).returncode
 
-    def run_on_n2(self, argv: Sequence[str], *, timeout_s: float = 60, input: Optional[str] = None) -> Done:
+    def run_on_n2(self, argv: Sequence[str], *, timeout_s: float = 60, input: Optional[str] = None) -> CommandResult:
         return self.run_on("n2", argv, timeout_s=timeout_s, input=input)
 
-    def run_on(self, node: str, argv: Sequence[str], *, timeout_s: float = 60, input: Optional[str] = None) -> Done:
+    def run_on(
+        self, node: str, argv: Sequence[str], *, timeout_s: float = 60, input: Optional[str] = None
+    ) -> CommandResult:
         """Run a command on the node, like `run` in solaris/run.py. An input file of svccfg is copied to the node."""
         if argv[0] == SVCCFG:
             text = input if argv[2] == "-" else Path(argv[2]).read_text()
             argv = ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"]
             input = text
         done = self.lab.exec(node, argv, check=False, timeout=timeout_s, input=input)
-        return Done(tuple(argv), done.returncode, done.stdout, done.stderr, False, 0.0)
+        return CommandResult(tuple(argv), done.returncode, done.stdout, done.stderr, False, 0.0)
 
     def until(self, claim: Callable[[], bool], within_s: float = 20.0) -> None:
         until(claim, "the expected state", within_s)

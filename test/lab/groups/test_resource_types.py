@@ -15,8 +15,8 @@ from sundog.config.load import parse
 from sundog.resource import parameters
 from sundog.resource.parts.instances import cluster_batch, deletion_batch, group_fmris, method_line
 from sundog.resource.parts.layout import INSTANCE_PATTERNS, SmfSync
-from sundog.solaris.run import Done
-from sundog.solaris.smf import SVCCFG, configure, states
+from sundog.solaris.run import CommandResult
+from sundog.solaris.smf import SVCCFG, read_states, run_svccfg
 from sunlab.lab import Lab
 from sunlab.smf.configd import complete
 
@@ -441,7 +441,7 @@ def test_instances_are_finished_wherever_svccfg_was_killed(site: Site, node: str
     run = partial(site.run_on, node)
     lines_left = 0
 
-    def killed(argv: Sequence[str], **more: Any) -> Done:
+    def killed(argv: Sequence[str], **more: Any) -> CommandResult:
         """Simulate a kill of the coordinator and its svccfg, after `lines_left` lines of the property batch."""
         lines = Path(argv[2]).read_text().splitlines(keepends=True) if argv[0] == SVCCFG else []
         if not any(line.startswith("addpg") for line in lines):
@@ -456,13 +456,13 @@ def test_instances_are_finished_wherever_svccfg_was_killed(site: Site, node: str
             with pytest.raises(Killed):
                 SmfSync().apply(killed, cluster)
             SmfSync().apply(run, cluster)
-            made = states(run, *INSTANCE_PATTERNS)
+            made = read_states(run, *INSTANCE_PATTERNS)
             assert [seen.state for seen in made.values()] == ["disabled"] * 3
             assert len(site.sh(node, f"svcprop -p needs/entities -p sundog/group {' '.join(made)}").splitlines()) == 6
             assert run([SVCCFG, "-f", "-"], input=deletion_batch(made.keys())).ok
     finally:
         site.sh(node, f"rm {complete.FILE}")
-        run([SVCCFG, "-f", "-"], input=deletion_batch(states(run, *INSTANCE_PATTERNS).keys()))
+        run([SVCCFG, "-f", "-"], input=deletion_batch(read_states(run, *INSTANCE_PATTERNS).keys()))
 
 
 def test_a_parameter_that_a_release_renames_reaches_a_running_instance_without_a_restart(site: Site) -> None:
@@ -473,7 +473,7 @@ def test_a_parameter_that_a_release_renames_reaches_a_running_instance_without_a
     SmfSync().apply(site.run_on_n2, cluster)
     try:
         site.sh("n2", f"svcadm enable -ts {server} {ip} {group}")
-        configure(
+        run_svccfg(
             site.run_on_n2,
             f'select {service}\nsetprop stop/exec = astring: "{earlier}"\nselect {ip}\n'
             'delprop sundog/address\nsetprop sundog/cidr = astring: "10.79.0.101/24"\nrefresh\n',
@@ -487,7 +487,7 @@ def test_a_parameter_that_a_release_renames_reaches_a_running_instance_without_a
         assert "10.79.0.101" not in site.sh("n2", "ipadm show-addr")
     finally:
         site.sh("n2", f"svcadm disable -ts {group} {ip} {server}")
-        configure(site.run_on_n2, deletion_batch(set(instances)))
+        run_svccfg(site.run_on_n2, deletion_batch(set(instances)))
 
 
 def test_commands_of_a_user_have_the_users_project_and_privileges_and_are_otherwise_as_roots(site: Site) -> None:

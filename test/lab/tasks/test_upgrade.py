@@ -10,7 +10,7 @@ import pytest
 from lab.client import asking, missed
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
 from sundog.resource.parts.instances import method_line
-from sundog.solaris.smf import unquoted
+from sundog.solaris.smf import unquote_value
 from sunlab import image
 from sunlab.lab import Lab
 from sunlab.smf.configd import complete
@@ -122,7 +122,7 @@ def is_new(site: Site, node: str, pid: str) -> bool:
 
 def has_new_methods(site: Site, node: str) -> bool:
     running = site.sh(node, "svcprop -p start/exec sundog/resource/exec:tcp.server")
-    return unquoted(running.strip()) == method_line("exec", "start")
+    return unquote_value(running.strip()) == method_line("exec", "start")
 
 
 def missing_reports(site: Site) -> set:

@@ -90,7 +90,7 @@ def test_it_ends_with_an_error_if_another_runs(tmp_path, monkeypatch):
     def held(*_):
         raise ConfigProblem("another alertd runs", "")
 
-    monkeypatch.setattr(main, "OnlyOne", held)
+    monkeypatch.setattr(main, "SingleInstanceLock", held)
     with pytest.raises(SystemExit, match="1"):
         run_alertd(str(tmp_path))
 

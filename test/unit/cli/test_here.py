@@ -10,7 +10,7 @@ from sundog.config.fields import FileName
 from sundog.config.model import Cluster, Group, Resource
 from sundog.resource import zone
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandMissing, Done
+from sundog.solaris.run import CommandMissing, CommandResult
 from sundog.solaris.smf import RESTARTER
 from sundog.support.host import system, table
 from sundog.support.host.groups import refused
@@ -163,10 +163,10 @@ def test_an_smf_that_refuses_the_names_of_instances_is_no_host_for_groups() -> N
 
 
 def test_a_command_that_does_not_answer_is_no_other_host_and_one_that_is_absent_is() -> None:
-    def silent(argv: Any, **_: Any) -> Done:
-        return Done(tuple(argv), -9, "", "", True, 30.0)
+    def silent(argv: Any, **_: Any) -> CommandResult:
+        return CommandResult(tuple(argv), -9, "", "", True, 30.0)
 
-    def absent(argv: Any, **_: Any) -> Done:
+    def absent(argv: Any, **_: Any) -> CommandResult:
         raise CommandMissing("/usr/bin/ctstat cannot be run: No such file or directory")
 
     row = next(row for row in table.TABLE if row.name == "ctstat")

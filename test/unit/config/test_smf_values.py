@@ -9,7 +9,7 @@ from sundog.config.problems import ERROR, WARNING
 from sundog.errors import SundogError
 from sundog.resource import names, parameters
 from sundog.resource.parts.instances import cluster_batch, service_batch
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from sundog.solaris.svccfg import run_batch
 
 TEXT = """
@@ -34,7 +34,7 @@ def too_long(source, in_force=False):
 
 
 def accepts(argv, **_):
-    return Done(tuple(argv), 0, "", "", False, 0.0)
+    return CommandResult(tuple(argv), 0, "", "", False, 0.0)
 
 
 @pytest.mark.parametrize(("character", "counts"), [("x", 1), ("é", 2), ('"', 2), ("\\", 2), ("$", 3), ("%", 3)])

@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from sundog.console import main, settings, tls
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 
 TLS = "tls: {certificate_file: FOLDER/certificate.pem, key_file: FOLDER/key.pem}\n"
 
@@ -122,7 +122,7 @@ def test_a_console_on_all_addresses_has_them_in_its_certificate(tmp_path):
             r"net0/a:static:ok:fd00\:\:1/64",
             "net2/v4:static:duplicate:10.0.2.1/24",
         ]
-        return Done(tuple(argv), 0, "\n".join(rows), "", False, 0)
+        return CommandResult(tuple(argv), 0, "\n".join(rows), "", False, 0)
 
     assert tls.listening_addresses("10.0.0.7", ipadm) == ["10.0.0.7"]
     tls.self_signed_context(str(tmp_path), tls.listening_addresses("0.0.0.0", ipadm))

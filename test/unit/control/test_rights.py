@@ -16,7 +16,7 @@ from sundog.control.operations import COMMAND, MANAGE, OPERATIONS, READ, ROOT, T
 from sundog.control.rights import Denied, Rights, check_permission, derive_rights
 from sundog.daemon import control
 from sundog.solaris import rbac
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from unit.control.desk import UIDS, coordinator, users
 
 ZONES = {"web": ["web1"], "web2": [], "pair": ["a", "b"]}
@@ -258,8 +258,8 @@ def test_a_caller_of_another_zone_is_nobody(shop):
 def test_an_authorisation_is_added_to_those_that_a_role_has(tmp_path):
     (tmp_path / "attr").write_text("#dba::::auths=x.y\ndba::::type=role;auths=a.b,\\\nc.d;profiles=All\n")
     ran = []
-    rbac.assign(
-        lambda argv, **_: ran.append(argv) or Done((), 0, "", "", False, 0),
+    rbac.assign_authorisations(
+        lambda argv, **_: ran.append(argv) or CommandResult((), 0, "", "", False, 0),
         "dba",
         ["e.f"],
         False,

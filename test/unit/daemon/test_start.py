@@ -52,7 +52,7 @@ def run_with_hanging_thread() -> None:
         return HANGING_STATUS
 
     main.DaemonRun = lambda *parts: MagicMock(serve=serve)
-    main.be_urgent = main.require_global_zone = str
+    main.enter_realtime_class = main.require_global_zone = str
     main.main()
 
 

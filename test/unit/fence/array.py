@@ -5,7 +5,7 @@ It follows SPC-4, 5.13, with one path for each host. `test/data/sg_persist` has 
 
 from typing import Any, Optional, Sequence
 
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 
 TYPES = {"1": "Write Exclusive", "5": "Write Exclusive, registrants only", "7": "Write Exclusive, all registrants"}
 CONFLICT = 24
@@ -28,10 +28,10 @@ class Array:
         self.asked: list[Sequence[str]] = []
 
     def run_on(self, host: str) -> Any:
-        def run(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+        def run(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
             self.asked.append(argv)
             rc, out, err = self._answer(host, list(argv[1:]))
-            return Done(tuple(argv), rc, out, err, False, 0.01)
+            return CommandResult(tuple(argv), rc, out, err, False, 0.01)
 
         return run
 

@@ -26,7 +26,7 @@ from sundog.fence.parts.device import (
 from sundog.fence.parts.sequence import create_device, read_power_state, switch_off
 from sundog.fence.redfish import Params as Redfish
 from sundog.fence.redfish import RedfishDevice
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 
 
 class Tool:
@@ -38,10 +38,10 @@ class Tool:
         self.asked: list[Sequence[str]] = []
         self.inputs: list[Optional[str]] = []
 
-    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
         self.asked.append(argv)
         self.inputs.append(input)
-        return Done(tuple(argv), *self.answer, self.timed_out, timeout_s)
+        return CommandResult(tuple(argv), *self.answer, self.timed_out, timeout_s)
 
 
 @pytest.fixture
@@ -54,7 +54,7 @@ def password(tmp_path: Path) -> str:
 
 @pytest.fixture
 def ipmi(password: str, monkeypatch: pytest.MonkeyPatch) -> Callable[[Tool], IpmiDevice]:
-    monkeypatch.setattr("sundog.solaris.watchdog._IPMITOOL", ("/bin/sh",))
+    monkeypatch.setattr("sundog.solaris.watchdog._IPMITOOL_PATHS", ("/bin/sh",))
     return lambda tool: IpmiDevice(FenceLevel("ipmi", Ipmi("10.9.0.1", "sundog", password, 3)), "n1", tool)
 
 

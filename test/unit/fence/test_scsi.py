@@ -18,8 +18,8 @@ from sundog.fence.parts.device import OFF, ON, FenceFailed, NoAnswer
 from sundog.fence.parts.sequence import create_device, switch_off
 from sundog.fence.scsi import ScsiDevice
 from sundog.solaris import sgpersist, unended
-from sundog.solaris.run import CommandNotRun, Done
-from sundog.solaris.sgpersist import Disk, NotSupported, Reservation
+from sundog.solaris.run import CommandNotRun, CommandResult
+from sundog.solaris.sgpersist import Reservation, ReservationsNotSupported, ScsiDisk
 from unit.fence.array import Array
 
 A = "/dev/rdsk/c0t3d0s2"
@@ -88,34 +88,36 @@ def test_all_slices_of_a_disk_have_one_reservation(path: str, disk: str) -> None
 def said(name: str, rc: int = 0) -> Any:
     """Answer every command with captured output of a real disk."""
     text = (CAPTURES / name).read_text()
-    return lambda argv, timeout_s: Done(tuple(argv), rc, "" if rc else text, text if rc else "", False, timeout_s)
+    return lambda argv, timeout_s: CommandResult(
+        tuple(argv), rc, "" if rc else text, text if rc else "", False, timeout_s
+    )
 
 
 def test_what_a_real_disk_says_is_understood() -> None:
-    assert Disk(A, said("no-keys")).keys(5) == frozenset()
-    assert Disk(A, said("one-key")).keys(5) == {reservation_key("shop", "n1")}
-    assert Disk(A, said("two-keys")).keys(5) == {reservation_key("shop", "n1"), reservation_key("shop", "n2")}
-    assert Disk(A, said("no-reservation")).reservation(5) is None
-    assert Disk(A, said("reservation")).reservation(5) == Reservation(
+    assert ScsiDisk(A, said("no-keys")).keys(5) == frozenset()
+    assert ScsiDisk(A, said("one-key")).keys(5) == {reservation_key("shop", "n1")}
+    assert ScsiDisk(A, said("two-keys")).keys(5) == {reservation_key("shop", "n1"), reservation_key("shop", "n2")}
+    assert ScsiDisk(A, said("no-reservation")).read_reservation(5) is None
+    assert ScsiDisk(A, said("reservation")).read_reservation(5) == Reservation(
         reservation_key("shop", "n1"), sgpersist.REGISTRANTS_ONLY
     )
-    held = Disk(A, said("other-reservation")).reservation(5)
+    held = ScsiDisk(A, said("other-reservation")).read_reservation(5)
     assert held == Reservation(reservation_key("shop", "n1"), "Write Exclusive")
-    able = Disk(A, said("capabilities")).abilities(5)
-    assert able.registrants_only and not able.lasting
+    able = ScsiDisk(A, said("capabilities")).read_capabilities(5)
+    assert able.registrants_only and not able.persists_through_power_loss
 
 
 @pytest.mark.parametrize(
     ("name", "rc", "kind", "word"),
     [
-        ("conflict", 24, sgpersist.Conflict, "reservation conflict"),
-        ("unsupported", 5, NotSupported, "does not support"),
-        ("no-device", 52, sgpersist.DiskSilent, "cannot be opened"),
+        ("conflict", 24, sgpersist.ReservationConflict, "reservation conflict"),
+        ("unsupported", 5, ReservationsNotSupported, "does not support"),
+        ("no-device", 52, sgpersist.DiskNotResponding, "cannot be opened"),
     ],
 )
 def test_what_a_real_disk_refuses_becomes_an_error_with_what_to_do(name: str, rc: int, kind: type, word: str) -> None:
     with pytest.raises(kind) as raised:
-        Disk(A, said(name, rc)).preempt(1, 2, True, 5)
+        ScsiDisk(A, said(name, rc)).preempt(1, 2, True, 5)
     assert A in raised.value.what and word in raised.value.what  # type: ignore[attr-defined]
     assert raised.value.remedy and raised.value.said  # type: ignore[attr-defined]
 
@@ -123,24 +125,24 @@ def test_what_a_real_disk_refuses_becomes_an_error_with_what_to_do(name: str, rc
 def test_a_reservation_conflict_is_one_on_illumos_too() -> None:
     """The driver returns EACCES, and sg_persist adds 50. A disk that may not be opened gives the same status."""
     text = "Persistent reservation out: pass-through os error: Permission denied\nPR out (Reserve): Permission denied\n"
-    with pytest.raises(sgpersist.Conflict):
-        Disk(A, lambda argv, timeout_s: Done(tuple(argv), 63, "", text, False, 0.1)).reserve(1, 5)
+    with pytest.raises(sgpersist.ReservationConflict):
+        ScsiDisk(A, lambda argv, timeout_s: CommandResult(tuple(argv), 63, "", text, False, 0.1)).reserve(1, 5)
     refused = f"sg_persist: error opening file {A} (rw): Permission denied\n"
-    with pytest.raises(sgpersist.DiskSilent, match="cannot be opened"):
-        Disk(A, lambda argv, timeout_s: Done(tuple(argv), 63, "", refused, False, 0.1)).reserve(1, 5)
+    with pytest.raises(sgpersist.DiskNotResponding, match="cannot be opened"):
+        ScsiDisk(A, lambda argv, timeout_s: CommandResult(tuple(argv), 63, "", refused, False, 0.1)).reserve(1, 5)
 
 
 def test_a_unit_attention_is_no_answer(array: Array) -> None:
     array.attentions = 2
-    assert len(Disk(A, array.run_on("n1")).keys(5)) == 3
+    assert len(ScsiDisk(A, array.run_on("n1")).keys(5)) == 3
     array.attentions = 9
     with pytest.raises(SundogError, match="status 6"):
-        Disk(A, array.run_on("n1")).keys(5)
+        ScsiDisk(A, array.run_on("n1")).keys(5)
 
 
 def test_words_that_are_no_answer_are_an_error() -> None:
-    blank = Disk(A, lambda argv, timeout_s: Done(tuple(argv), 0, "what?\n", "", False, timeout_s))
-    for ask in (blank.keys, blank.reservation):
+    blank = ScsiDisk(A, lambda argv, timeout_s: CommandResult(tuple(argv), 0, "what?\n", "", False, timeout_s))
+    for ask in (blank.keys, blank.read_reservation):
         with pytest.raises(SundogError):
             ask(5)
 
@@ -326,7 +328,7 @@ def test_a_tool_that_cannot_be_run_fails_and_is_no_silent_disk(array: Array, mon
 def wait_until_it_hangs(disk: str, begun: Path, count: int) -> None:
     """On a loaded machine the command may start, and be killed, after the registration has timed out."""
     end = time.monotonic() + 60
-    while not (unended.about(disk) and len(begun.read_text().split()) >= count):
+    while not (unended.pids_using_path(disk) and len(begun.read_text().split()) >= count):
         assert time.monotonic() < end
         time.sleep(0.01)
 
@@ -335,7 +337,7 @@ def end_what_asks(disk: str, pid: str) -> None:
     """Leave no process blocked on the disk for the next test."""
     os.kill(int(pid), signal.SIGKILL)
     end = time.monotonic() + 10
-    while unended.about(disk):
+    while unended.pids_using_path(disk):
         assert time.monotonic() < end
 
 
@@ -364,10 +366,10 @@ def test_a_disk_that_still_hangs_is_not_asked_again(tmp_path: Path, monkeypatch:
 
 
 def test_what_goes_wrong_here_is_not_called_the_disks_silence() -> None:
-    def broken(argv: Any, timeout_s: float) -> Done:
+    def broken(argv: Any, timeout_s: float) -> CommandResult:
         raise OSError(24, "Too many open files")
 
-    def full(argv: Any, timeout_s: float) -> Done:
+    def full(argv: Any, timeout_s: float) -> CommandResult:
         raise CommandNotRun("sg_persist cannot be run: Too many open files", "pfiles 1")
 
     by = Registrant("shop", reservation_key("shop", "n1"), {}, lambda: True)

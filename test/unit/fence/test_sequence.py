@@ -17,7 +17,7 @@ from sundog.fence.parts.device import (
     NoAnswer,
 )
 from sundog.fence.parts.sequence import switch_off, switch_on
-from sundog.solaris.run import CommandNotRun, Done
+from sundog.solaris.run import CommandNotRun, CommandResult
 from unit.fence.test_devices import Tool, agent_with
 
 
@@ -68,17 +68,17 @@ class Machine(Tool):
         self.state = state
         self.wakes = wakes
 
-    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
         super().__call__(argv, timeout_s=timeout_s, input=input)
         action = (input or "").splitlines()[0].partition("=")[2]
         on = self.state == "running"
         if action == "status":
-            return Done(tuple(argv), 0 if on else 2, f"Status: {'ON' if on else 'OFF'}\n", "", False, 0.0)
+            return CommandResult(tuple(argv), 0 if on else 2, f"Status: {'ON' if on else 'OFF'}\n", "", False, 0.0)
         if action == "off" and on:  # else: Success: Already OFF
             self.state = "off"
         elif action == "on" and self.wakes:
             self.state = "running"
-        return Done(tuple(argv), 0, "", "", False, 0.0)
+        return CommandResult(tuple(argv), 0, "", "", False, 0.0)
 
 
 @pytest.mark.parametrize(

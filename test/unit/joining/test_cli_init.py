@@ -194,7 +194,7 @@ def test_an_address_that_another_machine_has_as_well_is_told(monkeypatch: pytest
 
 def test_the_controller_is_asked_for_its_address(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
-    monkeypatch.setattr(here.watchdog, "program", lambda: "/usr/sbin/ipmitool")
+    monkeypatch.setattr(here.watchdog, "find_ipmitool", lambda: "/usr/sbin/ipmitool")
     told = (
         "Set in Progress         : Set Complete\nIP Address Source       : Static Address\n"
         "IP Address              : 10.9.0.1\nSubnet Mask             : 255.255.255.0\n"

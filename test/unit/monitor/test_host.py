@@ -9,7 +9,7 @@ import pytest
 
 from sundog.monitor import ask, console, disk
 from sundog.monitor.parts import diskio, forecast, host
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from unit.monitor.test_system import BAD, GOOD, UNKNOWN, look
 
 GIB = 1 << 30
@@ -60,7 +60,7 @@ def prints(monkeypatch, tmp_path):
 
     def run(argv, **_):
         text = next((text for part, text in outputs.items() if part in " ".join(argv)), None)
-        return Done(tuple(argv), int(text is None), text or "", "", False, 0.0)
+        return CommandResult(tuple(argv), int(text is None), text or "", "", False, 0.0)
 
     monkeypatch.setattr(host, "run", run)
     monkeypatch.setattr(forecast, "SAMPLES_DIRECTORY", str(tmp_path))

@@ -9,7 +9,7 @@ import pytest
 from sundog.kinds import MONITORS, Condition
 from sundog.monitor import ask
 from sundog.monitor.parts import host
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from sundog.words import build_params
 from unit.monitor.real_servers import SERVERS, SOURCE, private_network
 from unit.monitor.test_databases import greets
@@ -147,7 +147,7 @@ def test_a_link_an_ipmp_group_or_a_directory_is_gone(tmp_path, monkeypatch):
 
     def run(argv, **_):
         error = "dladm: link net9 is not valid: object not found\n" if "show-link" in argv else ""
-        return Done(tuple(argv), int(bool(error)), "", error, False, 0.0)
+        return CommandResult(tuple(argv), int(bool(error)), "", error, False, 0.0)
 
     monkeypatch.setattr(host, "run", run)
     assert_missing(lambda **more: look("nic", **more), "no link net9", link="net9")

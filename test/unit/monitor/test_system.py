@@ -8,7 +8,7 @@ import pytest
 from sundog.kinds import MONITORS, Condition, State
 from sundog.monitor import ask
 from sundog.monitor.parts import inside, talk
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from sundog.words import build_params
 from unit.talkers import Act, goes_on_for_ever, says, server
 
@@ -112,9 +112,9 @@ class Host:
 
         monkeypatch.setattr(sundog.solaris.user, "run_as", lambda user, argv, **more: self(argv, **more))
 
-    def __call__(self, argv: Any, **_: Any) -> Done:
+    def __call__(self, argv: Any, **_: Any) -> CommandResult:
         self.asked.append(" ".join(argv))
-        return Done(tuple(argv), self.answer[0], self.answer[1], "", False, 0.0)
+        return CommandResult(tuple(argv), self.answer[0], self.answer[1], "", False, 0.0)
 
 
 @pytest.mark.parametrize(
@@ -192,13 +192,13 @@ def test_a_command_runs_as_its_user_in_the_zone_as_it_stands(monkeypatch: pytest
 
 
 def test_a_command_that_the_zone_ends_first_has_run_out_of_time_too() -> None:
-    assert inside.decode_result(Done(("zlogin",), 0, "", "", False, 5.1), 5.0).timed_out
+    assert inside.decode_result(CommandResult(("zlogin",), 0, "", "", False, 5.1), 5.0).timed_out
 
 
 @pytest.mark.parametrize("err", ["zlogin: login allowed only to running zones.\n", "su: Unknown id: app\n"])
 def test_a_zone_that_lets_nobody_in_says_nothing_of_what_runs_there(err: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    def run(argv: Any, **_: Any) -> Done:
-        return Done(tuple(argv), 1, "", err, False, 0.0)
+    def run(argv: Any, **_: Any) -> CommandResult:
+        return CommandResult(tuple(argv), 1, "", err, False, 0.0)
 
     monkeypatch.setattr(talk, "run", run)
     found = look("command", "web1", run="/opt/ask")

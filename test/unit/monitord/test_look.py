@@ -15,7 +15,7 @@ from sundog.monitord.look import KeepRunner, run_check
 from sundog.monitord.watch import CheckOrder, CheckSpec
 from sundog.resource import exec as exec_
 from sundog.resource import nfs_share, zpool
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from sundog.solaris.storage import pooldisks
 
 
@@ -28,11 +28,11 @@ class Commands:
         self.asked = 0
         self.limits: list[float] = []
 
-    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> CommandResult:
         self.asked += 1
         self.limits.append(timeout_s)
         time.sleep(0.02)
-        return Done(tuple(argv), 0, self.out, "", self.timed_out, 0.02)
+        return CommandResult(tuple(argv), 0, self.out, "", self.timed_out, 0.02)
 
 
 def order(type_name: str = "zpool", how: str = PROBE, within_s: float = 30.0, **params: str) -> CheckOrder:
@@ -58,7 +58,7 @@ def test_all_who_ask_the_same_in_a_round_cost_one_command() -> None:
 
 
 def test_a_command_that_cannot_be_asked_is_that_for_all() -> None:
-    def refuse(*_: Any, **__: Any) -> Done:
+    def refuse(*_: Any, **__: Any) -> CommandResult:
         raise SundogError("no process")
 
     answers = CommandCache(refuse)
@@ -107,11 +107,11 @@ def test_a_pool_that_hangs_holds_one_process_and_no_look_at_its_share(monkeypatc
     back = threading.Event()
     limits: list[float] = []
 
-    def hangs(argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
+    def hangs(argv: Sequence[str], *, timeout_s: float, input: Any = None) -> CommandResult:
         limits.append(timeout_s)
         begun.set()
         assert back.wait(60)
-        return Done(tuple(argv), 1, "", "No space left on device", False, 0.0)
+        return CommandResult(tuple(argv), 1, "", "No space left on device", False, 0.0)
 
     keeping = KeepRunner(hangs)
     share = order("nfs-share", path="/shop")
@@ -149,7 +149,7 @@ def test_a_look_tells_how_long_a_command_may_take_to_come_up() -> None:
 def test_a_server_that_is_stopped_before_its_first_answer_gets_no_time_to_come_up(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(exec_, "stopped", lambda run, fmri: (4711,))
+    monkeypatch.setattr(exec_, "stopped_pids", lambda run, fmri: (4711,))
     found = run_check(
         CommandCache(Commands()), order("exec", how=SECONDARY, start="/opt/run &", probe="/opt/ask")
     ).result
@@ -169,7 +169,7 @@ def test_where_there_is_no_other_way_to_look_nothing_is_found(monkeypatch: pytes
 
 
 def test_a_pool_that_has_another_guid_is_identified_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(pooldisks, "FOLDER", str(tmp_path))
+    monkeypatch.setattr(pooldisks, "CACHE_DIRECTORY", str(tmp_path))
     commands = Commands("tank\tONLINE\t22\n")
     for known, found in (("22", None), ("11", {"pool tank": "22"})):
         again = order(pool="tank")._replace(identify=False, identity={"pool tank": known})

@@ -45,7 +45,9 @@ def write_label(path, guid, members, txg=10, history=0, order="<", state=1):
         "guid": guid,
         "vdev_tree": tree,
     }
-    front = (bytes(label_reader.CONFIG_AT) + b"\1\1\0\0" + _nvlist(config)).ljust(label_reader.UBERBLOCKS_AT, b"\0")
+    front = (bytes(label_reader.CONFIG_OFFSET) + b"\1\1\0\0" + _nvlist(config)).ljust(
+        label_reader.UBERBLOCKS_OFFSET, b"\0"
+    )
     uberblock = struct.pack(f"{order}6Q", label_reader.UBERBLOCK_MAGIC, 5000, txg, 0, txg, history)
     path.write_bytes(2 * (front + uberblock).ljust(label_reader.LABEL_SIZE, b"\0"))
 

@@ -132,7 +132,7 @@ def test_an_iscsi_target_counts_while_a_volume_is_served(units, expected):
 
 @pytest.mark.parametrize("protocol, words", [("nfs", {}), ("smb", {"name": "files"})])
 def test_a_share_counts(protocol, words, tmp_path, monkeypatch):
-    monkeypatch.setattr(shares, "TABLE", str(tmp_path / "sharetab"))
+    monkeypatch.setattr(shares, "SHARETAB", str(tmp_path / "sharetab"))
     assert found(f"{protocol}-share", {"path": "/files", **words}) is None
     (tmp_path / "sharetab").write_text(f"/files\t-\t{protocol}\trw\n")
     assert found(f"{protocol}-share", {"path": "/files", **words}) == (True, f"unshare -F {protocol} /files")

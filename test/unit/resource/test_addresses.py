@@ -189,7 +189,7 @@ def test_a_host_that_takes_addresses_away_is_unfit(monkeypatch: pytest.MonkeyPat
         "ipadm show-if": (0, "net0:ok\n", ""),
         "svcs": (0, "online - svc:/network/physical:nwam\n", ""),
     }
-    monkeypatch.setattr(neighbours, "watched", lambda *_: "")
+    monkeypatch.setattr(neighbours, "probe_with_cache", lambda *_: "")
     assert ["svcadm disable" in one.remedy for one in floating_ip.preflight(here, IP)] == [True]
     monkeypatch.setattr(netprofile, "NETADM", "/bin/sh")
     for active, said in (("DefaultFixed", []), ("Automatic", ["network profile Automatic is reactive"])):
@@ -210,8 +210,8 @@ def test_an_address_that_another_machine_has_beside_its_owner_is_found_by_the_st
         sources.append(source)
         return answers.pop(0)
 
-    monkeypatch.setattr(neighbours, "rivals", rivals)
-    monkeypatch.setattr(neighbours, "watched", lambda interface, address, ask, *_: ask(interface, address))
+    monkeypatch.setattr(neighbours, "probe_datalink", rivals)
+    monkeypatch.setattr(neighbours, "probe_with_cache", lambda interface, address, ask, *_: ask(interface, address))
     assert floating_ip.preflight(here, IP) == []
     assert "two machines use 10.0.0.100, 2:8:20:a:b:c and 0:1:2:3:4:5" in str(floating_ip.preflight(here, IP)[0])
     assert all(sources)  # without a source address, a host that is just starting the address would give it up
@@ -219,7 +219,7 @@ def test_an_address_that_another_machine_has_beside_its_owner_is_found_by_the_st
 
 def test_a_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytest.MonkeyPatch) -> None:
     here, script = host()
-    monkeypatch.setattr(neighbours, "watched", lambda *_: "")
+    monkeypatch.setattr(neighbours, "probe_with_cache", lambda *_: "")
     script.answers = {"zoneadm list": zone("configured"), "ipadm show-addr": (0, OWN, ""), "ipadm show-if": NOTHING}
     assert floating_ip.preflight(here, INSIDE) == []
     bare = INSIDE._replace(interface=floating_ip.InterfaceName("net3"))
@@ -251,8 +251,8 @@ def test_on_ipmp_an_active_member_asks_who_answers_and_the_other_members_do_not_
         def close(self) -> None:
             pass
 
-    monkeypatch.setattr(neighbours, "wire", Member)
-    monkeypatch.setattr(neighbours, "ASKED", str(tmp_path))
+    monkeypatch.setattr(neighbours, "open_datalink", Member)
+    monkeypatch.setattr(neighbours, "CACHE_DIRECTORY", str(tmp_path))
     clock = iter(range(1000))
     monkeypatch.setattr(neighbours, "time", SimpleNamespace(time=time.time, monotonic=lambda: next(clock) / 100))
     here, script = host(ipmpstat=(0, "ipmp0:net1 net2 (net0) [net3]\nipmp1:net5\n", ""))

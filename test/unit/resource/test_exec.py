@@ -14,7 +14,7 @@ from sundog.config.fields import Command
 from sundog.kinds import Condition
 from sundog.resource import exec as exec_
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, Done
+from sundog.solaris.run import CommandFailed, CommandResult
 from unit.resource.test_types import PERMIT
 from unit.scripted import alive, contract, host
 
@@ -74,7 +74,7 @@ def test_no_error_repeats_what_a_command_was_given(ends: str, monkeypatch: pytes
     with pytest.raises(exec_.CommandStatus, match="start command /bin/true ") as failed:
         exec_.start(host()[0], exec_.Params(command, timeout=exec_.CommandTimeout("200ms")), PERMIT)
     state = exec_.probe(host()[0], exec_.Params(command, probe=command, timeout=exec_.CommandTimeout("200ms")))
-    asked = Done((exec_.SHELL, "-c", command), 1, "", "", False, 0.1)
+    asked = CommandResult((exec_.SHELL, "-c", command), 1, "", "", False, 0.1)
     assert "sesame" not in f"{failed.value} {state} {CommandFailed(asked)}"
 
 
@@ -91,9 +91,9 @@ def test_a_start_command_that_fails_leaves_nothing_behind(tmp_path: Path, monkey
 def contracts(tmp_path: Path, *, also: int) -> Any:
     """Answer ctstat as in a start method: list this process, ctstat itself, and the pids stored in tmp_path."""
 
-    def run(argv: Sequence[str], **named: Any) -> Done:
+    def run(argv: Sequence[str], **named: Any) -> CommandResult:
         others = alive(*(int(file.read_text()) for file in tmp_path.glob("pid*")))
-        return Done(tuple(argv), 0, contract(71, APP, os.getpid(), also, *others), "", False, 0.0)
+        return CommandResult(tuple(argv), 0, contract(71, APP, os.getpid(), also, *others), "", False, 0.0)
 
     return run
 

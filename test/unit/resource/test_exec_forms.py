@@ -22,7 +22,7 @@ from sundog.resource import exec as exec_
 from sundog.resource import parameters
 from sundog.resource.parts import instances, pidfile
 from sundog.solaris.host import Host
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from unit.resource.test_types import PERMIT
 from unit.scripted import alive, contract
 from unit.two_nodes import TWO
@@ -39,13 +39,13 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Host]:
     listed = tmp_path / "members"
     listed.touch()
 
-    def run(argv: Sequence[str], **named: Any) -> Done:
+    def run(argv: Sequence[str], **named: Any) -> CommandResult:
         if "etime=" in argv:
             said = subprocess.run(["ps", *argv[1:]], capture_output=True, text=True)
-            return Done(tuple(argv), said.returncode, said.stdout, "", False, 0.0)
+            return CommandResult(tuple(argv), said.returncode, said.stdout, "", False, 0.0)
         pids = alive(*map(int, listed.read_text().split()))
         out = contract(71, APP, *pids) if argv[0].endswith("ctstat") else "".join(f"{pid} S\n" for pid in pids)
-        return Done(tuple(argv), 0, out, "", False, 0.0)
+        return CommandResult(tuple(argv), 0, out, "", False, 0.0)
 
     here = Host(run)
     here.fmri = APP
@@ -154,7 +154,7 @@ def test_a_start_waits_for_a_pid_file_that_appears_late(host: Host) -> None:
 def test_a_start_without_its_pid_file_fails_and_leaves_nothing(host: Host, start: str, timeout: str, said: str) -> None:
     with pytest.raises(exec_.CommandStatus, match=f"does not exist, and {said}"):
         exec_.start(host, with_pidfile(start, timeout=exec_.CommandTimeout(timeout)), PERMIT)
-    assert not exec_.members(host.run, APP)
+    assert not exec_.list_members(host.run, APP)
 
 
 def test_what_a_stop_command_leaves_is_ended_long_before_the_limit_if_it_takes_sigterm(
@@ -167,7 +167,7 @@ def test_what_a_stop_command_leaves_is_ended_long_before_the_limit_if_it_takes_s
     exec_.start(host, p, PERMIT)
     began_at = time.monotonic()
     exec_.stop(host, p)
-    assert not exec_.members(host.run, APP) and time.monotonic() < began_at + 60
+    assert not exec_.list_members(host.run, APP) and time.monotonic() < began_at + 60
 
 
 # ---- the configuration

@@ -11,7 +11,7 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.resource import module, parameters
 from sundog.resource.parts.instances import cluster_batch, method_line
-from sundog.solaris.smf import quoted
+from sundog.solaris.smf import quote_value
 from sundog.words import build_params, decode_value, encode_value, parse_args
 
 TEXT = """
@@ -96,7 +96,7 @@ def test_what_is_no_longer_configured_is_deleted_last_and_its_group_first() -> N
 def test_a_command_without_stop_is_ended_by_smf_itself() -> None:
     assert 'setprop stop/exec = astring: ":kill"' in section(cluster_batch(cluster(), set()), APP)
     other = section(cluster_batch(cluster(more=", stop: /opt/app/stop"), {APP}), APP)
-    assert f"setprop stop/exec = astring: {quoted(method_line('exec', 'stop'))}" in other
+    assert f"setprop stop/exec = astring: {quote_value(method_line('exec', 'stop'))}" in other
 
 
 def test_a_command_has_the_time_to_stop_that_it_was_given() -> None:

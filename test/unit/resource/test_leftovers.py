@@ -14,7 +14,7 @@ from sundog.kinds import Permit
 from sundog.resource import exec as exec_type
 from sundog.resource import floating_ip, zpool
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, Done
+from sundog.solaris.run import CommandFailed, CommandResult
 from sundog.solaris.storage.zpool import PoolSuspended
 from unit import scripted
 
@@ -36,12 +36,12 @@ def test_a_pool_counts_as_stopped_only_when_no_start_method_can_import_it_yet(
 ) -> None:
     """svc.startd has restarted and forgotten the method, so the instance is disabled at once."""
 
-    def run(argv: Sequence[str], **_: Any) -> Done:
+    def run(argv: Sequence[str], **_: Any) -> CommandResult:
         if argv[0].endswith("ctstat"):
             text = scripted.contract(71, "svc:/system/sundog/resource/zpool:web,data", *scripted.alive(method.pid))
-            return Done(tuple(argv), 0, text, "", False, 0.0)
+            return CommandResult(tuple(argv), 0, text, "", False, 0.0)
         assert argv[1] == "list" and not (tmp_path / "imported").exists()
-        return Done(tuple(argv), 1, "", "cannot open 'tank': no such pool\n", False, 0.0)
+        return CommandResult(tuple(argv), 1, "", "cannot open 'tank': no such pool\n", False, 0.0)
 
     host = LocalHostOperations()
     host.host = Host(run)
@@ -95,13 +95,13 @@ class Ipadm:
         self.objects: dict[str, Optional[str]] = {"net0/v4": "10.0.0.1/24"}
         self.dies = True
 
-    def __call__(self, argv: Sequence[str], **_: Any) -> Done:
+    def __call__(self, argv: Sequence[str], **_: Any) -> CommandResult:
         verb = argv[1]
         name = argv[-1]
         out = ""
         err = ""
         if argv[0].endswith("ipmpstat"):
-            return Done(tuple(argv), 1, "", "no IPMP", False, 0.0)
+            return CommandResult(tuple(argv), 1, "", "no IPMP", False, 0.0)
         if verb == "show-addr":
             out = "".join(
                 f"{one}:static:ok:{cidr}\n"
@@ -116,8 +116,8 @@ class Ipadm:
             self.objects[name] = None if self.dies else argv[argv.index("-a") + 1]
             killed = self.dies
             self.dies = False
-            return Done(tuple(argv), -9 if killed else 0, "", "", killed, 30.0)
-        return Done(tuple(argv), 1 if err else 0, out, err, False, 0.0)
+            return CommandResult(tuple(argv), -9 if killed else 0, "", "", killed, 30.0)
+        return CommandResult(tuple(argv), 1 if err else 0, out, err, False, 0.0)
 
 
 def test_an_address_starts_again_after_ipadm_was_killed() -> None:

@@ -15,7 +15,7 @@ from sundog.resource import dataset, filesystem, nas
 from sundog.resource.parts import mounting
 from sundog.resource.parts.mounting import FileSystemBusy, Mountpoint, MountpointInUse
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, Done
+from sundog.solaris.run import CommandFailed, CommandResult
 from unit.scripted import Script, host
 
 PERMIT = Permit(4, False, "first start")
@@ -193,7 +193,9 @@ def test_what_the_cluster_has_mounted_below_goes_first_and_holds_nothing_up() ->
 
 
 def test_a_disk_that_answers_late_is_not_gone() -> None:
-    slow = Host(lambda argv, *, timeout_s: Done(tuple(argv), -9 if timeout_s < 20 else 0, "", "", timeout_s < 20, 0.0))
+    slow = Host(
+        lambda argv, *, timeout_s: CommandResult(tuple(argv), -9 if timeout_s < 20 else 0, "", "", timeout_s < 20, 0.0)
+    )
     assert filesystem.second_look(slow, ufs("/u")).condition is Condition.UNKNOWN
     assert nas.second_look(slow, far()).condition is Condition.UNKNOWN
 

@@ -8,7 +8,7 @@ from sundog.config.fields import PoolName
 from sundog.resource import zpool
 from sundog.resource.parts import holding
 from sundog.solaris.storage import units
-from sundog.solaris.storage.zpool import PoolBusy, listing
+from sundog.solaris.storage.zpool import PoolBusy, parse_pools
 from unit.scripted import host
 
 POOL = zpool.Params(PoolName("tank"))
@@ -28,12 +28,12 @@ LISTED = """   pool: {}
 
 def test_a_pool_that_shares_a_spare_with_another_is_unfit() -> None:
     text = LISTED.format("tank", 1, "tank") + LISTED.format("db", 2, "db")
-    assert [(one.disks, one.spares) for one in listing(text)] == [(("c0t1d0",), ("c0t9d0",))] * 2
+    assert [(one.disks, one.spares) for one in parse_pools(text)] == [(("c0t1d0",), ("c0t9d0",))] * 2
     assert "disk c0t9d0 is a spare of pool tank and of pool db" in str(
-        zpool.listing_problems(POOL, listing(text), "")[0]
+        zpool.listing_problems(POOL, parse_pools(text), "")[0]
     )
-    assert zpool.listing_problems(POOL, listing(text)[:1], "") == []
-    behind = listing(text + "\tlogs\t\n\t  c0t3d0    ONLINE\n")[1]
+    assert zpool.listing_problems(POOL, parse_pools(text)[:1], "") == []
+    behind = parse_pools(text + "\tlogs\t\n\t  c0t3d0    ONLINE\n")[1]
     assert (behind.disks, behind.spares) == (("c0t1d0", "c0t3d0"), ("c0t9d0",))
 
 
@@ -49,7 +49,9 @@ def test_a_pool_that_shares_a_spare_with_another_is_unfit() -> None:
 )
 def test_a_pool_that_was_upgraded_on_a_later_release_makes_older_hosts_unfit(status: str) -> None:
     text = LISTED.format("tank", 1, "tank").replace("  state: ONLINE\n", f"  state: UNAVAIL\n{status}")
-    assert "upgraded, and the ZFS of this host is too old" in str(zpool.listing_problems(POOL, listing(text), "")[0])
+    assert "upgraded, and the ZFS of this host is too old" in str(
+        zpool.listing_problems(POOL, parse_pools(text), "")[0]
+    )
 
 
 def test_a_volume_that_is_served_is_named_with_what_ends_that(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -11,7 +11,7 @@ from sundog.config.fields import PoolName
 from sundog.kinds import Permit
 from sundog.resource import zpool
 from sundog.resource.parts import mounts
-from sundog.solaris.run import CommandFailed, Done
+from sundog.solaris.run import CommandFailed, CommandResult
 from sundog.solaris.storage import pooldisks
 from sundog.solaris.storage import shares as sharetab
 from sundog.solaris.storage import zpool as command
@@ -43,7 +43,7 @@ def listed(*pools: str) -> "tuple[int, str, str]":
 
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(pooldisks, "FOLDER", str(tmp_path))
+    monkeypatch.setattr(pooldisks, "CACHE_DIRECTORY", str(tmp_path))
     return tmp_path
 
 
@@ -74,21 +74,21 @@ def test_its_own_disks_are_searched_first_and_all_others_after_them(folder: Path
 
 def test_disks_that_a_host_has_not_seen_right_for_long_are_not_searched_alone(folder: Path) -> None:
     """Another host may have replaced all the disks since, and a disk that was left behind has old data."""
-    pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
-    assert pooldisks.folder(OURS) == f"{folder}/{OURS}"
+    pooldisks.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
+    assert pooldisks.link_directory(OURS) == f"{folder}/{OURS}"
     os.utime(folder / OURS, (0, 0))
     here, script = host(zpool_list=AWAY, zpool_import=NOTHING, zfs_list=NOTHING)
     zpool.start(here, POOL, PERMIT)
     assert imports(script) == [f"{OURS} tank"]
-    pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
-    assert pooldisks.folder(OURS)
+    pooldisks.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
+    assert pooldisks.link_directory(OURS)
     ahead = time.time() + 9000  # written by a wrong clock
     os.utime(folder / OURS, (ahead, ahead))
-    assert not pooldisks.folder(OURS)
+    assert not pooldisks.link_directory(OURS)
 
 
 def test_an_import_that_took_all_its_time_is_not_begun_again(folder: Path) -> None:
-    pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
+    pooldisks.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
     here, script = host(zpool_list=AWAY, zpool_import=(-9, "", ""))
     with pytest.raises(CommandFailed):
         zpool.start(here, POOL, PERMIT)
@@ -128,14 +128,14 @@ def test_of_two_pools_of_the_name_none_is_chosen_until_one_is_known() -> None:
 
 def test_zfs_is_had_to_call_the_disks_by_their_own_names_again(folder: Path) -> None:
     """ZFS looks a disk up again if its old path no longer exists."""
-    pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
+    pooldisks.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
     here, script = host(zpool_list=AWAY, zpool_import=NOTHING, zfs_list=NOTHING)
     zpool.start(here, POOL, PERMIT)
     hidden: list[bool] = []
 
-    def status(argv: Sequence[str], **_: object) -> Done:
+    def status(argv: Sequence[str], **_: object) -> CommandResult:
         hidden.append(not (folder / OURS).exists())
-        return Done(
+        return CommandResult(
             tuple(argv),
             0,
             "  pool: tank\n state: ONLINE\nconfig:\n\n\tNAME     STATE     READ WRITE CKSUM\n"
@@ -145,8 +145,8 @@ def test_zfs_is_had_to_call_the_disks_by_their_own_names_again(folder: Path) -> 
             0.0,
         )
 
-    pooldisks.note_imported(status, "tank", OURS)
-    pooldisks.note_imported(status, "tank", OURS)
+    pooldisks.record_imported_disks(status, "tank", OURS)
+    pooldisks.record_imported_disks(status, "tank", OURS)
     assert hidden == [True, False]
     assert os.listdir(folder / OURS) == ["c0t7d0s0"]
 
@@ -247,7 +247,7 @@ def test_a_standby_is_unfit_while_something_is_where_the_pool_is_mounted(tmp_pat
     place = tmp_path / "shop"
     here, script = host(zpool_list=HERE, zpool_status=NOTHING, zfs_list=mounted(place, "yes"))
     zpool.known(here, POOL)
-    assert pooldisks.mounts(OURS) == [str(place)]
+    assert pooldisks.recorded_mounts(OURS) == [str(place)]
     script.answers.update(
         {"zpool list": AWAY, "zpool import": listed(f"{OURS} c0t5d0"), "hostid": HOSTID, "mount": NOTHING}
     )
@@ -276,7 +276,7 @@ def test_what_a_failed_export_has_unshared_is_shared_when_the_pool_goes_on(
 ) -> None:
     """An export unshares everything before it finds a busy dataset (libzfs_mount.c, zpool_disable_datasets)."""
     (tmp_path / "sharetab").write_text("/tank/a\ttank_a\tnfs\tsec=sys,rw\t\n")
-    monkeypatch.setattr(sharetab, "TABLE", str(tmp_path / "sharetab"))
+    monkeypatch.setattr(sharetab, "SHARETAB", str(tmp_path / "sharetab"))
     here, script = host(
         zpool_list=HERE,
         zpool_status=NOTHING,

@@ -28,8 +28,8 @@ ONLY_B = status(f"{A} UNAVAIL 0", "c0t2d0 ONLINE 0")
 
 @pytest.fixture
 def disks(tmp_path, monkeypatch):
-    monkeypatch.setattr(pooldisks, "RAW", str(tmp_path))
-    monkeypatch.setattr(pooldisks, "FOLDER", f"{tmp_path}.notes")
+    monkeypatch.setattr(pooldisks, "RAW_DEVICES", str(tmp_path))
+    monkeypatch.setattr(pooldisks, "CACHE_DIRECTORY", f"{tmp_path}.notes")
     write_label(tmp_path / "c0t1d0s0", A, (A, B), txg=100)
     write_label(tmp_path / "c0t2d0s0", B, (A, B))
     return tmp_path
@@ -65,7 +65,7 @@ def test_labels_of_either_byte_order_are_read_and_anything_else_is_no_label(tmp_
 
 
 def test_the_status_gives_data_and_log_devices_at_any_depth_but_no_cache_or_idle_spare():
-    found = poolstatus.parse(
+    found = poolstatus.parse_status(
         "tank\n state: DEGRADED\n  scan: resilver in progress since Sat\nconfig:\n\n\tNAME STATE READ WRITE CKSUM\n"
         "\ttank DEGRADED 0 0 0\n\t  mirror-0 DEGRADED 0 0 0\n\t    c0t1d0 ONLINE 0 0 0  27K resilvered\n"
         "\t    spare-1 DEGRADED 0 0 0\n\t      c0t2d0 FAULTED 0 1.2K 0  too many errors\n"
@@ -120,7 +120,7 @@ def test_a_status_that_hangs_on_a_disk_does_not_keep_its_failure_from_being_reco
 
 def test_a_start_on_the_stale_half_imports_nothing_even_if_the_host_has_noted_that_disk(disks):
     (disks / "c0t1d0s0").unlink()
-    pooldisks.link(str(POOL_GUID), ["c0t1d0s0", "c0t2d0s0"])
+    pooldisks.write_links(str(POOL_GUID), ["c0t1d0s0", "c0t2d0s0"])
     here, script = host(zpool_list=AWAY, hostid=(0, "0abc\n", ""))
     with pytest.raises(poolcheck.PoolStale, match="1970-01-01 00:00:10 UTC; stale: c0t2d0s0, [0-9]+ d old"):
         zpool.start(here, POOL, permit([A]))
@@ -170,7 +170,7 @@ def test_a_newer_half_that_was_given_up_is_refused_as_a_member_and_kept_out_once
         zpool.start(here, POOL, permit([B]))
     write_label(disks / "c0t2d0s0", B, (B, C))
     zpool.start(here, POOL, permit([B]))
-    folder = f"{pooldisks.FOLDER}/{POOL_GUID}"
+    folder = f"{pooldisks.CACHE_DIRECTORY}/{POOL_GUID}"
     assert f"-d {folder} " in changes(script)[0] and os.listdir(folder) == ["c0t2d0s0"]
 
 

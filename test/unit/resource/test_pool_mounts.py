@@ -18,13 +18,13 @@ NOTHING = (0, "", "")
 HERE = (0, "tank\tONLINE\t1\n", "")
 AWAY = (0, "no pools available\n", "")
 SYSTEMS = "zfs list -H -r -t filesystem -o name,mounted,canmount,zoned,mountpoint"
-SHARES = f"zfs list -H -r -t filesystem -o {zfs.SHARED}"
+SHARES = f"zfs list -H -r -t filesystem -o {zfs.SHARE_PROPERTIES}"
 
 
 @pytest.fixture(autouse=True)
 def folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(pooldisks, "FOLDER", str(tmp_path))
-    monkeypatch.setattr(shares, "TABLE", str(tmp_path / "sharetab"))
+    monkeypatch.setattr(pooldisks, "CACHE_DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(shares, "SHARETAB", str(tmp_path / "sharetab"))
 
 
 def pool_of(*rows: str) -> dict[str, Any]:
@@ -105,7 +105,7 @@ def test_a_share_that_zfs_has_not_made_is_reported(capfd: pytest.CaptureFixture[
     assert "tank is not shared by SMB" in capfd.readouterr().err
     state = zpool.probe(here, POOL)
     assert state.condition is Condition.ONLINE and "zfs share tank" in state.warning
-    Path(shares.TABLE).write_text("/tank\t-\tsmb\t-\n")
+    Path(shares.SHARETAB).write_text("/tank\t-\tsmb\t-\n")
     assert zpool.probe(here, POOL).warning == ""
 
 

@@ -97,7 +97,7 @@ errors: No known data errors
 def test_where_zfs_does_not_answer_the_disks_are_read_that_hold_the_data_now(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(pooldisks, "FOLDER", str(tmp_path))
+    monkeypatch.setattr(pooldisks, "CACHE_DIRECTORY", str(tmp_path))
     here, script = host(
         dd=NOTHING,
         zpool_status=(0, STATUS, ""),
@@ -139,7 +139,7 @@ NAME = "net0/" + floating_ip.address_label("10.0.0.100")
 def test_an_address_is_as_ipadm_says(
     state: str, condition: Condition, cure: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(neighbours, "watched", lambda *_: "")
+    monkeypatch.setattr(neighbours, "probe_with_cache", lambda *_: "")
     here, _ = host(
         ipadm=(0, f"{NAME}:static:{state}:10.0.0.100/24\n", ""),
         arp=(0, "10.0.0.100 (10.0.0.100) at 2:8:20:a:b:c\n", ""),
@@ -150,7 +150,7 @@ def test_an_address_is_as_ipadm_says(
 
 
 def test_another_machine_that_answers_for_an_address_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(neighbours, "watched", lambda *_: "0:1:2:3:4:5")
+    monkeypatch.setattr(neighbours, "probe_with_cache", lambda *_: "0:1:2:3:4:5")
     here, _ = host(ipadm=(0, f"{NAME}:static:ok:10.0.0.100/24\n", ""))
     state = floating_ip.probe(here, IP)
     assert (state.condition, state.warning) == (
@@ -161,14 +161,14 @@ def test_another_machine_that_answers_for_an_address_is_a_warning(monkeypatch: p
 
 def test_an_address_of_the_hosts_own_may_be_called_sdlan() -> None:
     here, _ = host(ipadm=(0, "net0/sdlan:static:ok:10.0.0.1/24\n", ""))
-    assert floating_ip.find_interface(IP, floating_ip.ipadm.addresses(here.run)) == "net0"
+    assert floating_ip.find_interface(IP, floating_ip.ipadm.list_addresses(here.run)) == "net0"
 
 
 @pytest.mark.parametrize(("wanted", "own"), [("10.0.0.100/32", "10.0.0.1/24"), ("fd00::100/128", "fd00\\:\\:1/64")])
 def test_an_address_without_a_network_goes_where_the_host_has_one_for_it(wanted: str, own: str) -> None:
     here, _ = host(ipadm=(0, f"net1/v4:static:ok:192.168.7.1/24\nnet2/x:static:ok:?\nnet0/v4:static:ok:{own}\n", ""))
     given = floating_ip.Params(Cidr(wanted))
-    assert floating_ip.find_interface(given, floating_ip.ipadm.addresses(here.run)) == "net0"
+    assert floating_ip.find_interface(given, floating_ip.ipadm.list_addresses(here.run)) == "net0"
 
 
 MINE = bytes(range(6))
@@ -200,18 +200,18 @@ def reply(mac: bytes, address: str) -> tuple[bytes, bytes]:
 
 def test_only_another_machines_claim_to_the_address_counts() -> None:
     line = Line(reply(OTHER, "10.0.0.7"), reply(MINE, "10.0.0.100"), reply(OTHER, "10.0.0.100"))
-    assert neighbours.rivals("net0", "10.0.0.100", line, most=1) == ["5:4:3:2:1:0"]
+    assert neighbours.probe_datalink("net0", "10.0.0.100", line, most=1) == ["5:4:3:2:1:0"]
     to, asked = line.sent[0]
     # A request without a source address is a probe (RFC 5227), which changes no ARP table.
     assert to == b"\xff" * 6 and asked[8:18] == MINE + bytes(4) and asked[24:] == socket.inet_aton("10.0.0.100")
-    assert neighbours.rivals("net0", "10.0.0.100", Line()) == []
+    assert neighbours.probe_datalink("net0", "10.0.0.100", Line()) == []
 
 
 def test_an_ipv6_address_is_asked_for_by_its_own_question() -> None:
     raw = socket.inet_pton(socket.AF_INET6, "fd00::1:2345")
     claim = bytes(6) + bytes([58]) + bytes(33) + bytes([136]) + bytes(7) + raw
     line = Line((OTHER, claim))
-    assert neighbours.rivals("net0", "fd00::1:2345", line, most=1) == ["5:4:3:2:1:0"]
+    assert neighbours.probe_datalink("net0", "fd00::1:2345", line, most=1) == ["5:4:3:2:1:0"]
     to, asked = line.sent[0]
     assert to == b"\x33\x33\xff\x01\x23\x45" and len(asked) == 64 and asked[48:] == raw
     whole = asked[8:40] + struct.pack("!II", 24, 58) + asked[40:]
@@ -223,7 +223,7 @@ def test_an_ipv6_address_is_asked_for_by_its_own_question() -> None:
 def test_who_has_not_got_the_address_asks_in_its_own_name(address: str, source: str) -> None:
     """A probe without a source aborts the start on a host that is adding the address (ip_arp.c, NCE_F_UNVERIFIED)."""
     line = Line()
-    assert neighbours.rivals("net0", address, line, source=source) == []
+    assert neighbours.probe_datalink("net0", address, line, source=source) == []
     _, asked = line.sent[0]
     if ":" not in address:
         assert asked[8:18] == MINE + socket.inet_aton(source) and asked[24:] == socket.inet_aton(address)
@@ -245,8 +245,8 @@ def test_the_question_is_not_put_at_each_look_and_long_not_after_an_answer(monke
 
     def look(after_s: float) -> str:
         clock[0] += after_s
-        found = neighbours.watched("net0", "10.0.0.100", ask)
-        path = Path(neighbours.ASKED, "10.0.0.100")
+        found = neighbours.probe_with_cache("net0", "10.0.0.100", ask)
+        path = Path(neighbours.CACHE_DIRECTORY, "10.0.0.100")
         if len(asked) > known[0]:
             import os
 
@@ -289,9 +289,9 @@ class Library:
 
 def test_solaris_is_asked_by_libdlpi() -> None:
     library = Library()
-    assert neighbours.rivals("net0", "10.0.0.100", lambda name, kind: neighbours.Dlpi(name, kind, library), 1) == [
-        "5:4:3:2:1:0"
-    ]
+    assert neighbours.probe_datalink(
+        "net0", "10.0.0.100", lambda name, kind: neighbours.Dlpi(name, kind, library), 1
+    ) == ["5:4:3:2:1:0"]
     assert library.calls == ["dlpi_open", "dlpi_bind", "dlpi_get_physaddr", "dlpi_send", "dlpi_recv", "dlpi_close"]
 
 

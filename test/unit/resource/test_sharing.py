@@ -15,7 +15,7 @@ from sundog.resource import iscsi_target, nfs_share, parameters, smb_share
 from sundog.resource.parts import smbserver
 from sundog.resource.parts.sharing import SharedDirectory, ShareOptions
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, Done
+from sundog.solaris.run import CommandFailed, CommandResult
 from sundog.solaris.storage import shares
 from unit.scripted import Script, host
 
@@ -37,12 +37,12 @@ class Server:
         self.started_at = "1000.0"
         self.ignores = False  # share(8) does nothing, as for a disabled sharemgr group
 
-    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> CommandResult:
         name = os.path.basename(argv[0])
         words = list(argv[1:])
         if name == "sh":
             done = subprocess.run(["/bin/sh", *words], capture_output=True, text=True, check=False)
-            return Done(tuple(argv), done.returncode, done.stdout, done.stderr, False, 0.0)
+            return CommandResult(tuple(argv), done.returncode, done.stdout, done.stderr, False, 0.0)
         if name not in ("svcs", "svcprop", "ctstat"):
             self.asked.append(" ".join([name, *words]))
         words = [word for word in words if word != "-p" or name == "svcprop"]
@@ -52,7 +52,7 @@ class Server:
             options = words[words.index("-o") + 1] if "-o" in words else "rw"
             place, *called = [word for word in words[2:] if word not in ("-o", options)]
             if place == "/gone":
-                return Done(tuple(argv), 32, "", "Could not share: /gone: invalid path\n", False, 0.0)
+                return CommandResult(tuple(argv), 32, "", "Could not share: /gone: invalid path\n", False, 0.0)
             if (words[1] == "nfs" or SMB in self.online) and not self.ignores:
                 rows.append("\t".join([place, self.smb_listed.format(*called) if called else "-", words[1], options]))
         elif name == "svcprop" and "sundog/path" in words:
@@ -69,13 +69,13 @@ class Server:
         elif name == "svcs":
             out = "".join(f"{'online' if one in self.online else 'disabled'} - {one}\n" for one in words[3:])
         self.table.write_text("".join(row + "\n" for row in rows))
-        return Done(tuple(argv), 0, out, "", False, 0.0)
+        return CommandResult(tuple(argv), 0, out, "", False, 0.0)
 
 
 @pytest.fixture
 def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Server:
     """A host with its directories below tmp_path: its /var/nfs, and the pool's file system."""
-    monkeypatch.setattr(shares, "TABLE", str(tmp_path / "sharetab"))
+    monkeypatch.setattr(shares, "SHARETAB", str(tmp_path / "sharetab"))
     monkeypatch.setattr(nfs_share, "STATE_DIR", str(tmp_path / "var/v4_state"))
     monkeypatch.setattr(nfs_share, "OLD_STATE_DIR", str(tmp_path / "var/v4_oldstate"))
     monkeypatch.setattr(nfs_share, "LOCK", str(tmp_path / "lock"))
@@ -96,7 +96,7 @@ def test_a_folder_is_shared_once_and_its_server_begun(server: Server, tmp_path: 
     assert nfs_share.probe(Host(server), p).condition is Condition.OFFLINE
     nfs_share.stop(Host(server), p)
     nfs_share.stop(Host(server), p)
-    assert server.asked[2:] == [f"unshare -F nfs {tmp_path}/shop"] and shares.shares() == []
+    assert server.asked[2:] == [f"unshare -F nfs {tmp_path}/shop"] and shares.list_shares() == []
     with pytest.raises(ConfigProblem, match="no directory"):
         nfs_share.start(Host(server), nfs_share.Params(SharedDirectory("/nowhere")), PERMIT)
 
@@ -160,7 +160,7 @@ def test_a_share_that_comes_has_the_server_alone_and_makes_no_other_ill(server: 
     p = nfs_share.Params(SharedDirectory(f"{tmp_path}/shop"))
     seen = set()
 
-    def watched(argv: Sequence[str], **more: Any) -> Done:
+    def watched(argv: Sequence[str], **more: Any) -> CommandResult:
         assert nfs_share.is_share_changing()
         seen.add(nfs_share.probe(Host(server), nfs_share.Params(SharedDirectory("/other"))).condition)
         return server(argv, **more)
@@ -215,7 +215,7 @@ def test_a_share_for_windows_is_found_as_illumos_lists_it(server: Server, tmp_pa
     smb_share.start(Host(server), p, PERMIT)
     assert smb_share.probe(Host(server), p).condition is Condition.ONLINE
     smb_share.stop(Host(server), p)
-    assert shares.shares() == []
+    assert shares.list_shares() == []
 
 
 @pytest.mark.parametrize(("listed", "after"), [("-@smb", Condition.OFFLINE), ("{}", Condition.ONLINE)])
@@ -258,7 +258,7 @@ def test_shares_of_other_groups_are_back_before_the_server(server: Server) -> No
     server.online.add(NFS)
     nfs_share.restart_server(Host(server))
     assert server.asked[1:3] == ["share -F nfs -o ro /mail", f"svcadm enable -rt {NFS}"]
-    assert [one.place for one in shares.shares()] == ["/mail", "/own"]
+    assert [one.path for one in shares.list_shares()] == ["/mail", "/own"]
 
 
 @pytest.mark.parametrize("name", ["", "a@b", "a/b", "-x", "a:b", "x" * 81])

@@ -11,7 +11,7 @@ from sundog.kinds import Condition, Permit
 from sundog.resource import zone
 from sundog.resource.parts.zonefile import ZoneFile
 from sundog.solaris.host import Host
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from sundog.solaris.zone import zones
 
 ZONE = zone.Params(ZoneName("web1"), ZoneFile("web1.cfg"))
@@ -36,20 +36,20 @@ class Owner:
         (self.folder / "web1.xml").touch()
         os.utime(self.folder / "web1.xml", (self.saved, self.saved))
 
-    def __call__(self, argv: Sequence[str], **_: Any) -> Done:
+    def __call__(self, argv: Sequence[str], **_: Any) -> CommandResult:
         out = ""
         if argv[1] == "list" and self.state:
             out = f"-:web1:{self.state}:{self.folder}:u:lx:shared\n"
         elif argv[-1] == "export":
             self.exports += 1
-            return Done(tuple(argv), int(self.broken), "" if self.broken else self.text, "", False, 0.0)
+            return CommandResult(tuple(argv), int(self.broken), "" if self.broken else self.text, "", False, 0.0)
         elif "-f" in argv:
             self.state = "configured"
             self.save(Path(argv[-1]).read_text())
         elif argv[-1] == "boot":
             self.state = "running"
             self.save(self.text + self.at_boot)
-        return Done(tuple(argv), 0, out, "", False, 0.0)
+        return CommandResult(tuple(argv), 0, out, "", False, 0.0)
 
     def start(self) -> None:
         self.state = self.state and "configured"

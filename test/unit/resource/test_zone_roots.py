@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.solaris.zone import zoneroot
-from sundog.solaris.zone.zoneroot import RootUnknown
+from sundog.solaris.zone.zoneroot import ZoneRootAmbiguous
 from unit.scripted import Answer, Script
 
 ABOVE = "shop/web1\t/shop/web1\n"
@@ -30,22 +30,22 @@ def done(asked: Script) -> list[str]:
 @pytest.mark.parametrize(("listed", "last"), [(TOP + OLDER + USED, "-"), (TOP + CLONED + USED, "be1")])
 def test_the_root_that_the_zone_last_ran_on_is_mounted(listed: str, last: str) -> None:
     run = script(ABOVE, listed, last)
-    zoneroot.mount_last(run, "/shop/web1")
+    zoneroot.mount_last_root(run, "/shop/web1")
     assert done(run) == ["mount -F zfs shop/web1/ROOT/zbe /shop/web1/root"]
 
 
 def test_a_root_is_not_guessed() -> None:
     run = script(ABOVE, TOP + CLONED + USED)
-    with pytest.raises(RootUnknown, match="could be any of shop/web1/ROOT/zbe-1, shop/web1/ROOT/zbe; import"):
-        zoneroot.mount_last(run, "/shop/web1")
+    with pytest.raises(ZoneRootAmbiguous, match="could be any of shop/web1/ROOT/zbe-1, shop/web1/ROOT/zbe; import"):
+        zoneroot.mount_last_root(run, "/shop/web1")
     assert done(run) == []
 
 
 def test_a_root_that_is_mounted_is_left_and_after_the_attach_the_only_one_to_boot_from() -> None:
     run = script(ABOVE + "shop/web1/ROOT/zbe\tlegacy\n", TOP + CLONED + USED)
-    zoneroot.mount_last(run, "/shop/web1")
+    zoneroot.mount_last_root(run, "/shop/web1")
     assert done(run) == []
-    zoneroot.keep(run, "/shop/web1")
+    zoneroot.record_mounted_root(run, "/shop/web1")
     assert done(run) == [
         "zfs set sundog:parentbe=be1 shop/web1/ROOT",
         "zfs set org.opensolaris.libbe:active=off shop/web1/ROOT/zbe-1",
@@ -54,4 +54,4 @@ def test_a_root_that_is_mounted_is_left_and_after_the_attach_the_only_one_to_boo
 
 def test_a_zonepath_without_a_file_system_of_its_own_has_no_such_roots() -> None:
     """The parent's ROOT dataset may be the host's own."""
-    assert zoneroot.roots(script("rpool\t/rpool\n", "rpool/ROOT/be1\ton\tbe1\t-\n"), "/rpool/web1") == []
+    assert zoneroot.list_roots(script("rpool\t/rpool\n", "rpool/ROOT/be1\ton\tbe1\t-\n"), "/rpool/web1") == []

@@ -4,7 +4,7 @@ import pytest
 
 from sundog.errors import SundogError
 from sundog.solaris import smf
-from sundog.solaris.columns import fields
+from sundog.solaris.columns import split_fields
 from sundog.solaris.net import ipadm
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import mnttab, zfs, zpool
@@ -16,22 +16,22 @@ B = "svc:/system/sundog/group:b"
 
 
 def test_backslashes_keep_separators_inside_a_field() -> None:
-    assert fields(r"net0/v6:static:ok:fd00\:\:1/64") == ["net0/v6", "static", "ok", "fd00::1/64"]
-    assert fields(r"a\\b::") == [r"a\b", "", ""]
+    assert split_fields(r"net0/v6:static:ok:fd00\:\:1/64") == ["net0/v6", "static", "ok", "fd00::1/64"]
+    assert split_fields(r"a\\b::") == [r"a\b", "", ""]
 
 
 def test_states_tell_a_running_method_from_rest() -> None:
     run = Script({"svcs": (0, f"online         -             {A}\noffline*       online        {B}\n", "")})
-    seen = smf.states(run, "svc:/system/sundog/group:*")
-    assert seen == {A: smf.Seen("online", "-"), B: smf.Seen("offline", "online")}
+    seen = smf.read_states(run, "svc:/system/sundog/group:*")
+    assert seen == {A: smf.InstanceState("online", "-"), B: smf.InstanceState("offline", "online")}
     assert [one.moving for one in seen.values()] == [False, True]
 
 
 def test_a_pattern_without_instances_is_no_error_and_other_errors_are() -> None:
     missing = "svcs: Pattern 'svc:/system/sundog/group:*' doesn't match any instances\n"
-    assert smf.states(Script({"svcs": (1, "", missing)}), "x") == {}
+    assert smf.read_states(Script({"svcs": (1, "", missing)}), "x") == {}
     with pytest.raises(CommandFailed):
-        smf.states(Script({"svcs": (1, "", missing + "svcs: Could not bind to repository server\n")}), "x")
+        smf.read_states(Script({"svcs": (1, "", missing + "svcs: Could not bind to repository server\n")}), "x")
 
 
 def test_nothing_is_enabled_for_ever() -> None:
@@ -58,12 +58,12 @@ NOT_SET = (1, "", f"svcprop: Couldn't find property 'general_ovr/enabled' for in
 )
 def test_what_is_enabled_for_now_goes_before_what_is_for_ever(for_now: Answer, for_ever: Answer, wanted: bool) -> None:
     run = Script({"svcprop -c -p general_ovr/enabled": for_now, "svcprop -c -p general/enabled": for_ever})
-    assert smf.enabled(run, A) is wanted
+    assert smf.is_enabled(run, A) is wanted
 
 
 def test_a_repository_that_does_not_answer_says_nothing_of_what_is_enabled() -> None:
     with pytest.raises(CommandFailed):
-        smf.enabled(Script({"svcprop": (1, "", "svcprop: Could not bind to repository server\n")}), A)
+        smf.is_enabled(Script({"svcprop": (1, "", "svcprop: Could not bind to repository server\n")}), A)
 
 
 @pytest.mark.parametrize(
@@ -116,9 +116,9 @@ def test_a_pool_that_is_imported_already_is_success() -> None:
     ],
 )
 def test_the_listing_of_importable_pools_is_read_at_any_indentation(text: str) -> None:
-    assert zpool.listing(text) == [
-        zpool.Importable("ONLINE", "The pool was last accessed by another system.", name="tank", guid="123"),
-        zpool.Importable("UNAVAIL", "", name="two", guid="4"),
+    assert zpool.parse_pools(text) == [
+        zpool.ImportablePool("ONLINE", "The pool was last accessed by another system.", name="tank", guid="123"),
+        zpool.ImportablePool("UNAVAIL", "", name="two", guid="4"),
     ]
 
 
@@ -129,8 +129,8 @@ def test_the_disks_of_an_importable_pool_are_read() -> None:
         "\t    /dev/dsk/c1t2d0s0      UNAVAIL  cannot open\n\t    123456789              OFFLINE\n"
         "\tlogs\n\t  c3d1                     ONLINE\n"
     )
-    assert zpool.listing(text)[0].disks == ("c0t600144F0A1d0", "c1t2d0s0", "c3d1")
-    assert zpool.listing(text)[0].others == ("123456789",)
+    assert zpool.parse_pools(text)[0].disks == ("c0t600144F0A1d0", "c1t2d0s0", "c3d1")
+    assert zpool.parse_pools(text)[0].other_devices == ("123456789",)
 
 
 def test_a_file_system_is_told_from_its_clones_by_when_it_was_made() -> None:
@@ -140,11 +140,14 @@ def test_a_file_system_is_told_from_its_clones_by_when_it_was_made() -> None:
             "zfs get -H -p -o value creation rpool/ROOT/be1/var": (0, "1700000000\n", ""),
         }
     )
-    assert zfs.created(run, "/var/sundog") == "1700000000"
-    assert zfs.created(Script({"zfs list": (1, "", "cannot open '/var/sundog': not a ZFS filesystem\n")}), "/x") == ""
+    assert zfs.creation_time(run, "/var/sundog") == "1700000000"
+    assert (
+        zfs.creation_time(Script({"zfs list": (1, "", "cannot open '/var/sundog': not a ZFS filesystem\n")}), "/x")
+        == ""
+    )
     silent = Script({"zfs list": (1, "", "internal error: failed to initialize ZFS library\n")})
     with pytest.raises(CommandFailed, match="failed to initialize"):
-        zfs.created(silent, "/x")
+        zfs.creation_time(silent, "/x")
 
 
 def test_zones_are_read_with_as_many_fields_as_a_host_prints() -> None:
@@ -159,7 +162,7 @@ def test_zones_are_read_with_as_many_fields_as_a_host_prints() -> None:
             )
         }
     )
-    assert zones.zones(run) == {
+    assert zones.list_zones(run) == {
         "web1": zones.Zone("configured", "/shop:web/web1", "solaris", "excl"),
         "web2": zones.Zone("running", "/z/web2", "sparse", "shared"),
     }
@@ -196,7 +199,7 @@ def test_names_of_file_systems_may_have_blanks() -> None:
             "",
         )
     )
-    assert mnttab.mounts(here.run) == [
+    assert mnttab.list_mounts(here.run) == [
         mnttab.Mount("tank/my files", "/tank/my files", "zfs"),
         mnttab.Mount("/tank/my files", "/export/my files", "lofs", True),
         mnttab.Mount("swap", "/tmp", "tmpfs"),

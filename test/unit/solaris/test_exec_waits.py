@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Iterator
 
 from sundog.failfast import server
-from sundog.solaris.run import Done, run
+from sundog.solaris.run import CommandResult, run
 
 HANGS_S = 1.5
 
@@ -56,7 +56,7 @@ def test_failfast_keeps_its_deadline_though_ipmitool_cannot_be_read(tmp_path: Pa
 
 
 def test_a_command_in_a_thread_holds_up_no_other_thread(tmp_path: Path) -> None:
-    done: list[Done] = []
+    done: list[CommandResult] = []
     with hanging(tmp_path) as program:
         thread = threading.Thread(target=lambda: done.append(run([program], timeout_s=10)))
         thread.start()

@@ -31,12 +31,12 @@ def other_process(path, kind):
 
 def test_on_solaris_another_thread_is_kept_out_and_does_not_release_the_lock(tmp_path, monkeypatch):
     def tries():
-        with lock.exclusive(path, wait=False) as taken:
+        with lock.exclusive_lock(path, wait=False) as taken:
             return taken, lock.is_locked(path)
 
     monkeypatch.setattr(fcntl, "flock", fcntl.lockf)
     path = str(tmp_path / "lock")
-    with lock.exclusive(path, wait=True) as taken, ThreadPoolExecutor(1) as thread:
+    with lock.exclusive_lock(path, wait=True) as taken, ThreadPoolExecutor(1) as thread:
         assert taken and thread.submit(tries).result() == (False, True)
         with other_process(path, fcntl.LOCK_EX) as held:
             assert not held
@@ -49,7 +49,7 @@ def test_the_lock_of_an_earlier_release_counts_and_a_users_read_lock_on_it_does_
     earlier = tmp_path / "earlier"
 
     def only_one():
-        return closing(lock.OnlyOne(str(tmp_path / "lock"), "another one runs", "", str(earlier)))
+        return closing(lock.SingleInstanceLock(str(tmp_path / "lock"), "another one runs", "", str(earlier)))
 
     with other_process(earlier, fcntl.LOCK_EX) as held, pytest.raises(ConfigProblem):
         assert held

@@ -124,7 +124,7 @@ def unkillable(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[int]]:
     kept: list[int] = []
     real = os.killpg
     monkeypatch.setattr(os, "killpg", lambda pid, number: kept.append(pid))
-    monkeypatch.setattr(module, "KILLED_WITHIN_S", 0.05)
+    monkeypatch.setattr(module, "KILL_TIMEOUT_S", 0.05)
     yield kept
     for pid in kept:
         try:
@@ -136,7 +136,7 @@ def unkillable(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[int]]:
 
 def until_ended(argv: list[str]) -> None:
     end = time.monotonic() + 10
-    while unended.same(argv):
+    while unended.pids_of_command(argv):
         assert time.monotonic() < end
         time.sleep(0.01)
 
@@ -147,7 +147,7 @@ def test_a_command_that_hangs_in_the_kernel_does_not_hold_who_ran_it(unkillable:
     assert (done.timed_out, done.ok, done.rc) == (True, False, -9)
     assert done.took_s < 3
     assert len(os.listdir("/proc/self/fd")) == before
-    assert unended.same(["/bin/sleep", "77"]) == unended.about("77") == unkillable
+    assert unended.pids_of_command(["/bin/sleep", "77"]) == unended.pids_using_path("77") == unkillable
 
 
 def test_it_is_no_zombie_when_it_ends_after_all(unkillable: list[int]) -> None:
@@ -159,14 +159,14 @@ def test_it_is_no_zombie_when_it_ends_after_all(unkillable: list[int]) -> None:
 
 
 def test_what_hangs_is_not_started_without_end(unkillable: list[int]) -> None:
-    for _ in range(module.MOST_UNENDED):
+    for _ in range(module.MAX_STUCK_PROCESSES):
         run(["/bin/sleep", "77"], timeout_s=0.02)
     with pytest.raises(CommandNotRun, match="'/bin/sleep 77' is not started again: 4 .*ps -fp"):
         run(["/bin/sleep", "77"], timeout_s=0.02)
     assert run(["/bin/sleep", "0"], timeout_s=10).ok
     os.kill(unkillable[0], signal.SIGKILL)
     end = time.monotonic() + 10
-    while len(unended.same(["/bin/sleep", "77"])) == module.MOST_UNENDED:
+    while len(unended.pids_of_command(["/bin/sleep", "77"])) == module.MAX_STUCK_PROCESSES:
         assert time.monotonic() < end
     assert run(["/bin/sleep", "77"], timeout_s=0.02).timed_out
 

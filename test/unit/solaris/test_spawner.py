@@ -119,7 +119,7 @@ def test_a_program_that_cannot_be_read_delays_no_other_and_times_out(
     helper: Spawner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("unit.solaris.test_exec_waits.HANGS_S", 4)
-    monkeypatch.setattr(spawner, "EXEC_WITHIN_S", 0.1)
+    monkeypatch.setattr(spawner, "EXEC_TIMEOUT_S", 0.1)
     with hanging(tmp_path) as program, ThreadPoolExecutor(1) as pool:
         late = pool.submit(run, [program], timeout_s=LIMIT_S)
         assert run([program], timeout_s=0.2).timed_out
@@ -130,7 +130,7 @@ def test_a_program_that_cannot_be_read_delays_no_other_and_times_out(
 def test_a_program_whose_exec_fails_late_exits_with_127(
     helper: Spawner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(spawner, "EXEC_WITHIN_S", 0.1)
+    monkeypatch.setattr(spawner, "EXEC_TIMEOUT_S", 0.1)
     monkeypatch.setattr("unit.solaris.test_exec_waits.HANGS_S", 4)
     with hanging(tmp_path, source="/etc/passwd") as program:
         assert run([program], timeout_s=LIMIT_S).rc == 127
@@ -156,7 +156,7 @@ def test_a_spawner_that_does_not_answer_is_replaced_and_the_request_never_runs(
     os.kill(first, signal.SIGSTOP)
     with monkeypatch.context() as patch:
         patch.setattr(helper, "_continue", lambda: None)  # as under a debugger
-        patch.setattr(spawner, "MOST_WAITS", 1)
+        patch.setattr(spawner, "MAX_WAITS", 1)
         with pytest.raises(CommandNotRun, match="does not answer"):
             sh(f"touch {tmp_path}/ran")
     until(lambda: state(first) == "Z")
@@ -174,7 +174,7 @@ def test_a_request_that_waits_when_the_spawner_dies_runs_once(helper: Spawner, t
 
 def test_a_command_whose_spawner_dies_finishes_and_does_not_count_as_success(helper: Spawner) -> None:
     done = sh("kill -9 $PPID; sleep 0.2; echo finished", timeout_s=5)
-    assert (done.out, done.rc) == ("finished\n", spawner.LOST)
+    assert (done.out, done.rc) == ("finished\n", spawner.LOST_EXIT_CODE)
     assert sh("true").ok
 
 
@@ -192,7 +192,7 @@ DAEMON = """
 import os, sys
 from sundog.solaris import process, spawner
 from sundog.solaris.run import run
-from sundog.solaris.urgency import be_urgent
+from sundog.solaris.urgency import enter_realtime_class as be_urgent
 before = os.sched_getscheduler(0)
 be_urgent()
 spawner.enable()

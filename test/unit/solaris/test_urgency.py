@@ -12,7 +12,7 @@ TELL = "import os; print(os.sched_getscheduler(0))"
 RUN = f"""
 import os, sys
 from sundog.solaris.run import run
-from sundog.solaris.urgency import be_urgent, calm
+from sundog.solaris.urgency import enter_realtime_class as be_urgent, restore_child_class as calm
 refused = be_urgent()
 print(refused or os.sched_getscheduler(0) == os.SCHED_RR)
 print(run([sys.executable, "-c", {TELL!r}], timeout_s=30).out, end="")
@@ -37,6 +37,6 @@ def test_a_child_that_has_ended_already_needs_no_class(monkeypatch: pytest.Monke
     def ended(pid: int, *more: object) -> None:
         raise ProcessLookupError(3, "No such process")
 
-    monkeypatch.setitem(urgency._inherited, "scheduler", (0, os.sched_param(0)))
+    monkeypatch.setitem(urgency._child_options, "scheduler", (0, os.sched_param(0)))
     monkeypatch.setattr(os, "sched_setscheduler", ended)
-    urgency.calm(1234)
+    urgency.restore_child_class(1234)

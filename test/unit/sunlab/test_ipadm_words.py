@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sundog.solaris.columns import fields
+from sundog.solaris.columns import split_fields
 from sunlab.commands import ifconfig, route
 from sunlab.net import columns, groups, neighbours
 from sunlab.net.addresses import free_name, read_address
@@ -22,7 +22,7 @@ SIX = socket.inet_pton(socket.AF_INET6, "fd00::9")
 
 @given(st.lists(st.text(st.sampled_from("a:\\/ 1"), max_size=6), min_size=2, max_size=5))
 def test_what_p_prints_is_read_back_by_the_product(values: "list[str]") -> None:
-    assert fields(columns.escaped(values)) == values
+    assert split_fields(columns.escaped(values)) == values
 
 
 def test_a_single_field_is_not_escaped() -> None:

@@ -23,15 +23,15 @@ def test_the_product_uses_the_numbers_and_layouts_of_the_headers():
         "POSIX_SPAWN_SETSIGDEF": unlocked._SETSIGDEF,
         "POSIX_SPAWN_SETSCHEDULER": unlocked._SETSCHEDULER,
         **{
-            f"sizeof({kind}) <= {unlocked._ROOM}": 1
+            f"sizeof({kind}) <= {unlocked._OBJECT_BYTES}": 1
             for kind in ("posix_spawnattr_t", "posix_spawn_file_actions_t", "sigset_t", "struct sched_param")
         },
         **{f"sizeof({kind})": ctypes.sizeof(ctypes.c_int) for kind in ("pid_t", "uid_t", "zoneid_t")},
-        "DL_CURR_PHYS_ADDR": Dlpi.CURRENT,
+        "DL_CURR_PHYS_ADDR": Dlpi.CURRENT_PHYSICAL_ADDRESS,
         "DL_SYSERR": Dlpi.SYSTEM_ERROR,
-        "DLPI_SUCCESS": Dlpi.FINE,
+        "DLPI_SUCCESS": Dlpi.SUCCESS,
         "DLPI_ETIMEDOUT": Dlpi.TIMED_OUT,
-        "DLPI_PHYSADDR_MAX": Dlpi.MOST,
+        "DLPI_PHYSADDR_MAX": Dlpi.MAX_ADDRESS_BYTES,
         "sizeof(dlpi_handle_t)": ctypes.sizeof(ctypes.c_void_p),
         "PAM_CONV_ERR": pam._SUN_CONV_ERR,
         "PAM_PROMPT_ECHO_OFF": pam._PROMPT_ECHO_OFF,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from sundog.trial import course, report
 from sundog.trial.course import Outcome
 from sundog.trial.standins import StandIns
@@ -60,8 +60,8 @@ def test_names_are_learned_and_what_is_published_stays() -> None:
 # ---- the report
 
 
-def ran(line: str, out: str = "", err: str = "", rc: int = 0) -> Done:
-    return Done(tuple(line.split()), rc, out, err, False, 0.25)
+def ran(line: str, out: str = "", err: str = "", rc: int = 0) -> CommandResult:
+    return CommandResult(tuple(line.split()), rc, out, err, False, 0.25)
 
 
 def test_the_report_has_nothing_of_the_hosts_other_things() -> None:

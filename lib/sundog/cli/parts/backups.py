@@ -6,7 +6,7 @@ from typing import Any
 import click
 
 from sundog.cli.parts.session import Failed
-from sundog.solaris.log import harmless
+from sundog.solaris.log import sanitize
 
 passphrase_option = click.option(
     "--passphrase-file",
@@ -34,4 +34,4 @@ def describe_backup(summary: dict[str, Any]) -> list[str]:
     """Return lines that list the contents of a backup, and the items that it omits."""
     lines = [f"  {_LABELS[kind]}: {', '.join(names)}" for kind, names in summary["contents"].items() if names]
     lines += [f"not included: {item}: {reason}" for item, reason in summary["omitted"].items()]
-    return [harmless(line) for line in lines]
+    return [sanitize(line) for line in lines]

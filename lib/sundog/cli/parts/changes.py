@@ -17,7 +17,7 @@ from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
 from sundog.control.asker import current_user_label
 from sundog.json_types import Plain
-from sundog.solaris.log import harmless
+from sundog.solaris.log import sanitize
 from sundog.terminal import show
 from sundog.terminal.overview import layout_failures
 
@@ -54,7 +54,7 @@ def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
         session.facts["problems"] = [problem.plain() for problem in reading.problems]
         raise ConfigError(reading.problems)
     for problem in reading.problems:
-        click.echo(harmless(str(problem)), err=True)
+        click.echo(sanitize(str(problem)), err=True)
     source, base = stamp.split(reading.cluster.source, reading.cluster.name)
     return replace(reading.cluster, source=source), base
 

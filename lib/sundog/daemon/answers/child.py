@@ -13,7 +13,7 @@ from typing import Any
 from sundog import version
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.solaris.run import Done, run
+from sundog.solaris.run import CommandResult, run
 
 MAX_RUNNING = 3
 MAX_PENDING = 32
@@ -43,7 +43,7 @@ class ChildRunner:
         self._calls += 1
         try:
             async with self._slots:
-                process: Done = await in_thread(
+                process: CommandResult = await in_thread(
                     self._loop,
                     partial(run, [*_CHILD_COMMAND, function], timeout_s=limit_s, input=json.dumps(arguments)),
                 )

@@ -34,9 +34,9 @@ from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.kinds import CommandAbsent, CommandRefused
 from sundog.resource.parts import precheck as prechecks
-from sundog.solaris.contract import NotEnded
+from sundog.solaris.contract import ProcessStuck
 from sundog.solaris.run import CommandMissing, CommandNotRun
-from sundog.solaris.smf import Restarter
+from sundog.solaris.smf import RestarterProperties
 
 POLL_INTERVAL_S = 1.0
 _STOP_POLL_DELAYS_S = (0.02, 0.03, 0.05, 0.05, 0.1, 0.15, 0.25)
@@ -69,7 +69,7 @@ class ServiceManager(StopQueries):
         """Return the output of `svcs -x` for these instances."""
         return ""
 
-    def restarter(self, fmris: Sequence[str]) -> Mapping[str, Restarter]:
+    def restarter(self, fmris: Sequence[str]) -> Mapping[str, RestarterProperties]:
         """Return svc.startd's restarter properties of these instances, which may also be services of the host."""
         return {}
 
@@ -594,6 +594,6 @@ class GroupExecutor:
                         failed.add(resource)
                         culprit = culprit or resource
                         reason = reason or f"{resource}: {error}"
-                        final = final or isinstance(error, NotEnded)
+                        final = final or isinstance(error, ProcessStuck)
         if track.direct_stop is order:
             self._handle_findings(track, track.finish_direct_stop(not reason, reason, final, culprit))

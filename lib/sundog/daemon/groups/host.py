@@ -22,9 +22,9 @@ from sundog.kinds import Activity, defect
 from sundog.resource.parts import activity, layout
 from sundog.resource.parts.precheck import PlannedResource, PrecheckProblem, check_planned_resources
 from sundog.resource.parts.preflight import cache_commands, run_preflight, tidy_standby
-from sundog.solaris.contract import end_all, go_on
+from sundog.solaris.contract import continue_stopped, kill_all
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandNotRun, Done, Run, run
+from sundog.solaris.run import CommandNotRun, CommandResult, Run, run
 from sundog.solaris.storage import zfs, zpool
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
@@ -131,7 +131,7 @@ class LocalHostOperations(HostOperations):
 
     def file_system_id(self, path: str) -> str:
         try:
-            return zfs.created(self.host.run, path)
+            return zfs.creation_time(self.host.run, path)
         except SundogError:
             return ""
 
@@ -139,18 +139,18 @@ class LocalHostOperations(HostOperations):
         # svc.startd has not loaded an unfinished instance, so none of its processes run.
         return {
             fmri: InstanceStatus(smf.DISABLED if seen.state in smf.UNFINISHED else seen.state, seen.moving)
-            for fmri, seen in smf.states(self.host.run, *layout.INSTANCE_PATTERNS).items()
+            for fmri, seen in smf.read_states(self.host.run, *layout.INSTANCE_PATTERNS).items()
         }
 
     def explanation(self, fmris: list[str]) -> str:
         with self._explain_lock:  # any reader may request this, and must not be able to fill the host with processes
-            return smf.explanation(self.host.run, fmris)
+            return smf.explain_states(self.host.run, fmris)
 
-    def restarter(self, fmris: Sequence[str]) -> Mapping[str, smf.Restarter]:
-        return smf.restarter(self.host.run, fmris)
+    def restarter(self, fmris: Sequence[str]) -> Mapping[str, smf.RestarterProperties]:
+        return smf.read_restarter_properties(self.host.run, fmris)
 
     def refresh(self, fmri: str) -> None:
-        smf.act(self.host.run, "refresh", [], [fmri])
+        smf.run_svcadm(self.host.run, "refresh", [], [fmri])
 
     def enable(self, fmris: tuple[str, ...]) -> None:
         self._being_killed.difference_update(fmris)
@@ -170,7 +170,7 @@ class LocalHostOperations(HostOperations):
         still = self._being_killed.intersection(killed)
         if still:
             with contextlib.suppress(SundogError):
-                go_on(self._caching_host().run, still)
+                continue_stopped(self._caching_host().run, still)
 
     def _caching_host(self) -> Host:
         """Return a host that caches command output, so that groups which stop together share one ctstat of all
@@ -188,7 +188,7 @@ class LocalHostOperations(HostOperations):
         return layout.fingerprint(cluster)
 
     def is_coordinator_disabled(self) -> bool:
-        return not smf.enabled(self.host.run, COORDINATOR) or smf.milestone(self.host.run) != "all"
+        return not smf.is_enabled(self.host.run, COORDINATOR) or smf.current_milestone(self.host.run) != "all"
 
     def stretch(self, cluster: Cluster, factors: Mapping[str, float]) -> None:
         self._layout.set_timeout_multipliers(self.host.run, cluster, factors)
@@ -308,7 +308,7 @@ class LocalHostOperations(HostOperations):
         if self._check_lock.acquire(timeout=_CANCEL_TIMEOUT_S):
             self._check_lock.release()
 
-    def _run_cancellable(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+    def _run_cancellable(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
         if self._cancelled.is_set():
             raise CommandNotRun(f"{argv[0]} was not run: the coordinator is shutting down")
         return run(argv, timeout_s=timeout_s, input=input, over=self._cancelled.is_set)
@@ -349,7 +349,7 @@ def _stop_resource(host: Host, one: Resource, fmri: str) -> None:
         end(host, one.params, fmri)
         return
     # A restarted svc.startd forgets a running start method, which would then continue after this stop.
-    end_all(host.run, fmri)
+    kill_all(host.run, fmri)
     resource.module(one.type).stop(host, one.params)
 
 
@@ -378,7 +378,7 @@ def _find_unfenced_disks(
     if not pools:
         return problems
     try:
-        listed = zpool.importable(host.run)
+        listed = zpool.importable_by_name(host.run)
     except SundogError as error:
         for group, one, pool in pools:
             problems[group].append((one.name, f"cannot determine the disks of pool {pool}: {error}"))

@@ -9,7 +9,7 @@ from sundog.config.model import Group, Resource
 from sundog.errors import SundogError
 from sundog.kinds import defect
 from sundog.resource import hook, trait
-from sundog.solaris.contract import contracts
+from sundog.solaris.contract import list_contracts
 from sundog.solaris.host import Host
 from sundog.solaris.storage import users
 
@@ -63,7 +63,9 @@ def find_unstoppable(host: Host, group: Group) -> str:
 
 def find_lingering_processes(host: Host, group: Group) -> dict[str, str]:
     """Return, by resource, the processes that still run, excluding the stop methods themselves. Raises SundogError."""
-    running = [resource for resource in contracts(host.run) if not resource.zone and resource.method != "stop"]
+    running = [
+        resource for resource in list_contracts(host.run) if not resource.in_other_zone and resource.method != "stop"
+    ]
     pids = {
         resource.name: [
             pid for contract in running if contract.fmri == resource.instance(group.name) for pid in contract.members
@@ -74,7 +76,7 @@ def find_lingering_processes(host: Host, group: Group) -> dict[str, str]:
     if not any(pids.values()):
         return {}
     # Every group runs the same ps command, so that groups which stop together share its output.
-    commands = users.names(
+    commands = users.command_names(
         host.run,
         [
             pid

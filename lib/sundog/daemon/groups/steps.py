@@ -12,7 +12,7 @@ from sundog.core.group.recovery import recovery_settings
 from sundog.core.ledger.effects import Restart
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.solaris.run import Done, run
+from sundog.solaris.run import CommandResult, run
 
 ENV = "/usr/bin/env"
 SCRIPT_TIMEOUT_S = 60.0
@@ -70,7 +70,7 @@ async def run_script(loop: asyncio.AbstractEventLoop, log: LogFunction, step: Op
         )
 
 
-def _describe_failure(result: Done) -> str:
+def _describe_failure(result: CommandResult) -> str:
     if result.ok:
         return ""
     output = f" (output: {result.last_line})" if result.last_line else ""

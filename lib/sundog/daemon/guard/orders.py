@@ -8,7 +8,7 @@ import asyncio
 from typing import Callable, Optional
 
 from sundog.config.model import Protection, Watchdog
-from sundog.solaris.watchdog import INTERRUPTS, ipmitool
+from sundog.solaris.watchdog import INTERRUPTS, watchdog_command
 
 POLL_INTERVAL_S = 2.0
 LogFunction = Callable[[str, str, str], None]  # code, severity, text
@@ -17,7 +17,9 @@ LogFunction = Callable[[str, str, str], None]  # code, severity, text
 def encode_watchdog(watchdog: Optional[Watchdog], node: str) -> str:
     if watchdog is None:
         return "off"
-    return "\0".join([f"{watchdog.timeout_s:.1f}", str(INTERRUPTS[watchdog.interrupt]), *ipmitool(watchdog, node)])
+    return "\0".join(
+        [f"{watchdog.timeout_s:.1f}", str(INTERRUPTS[watchdog.interrupt]), *watchdog_command(watchdog, node)]
+    )
 
 
 class FailfastSettings:

@@ -21,7 +21,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.peers import PeerClient
-from sundog.solaris.run import Done, run
+from sundog.solaris.run import CommandResult, run
 from sundog.text import clean, shorten_message
 
 BEGUN = "begun"
@@ -174,7 +174,9 @@ class EventInbox:
             "-c",
             command,
         ]
-        result: Done = await in_thread(self._daemon.loop, partial(run, argv, timeout_s=ACTION_TIMEOUT_S, most=1 << 20))
+        result: CommandResult = await in_thread(
+            self._daemon.loop, partial(run, argv, timeout_s=ACTION_TIMEOUT_S, most=1 << 20)
+        )
         if result.timed_out:
             return f"it did not finish within {ACTION_TIMEOUT_S:g} s"
         return "" if result.ok else clean(f"status {result.rc} {result.last_line or ''}", 300)

@@ -15,8 +15,8 @@ from sundog.daemon.groups.track import ACTIVE, GroupStateMachine
 from sundog.daemon.methods.restart_gate import RestartGate
 from sundog.errors import SundogError
 from sundog.resource import by_hook
-from sundog.solaris.holds import Holds
-from sundog.solaris.smf import DEGRADED, DISABLED, MAINTENANCE, OFFLINE, ONLINE, Restarter
+from sundog.solaris.holds import HoldFiles
+from sundog.solaris.smf import DEGRADED, DISABLED, MAINTENANCE, OFFLINE, ONLINE, RestarterProperties
 
 READ_INTERVAL_S = 1.0
 
@@ -31,13 +31,13 @@ class HostService(NamedTuple):
 class ServiceReading(NamedTuple):
     """The last states read for a service. `is_held` is true if its hold file existed."""
 
-    instance: Restarter
-    service: Restarter
+    instance: RestarterProperties
+    service: RestarterProperties
     is_held: bool
 
 
 class HostServices:
-    def __init__(self, daemon: Coordinator, gate: RestartGate, holds: Holds) -> None:
+    def __init__(self, daemon: Coordinator, gate: RestartGate, holds: HoldFiles) -> None:
         self._daemon = daemon
         self._gate = gate
         self._holds = holds
@@ -83,7 +83,7 @@ class HostServices:
             instance = states.get(one.instance)
             service = states.get(one.fmri)
             # While the resource's own methods run, they start and stop the service, and the gate counts.
-            if instance is None or service is None or instance.state != ONLINE or instance.is_moving:
+            if instance is None or service is None or instance.state != ONLINE or instance.is_in_transition:
                 continue
             before = self._readings.get(one)
             if before is not None and before.instance.start_pid != instance.start_pid:
@@ -95,26 +95,26 @@ class HostServices:
             self._readings[one] = ServiceReading(instance, service, self._holds.has(one.fmri))
 
     async def _apply_rules(
-        self, one: HostService, track: GroupStateMachine, now: Restarter, before: Optional[ServiceReading]
+        self, one: HostService, track: GroupStateMachine, now: RestarterProperties, before: Optional[ServiceReading]
     ) -> None:
         is_suspended = one.resource in track.starts.suspended
         was_held = self._holds.has(one.fmri) or before is not None and before.is_held
-        if now.state == OFFLINE and not now.is_moving and was_held:
+        if now.state == OFFLINE and not now.is_in_transition and was_held:
             await self._end_wait(one, track, is_suspended and not now.is_operators_request)
             return
         if before is not None and now.start_pid != before.service.start_pid:
             await self._count_restart(one, track, now.is_operators_request or _awaits_operators_start(before.service))
         if is_suspended and now.state in (ONLINE, DEGRADED) and one.resource not in track.starts.withheld:
-            self._holds.put(one.fmri)
+            self._holds.create(one.fmri)
         elif now.state in (DISABLED, MAINTENANCE):
-            self._holds.lift(one.fmri)  # so that an operator can enable it
+            self._holds.remove(one.fmri)  # so that an operator can enable it
 
     async def _end_wait(self, one: HostService, track: GroupStateMachine, stays_stopped: bool) -> None:
         """Handle a service that SMF wants to start, but that its hold file blocks."""
         if stays_stopped:
             await self._keep_stopped(one, track, HAS_STOPPED)
             return
-        self._holds.lift(one.fmri)
+        self._holds.remove(one.fmri)
         # svc.startd re-evaluates a file dependency only when prompted.
         execution = self._daemon.execution
         await self._daemon.loop.run_in_executor(execution.pool, execution.smf.refresh, one.fmri)
@@ -137,6 +137,6 @@ class HostServices:
             await self._daemon.loop.run_in_executor(execution.pool, execution.smf.disable, (one.fmri,), False)
 
 
-def _awaits_operators_start(service: Restarter) -> bool:
+def _awaits_operators_start(service: RestarterProperties) -> bool:
     """Return whether the service is in a state from which SMF does not start it on its own."""
     return service.state in (DISABLED, MAINTENANCE) or service.state == OFFLINE and service.is_operators_request

@@ -17,7 +17,7 @@ from sundog.daemon.groups.starts import HAS_STOPPED, RESTARTS_USED_UP
 from sundog.daemon.groups.track import GroupStateMachine
 from sundog.errors import NotPermitted, SundogError
 from sundog.resource import by_hook
-from sundog.solaris.smf import Restarter
+from sundog.solaris.smf import RestarterProperties
 
 _REASONS = {effects.SUSPENDED: HAS_STOPPED, effects.RESTART_LIMIT_REACHED: RESTARTS_USED_UP}
 
@@ -45,7 +45,7 @@ class RestartGate:
         fmri = resource.instance(group)
         if track.states.get(fmri) == InstanceStatus(DISABLED, False):
             return ""  # an operator has enabled it
-        facts = (await self.read_restarter(fmri)).get(fmri, Restarter())
+        facts = (await self.read_restarter(fmri)).get(fmri, RestarterProperties())
         # svc.startd retries a failed start method twice. An older svc.startd also treats a refusal as a failure.
         is_retry = facts.changed_at == self._asked_in.get((group, name))
         self._asked_in[group, name] = facts.changed_at
@@ -58,7 +58,7 @@ class RestartGate:
             raise NotPermitted(f"{name} is not restarted: {reason}", f"find out why it stops: svcs -L {fmri}")
         return reason
 
-    async def read_restarter(self, *fmris: str) -> Mapping[str, Restarter]:
+    async def read_restarter(self, *fmris: str) -> Mapping[str, RestarterProperties]:
         """Return the restarter properties, or nothing if SMF does not respond. A restart then counts as SMF's own."""
         execution = self._daemon.execution
         try:

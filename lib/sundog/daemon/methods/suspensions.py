@@ -7,7 +7,7 @@ from sundog.core.ledger import upkeep
 from sundog.core.ledger.ledger import ONLINE, STOPPING, Ledger
 from sundog.daemon.coordinator import Coordinator
 from sundog.resource import by_hook
-from sundog.solaris.holds import Holds
+from sundog.solaris.holds import HoldFiles
 
 
 class Suspensions:
@@ -15,7 +15,7 @@ class Suspensions:
 
     def __init__(self, daemon: Coordinator, run: str) -> None:
         self._daemon = daemon
-        self.holds = Holds(run)
+        self.holds = HoldFiles(run)
         self._ledger: Optional[Ledger] = None
         self._cluster: Optional[Cluster] = None
         self._held: Optional[set[str]] = None  # FMRIs; None before the first `follow`
@@ -64,7 +64,7 @@ class Suspensions:
         try:
             self.holds.keep_only(held)
             for fmri in held - (self._held or set()):
-                self.holds.put(fmri)
+                self.holds.create(fmri)
         except OSError as error:
             self._daemon.log(
                 "RESOURCE-WARNING",

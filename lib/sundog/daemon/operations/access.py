@@ -60,7 +60,7 @@ async def _change_local_rights(call: ClientCall, user: str, names: list[str], re
             pwd.getpwnam(user)
         except KeyError:
             raise SundogError(f"there is no user {user}", f"useradd {user}") from None
-        return bool(names) and rbac.assign(run, user, names, remove)
+        return bool(names) and rbac.assign_authorisations(run, user, names, remove)
 
     callers = call.control.callers
     changed = False

@@ -11,7 +11,7 @@ from typing import Callable, Mapping, NamedTuple, Optional, Sequence, Union
 from sundog.fence.parts.device import FenceFailed
 from sundog.fence.parts.disks import call_on_each_disk, check_no_foreign_keys, seconds_until
 from sundog.solaris.run import Run, run
-from sundog.solaris.sgpersist import REGISTRANTS_ONLY, Conflict, Disk, Reservation
+from sundog.solaris.sgpersist import REGISTRANTS_ONLY, Reservation, ReservationConflict, ScsiDisk
 
 HELD = "held"
 OPEN = "open"
@@ -54,19 +54,21 @@ def register_on_disks(
         zip(
             paths,
             call_on_each_disk(
-                [Disk(path, run) for path in paths], lambda disk: register_on_disk(disk, registrant, deadline), deadline
+                [ScsiDisk(path, run) for path in paths],
+                lambda disk: register_on_disk(disk, registrant, deadline),
+                deadline,
             ),
         )
     )
 
 
-def register_on_disk(disk: Disk, registrant: Registrant, deadline: float) -> DiskRegistration:
+def register_on_disk(disk: ScsiDisk, registrant: Registrant, deadline: float) -> DiskRegistration:
     """Register the key on one disk and reserve the disk, as far as that is allowed now.
 
     Blocks at most until the monotonic time `deadline`. Raises FenceFailed, ReservationFailed.
     """
     keys = disk.keys(seconds_until(deadline))
-    reservation = disk.reservation(seconds_until(deadline))
+    reservation = disk.read_reservation(seconds_until(deadline))
     check_no_foreign_keys(disk, registrant.cluster, keys, reservation)
     # An existing key may belong to another path or another port of this host, so it is registered again.
     must_register = (
@@ -87,7 +89,7 @@ def register_on_disk(disk: Disk, registrant: Registrant, deadline: float) -> Dis
     return DiskRegistration(HELD, "", must_register)
 
 
-def _describe_missing_key(disk: Disk, reservation: Optional[Reservation]) -> str:
+def _describe_missing_key(disk: ScsiDisk, reservation: Optional[Reservation]) -> str:
     detail = "which is reserved for others" if reservation else "which is not reserved either"
     return (
         f"this node has no key on disk {disk.path}, {detail}; it registers one when no group runs here: sundog "
@@ -95,23 +97,23 @@ def _describe_missing_key(disk: Disk, reservation: Optional[Reservation]) -> str
     )
 
 
-def _check_capabilities(disk: Disk, deadline: float) -> bool:
+def _check_capabilities(disk: ScsiDisk, deadline: float) -> bool:
     """Check that the disk supports our reservation type. Return whether it keeps keys after a power loss."""
-    capabilities = disk.abilities(seconds_until(deadline))
+    capabilities = disk.read_capabilities(seconds_until(deadline))
     if not capabilities.registrants_only:
         raise FenceFailed(
             f"disk {disk.path} has no reservations of type '{REGISTRANTS_ONLY}'",
             "use another type of fence device for the nodes on this disk",
         )
-    return capabilities.lasting
+    return capabilities.persists_through_power_loss
 
 
-def _reserve(disk: Disk, registrant: Registrant, deadline: float) -> Optional[Reservation]:
+def _reserve(disk: ScsiDisk, registrant: Registrant, deadline: float) -> Optional[Reservation]:
     try:
         disk.reserve(registrant.key, seconds_until(deadline))
-    except Conflict:
+    except ReservationConflict:
         # Another node was first. Its reservation is checked below like any other.
         pass
-    reservation = disk.reservation(seconds_until(deadline))
+    reservation = disk.read_reservation(seconds_until(deadline))
     check_no_foreign_keys(disk, registrant.cluster, disk.keys(seconds_until(deadline)), reservation)
     return reservation

@@ -10,12 +10,14 @@ from sundog.config.sections import scsi
 from sundog.errors import NoThread, SundogError
 from sundog.fence.parts.device import FenceFailed, NoAnswer
 from sundog.solaris import unended
-from sundog.solaris.sgpersist import REGISTRANTS_ONLY, Disk, DiskSilent, Reservation, ReservationFailed
+from sundog.solaris.sgpersist import REGISTRANTS_ONLY, DiskNotResponding, Reservation, ReservationFailed, ScsiDisk
 
 T = TypeVar("T")
 
 
-def check_no_foreign_keys(disk: Disk, cluster: str, keys: frozenset[int], reservation: Optional[Reservation]) -> None:
+def check_no_foreign_keys(
+    disk: ScsiDisk, cluster: str, keys: frozenset[int], reservation: Optional[Reservation]
+) -> None:
     """Raise FenceFailed if the disk has a key from outside the cluster, or a reservation of another type.
 
     An all-registrants reservation has the key 0.
@@ -49,7 +51,9 @@ def seconds_until(deadline: float) -> float:
     return remaining_s
 
 
-def call_on_each_disk(disks: Sequence[Disk], call: Callable[[Disk], T], deadline: float) -> list[Union[T, FenceFailed]]:
+def call_on_each_disk(
+    disks: Sequence[ScsiDisk], call: Callable[[ScsiDisk], T], deadline: float
+) -> list[Union[T, FenceFailed]]:
     """Run `call` on all disks in parallel, at most until `deadline`. Return each disk's result or error.
 
     A disk that hangs in the kernel blocks only its own thread. It gets no new command until the previous one has
@@ -62,7 +66,7 @@ def call_on_each_disk(disks: Sequence[Disk], call: Callable[[Disk], T], deadline
         for disk in disks
     }
 
-    def call_on_disk(disk: Disk) -> None:
+    def call_on_disk(disk: ScsiDisk) -> None:
         try:
             _check_not_stuck(disk)
             outcomes[disk.path] = with_fence_errors(lambda: call(disk))
@@ -85,9 +89,9 @@ def call_on_each_disk(disks: Sequence[Disk], call: Callable[[Disk], T], deadline
     return [outcomes[disk.path] for disk in disks]
 
 
-def _check_not_stuck(disk: Disk) -> None:
+def _check_not_stuck(disk: ScsiDisk) -> None:
     """Raise NoAnswer if an earlier command still hangs on the disk. Each further command would hang as well."""
-    pids = unended.about(disk.path)
+    pids = unended.pids_using_path(disk.path)
     if pids:
         raise NoAnswer(
             f"disk {disk.path} does not answer: an earlier command was killed and is still blocked on it",
@@ -95,13 +99,13 @@ def _check_not_stuck(disk: Disk) -> None:
         )
 
 
-def _unexpected_error(disk: Disk, error: Exception) -> FenceFailed:
+def _unexpected_error(disk: ScsiDisk, error: Exception) -> FenceFailed:
     if isinstance(error, SundogError):
         return FenceFailed(f"disk {disk.path} could not be queried: {error.what}", error.remedy, error.said)
     return FenceFailed(f"disk {disk.path} could not be queried: {type(error).__name__}: {error}", "sundog fence test")
 
 
-def call_on_all_disks(disks: Sequence[Disk], call: Callable[[Disk], T], deadline: float) -> list[T]:
+def call_on_all_disks(disks: Sequence[ScsiDisk], call: Callable[[ScsiDisk], T], deadline: float) -> list[T]:
     """Like `call_on_each_disk`, but return only results. Raises FenceFailed, which names every disk that failed."""
     outcomes = call_on_each_disk(disks, call, deadline)
     errors = [outcome for outcome in outcomes if isinstance(outcome, FenceFailed)]
@@ -114,7 +118,7 @@ def with_fence_errors(call: Callable[[], T]) -> T:
     """Return the result of `call`, and convert a disk's errors into those of a fence device."""
     try:
         return call()
-    except DiskSilent as error:
+    except DiskNotResponding as error:
         raise NoAnswer(error.what, error.remedy, error.said) from None
     except ReservationFailed as error:
         raise FenceFailed(error.what, error.remedy, error.said) from None

@@ -5,7 +5,7 @@ from typing import Optional, Sequence
 from sundog.config.fields import DIGITS, Field, strangers
 from sundog.monitor.parts.talk import CheckContext
 from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output
-from sundog.solaris.run import Done, run
+from sundog.solaris.run import CommandResult, run
 from sundog.text import clean
 
 KSTAT = "/usr/bin/kstat"
@@ -59,7 +59,7 @@ class ProgramName(Field):
         return strangers(text, "-_.") or ("it begins with '-'" if text[0] == "-" else "")
 
 
-def run_command(call: CheckContext, *argv: str, inside: bool = False) -> Done:
+def run_command(call: CheckContext, *argv: str, inside: bool = False) -> CommandResult:
     """Run a system command in the global zone, or `inside` the monitor's zone. Raises `CheckInconclusive` on a
     timeout.
     """
@@ -75,7 +75,7 @@ def read_output(call: CheckContext, *argv: str, inside: bool = False) -> str:
     return require_stdout(argv, run_command(call, *argv, inside=inside))
 
 
-def require_stdout(argv: Sequence[str], result: Done) -> str:
+def require_stdout(argv: Sequence[str], result: CommandResult) -> str:
     """Return the output of a command that has succeeded. Raises CheckInconclusive."""
     if result.rc:
         raise CheckInconclusive(

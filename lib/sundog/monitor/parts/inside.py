@@ -13,7 +13,7 @@ import socket
 from typing import Sequence
 
 from sundog.solaris import process
-from sundog.solaris.run import Done, spawn
+from sundog.solaris.run import CommandResult, spawn
 
 ZLOGIN = "/usr/sbin/zlogin"
 SHELL = "/bin/bash"
@@ -53,7 +53,7 @@ def build_command(zone: str, user: str, argv: Sequence[str], within_s: float) ->
     return [ZLOGIN, *(["-l", user] if user else []), zone, line]
 
 
-def decode_result(result: Done, within_s: float) -> Done:
+def decode_result(result: CommandResult, within_s: float) -> CommandResult:
     """Convert the result of zlogin into the result of the command that it ran."""
     if result.rc == _SUCCESS_STATUS:
         return result._replace(rc=0)

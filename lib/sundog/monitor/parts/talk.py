@@ -22,7 +22,7 @@ from sundog.monitor.parts.verdicts import (
     quote_output,
     wrong_protocol_error,
 )
-from sundog.solaris.run import Done, run
+from sundog.solaris.run import CommandResult, run
 
 MAX_LINE_BYTES = 8192
 MAX_REPLY_BYTES = 256 * 1024
@@ -89,7 +89,7 @@ class CheckContext:
         """Open a TCP connection, or a Unix socket if `host` is a path."""
         return ServerConnection(self, host, port)
 
-    def run(self, argv: Sequence[str], user: str = "") -> Done:
+    def run(self, argv: Sequence[str], user: str = "") -> CommandResult:
         """Run a command for at most the remaining time, inside the zone if there is one. Raises SundogError."""
         if self.zone:
             left_s = self.left_s(argv[0], True)
@@ -99,7 +99,7 @@ class CheckContext:
 
         return run_as(_find_account(user), argv, timeout_s=self.left_s(argv[0], True))
 
-    def here(self, argv: Sequence[str]) -> Done:
+    def here(self, argv: Sequence[str]) -> CommandResult:
         """Run a system command in the global zone. Raises SundogError."""
         return run(argv, timeout_s=self.left_s(argv[0], True), most=MAX_TOTAL_BYTES)
 

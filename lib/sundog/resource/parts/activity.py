@@ -10,7 +10,7 @@ from sundog.config.model import Resource
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition
 from sundog.solaris.host import Host
-from sundog.solaris.run import Done, Run
+from sundog.solaris.run import CommandResult, Run
 
 #: A resource, and the identities that the ledger has for its group.
 ActivityQuery = tuple[Resource, Mapping[str, str]]
@@ -62,5 +62,5 @@ class _ProbeHost(Host):
         super().__init__(run)
         self._timeout_s = within_s
 
-    def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> Done:
+    def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> CommandResult:
         return super().run_as(user, argv, timeout_s=min(timeout_s, self._timeout_s))

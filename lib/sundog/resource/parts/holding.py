@@ -23,10 +23,10 @@ MAX_LISTED = 5
 
 def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool = False) -> list[str]:
     """Describe each process that uses one of the mount points, with its ID, name and user. Raises SundogError."""
-    blockers = users.users(host.run, mountpoints)
+    blockers = users.find_processes(host.run, mountpoints)
     if blockers and not everybody:
-        owners = contract.owners(host.run)
-        managed_services = smf.each(host.run, "sundog/fmri", SERVICE_INSTANCES).values()
+        owners = contract.instances_by_pid(host.run)
+        managed_services = smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES).values()
         # A process in a zone stops with the zone. A process without any service was started by the kernel.
         blockers = [
             user
@@ -36,7 +36,7 @@ def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool =
             and not owners[user.pid].startswith(SUNDOG_PREFIX)
             and owners[user.pid] not in managed_services
         ]
-    names = users.names(host.run, [user.pid for user in blockers])
+    names = users.command_names(host.run, [user.pid for user in blockers])
     descriptions = [
         f"process {user.pid}{f' ({names[user.pid]})' if user.pid in names else ''}"
         f"{f' of {user.login}' if user.login else ''} {user.how} {user.place}"
@@ -53,13 +53,20 @@ def blocking_mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody
     """Describe the other mounts below these mount points, and loopback mounts of them. Raises SundogError."""
     nested = [
         mount
-        for mount in mnttab.mounts(host.run)
+        for mount in mnttab.list_mounts(host.run)
         if mount.place not in mountpoints
         and not mount.in_zone
         and any(is_below(mount.source if mount.kind == "lofs" else mount.place, place) for place in mountpoints)
     ]
     should_skip_managed = nested and not everybody
-    pools = [pool, *(smf.each(host.run, "sundog/pool", POOL_INSTANCES).values() if should_skip_managed else ())]
+    pools = [
+        pool,
+        *(
+            smf.read_property_of_instances(host.run, "sundog/pool", POOL_INSTANCES).values()
+            if should_skip_managed
+            else ()
+        ),
+    ]
     managed_mountpoints: Collection[str] = configured_values(host, "mountpoint") if should_skip_managed else ()
     return [
         f"{mount.source} is mounted on {mount.place} ({mount.kind})"
@@ -71,7 +78,7 @@ def blocking_mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody
 
 def blocking_volumes(host: Host, pool: str, everybody: bool = False) -> list[str]:
     """Describe the pool's volumes that COMSTAR serves, each with the command that frees it. Raises SundogError."""
-    served = units.of(host.run, pool)
+    served = units.logical_units_of_pool(host.run, pool)
     lists = configured_values(host, "volumes") if served and not everybody else ()
     managed = {volume for text in lists for volume in text.split(",")}
     return [
@@ -84,7 +91,10 @@ def blocking_volumes(host: Host, pool: str, everybody: bool = False) -> list[str
 def configured_values(host: Host, key: str) -> set[str]:
     """Return the values that the cluster's resources have for a key of cluster.yaml. Raises CommandFailed."""
     try:
-        return {decode_value(value) for value in smf.each(host.run, f"sundog/{key}", RESOURCE_INSTANCES).values()}
+        return {
+            decode_value(value)
+            for value in smf.read_property_of_instances(host.run, f"sundog/{key}", RESOURCE_INSTANCES).values()
+        }
     except CommandFailed as failed:
         if failed.done.timed_out or "Couldn't find property" not in failed.done.err:
             raise
@@ -93,7 +103,9 @@ def configured_values(host: Host, key: str) -> set[str]:
 
 def zfs_mountpoints_below(host: Host, path: str) -> list[str]:
     """Return the ZFS mount points at or below a path. Raises SundogError."""
-    return [mount.place for mount in mnttab.mounts(host.run) if mount.kind == "zfs" and is_below(mount.place, path)]
+    return [
+        mount.place for mount in mnttab.list_mounts(host.run) if mount.kind == "zfs" and is_below(mount.place, path)
+    ]
 
 
 def pool_mountpoints(host: Host, pool: str) -> list[str]:
@@ -104,7 +116,7 @@ def pool_mountpoints(host: Host, pool: str) -> list[str]:
     """
     return [
         mount.place
-        for mount in mnttab.mounts(host.run)
+        for mount in mnttab.list_mounts(host.run)
         if mount.kind == "zfs" and mount.source.partition("/")[0] == pool and not mount.in_zone
     ]
 

@@ -17,7 +17,7 @@ from sundog.control.rights import AUTHORISATIONS, group_authorisations
 from sundog.resource import hook, module, trait
 from sundog.solaris import smf
 from sundog.solaris.run import Run
-from sundog.solaris.smf import quoted
+from sundog.solaris.smf import quote_value
 
 METHOD = "/lib/svc/method/sundog-resource"
 COORDINATOR = "svc:/system/sundog/coordinator:default"
@@ -114,7 +114,7 @@ def _completion_lines(fmri: str) -> list[str]:
     They must come last: svc.startd then manages the instance at once, and puts it in maintenance if `needs` is only
     partly written.
     """
-    return [f"setprop general/complete = astring: {quoted(fmri)}", "setprop general/enabled = boolean: false"]
+    return [f"setprop general/complete = astring: {quote_value(fmri)}", "setprop general/enabled = boolean: false"]
 
 
 def instance_definitions(group: Group) -> dict[str, InstanceDefinition]:
@@ -155,7 +155,7 @@ def service_batch(type_name: str) -> str:
     lines += [f'setprop sundog/{key} = astring: ""' for key in _property_names(type_name)]
     for method, timeout_s in zip(("start", "stop"), GROUP_METHODS_S if is_group else trait(type_name, "METHODS_S")):
         lines += [
-            f"setprop {method}/exec = astring: {quoted(method_line(type_name, method))}",
+            f"setprop {method}/exec = astring: {quote_value(method_line(type_name, method))}",
             f"setprop {method}/timeout_seconds = count: {timeout_s}",
         ]
     in_contract = not is_group and trait(type_name, "IN_CONTRACT")
@@ -177,7 +177,7 @@ def authorisation_line(names: Sequence[str]) -> str:
     """Return the line that makes svcadm require any one of these authorisations."""
     # svc.configd compares whole names. Unlike chkauthattr, it does not let a name without /OBJECT cover all objects.
     names = list(dict.fromkeys([*names, *(name.partition("/")[0] for name in names)]))
-    return f"setprop general/action_authorization = astring: ({' '.join(map(quoted, names))})"
+    return f"setprop general/action_authorization = astring: ({' '.join(map(quote_value, names))})"
 
 
 def timeouts_batch(cluster: Cluster, factors: Mapping[str, float]) -> str:
@@ -216,7 +216,7 @@ def _instance_timeouts_s(resource: Resource) -> dict[str, int]:
 
 def running_groups(run: Run) -> list[str]:
     """Return the names of the groups that are running or starting on this host. Raises CommandFailed."""
-    states = smf.states(run, f"{GROUP_PREFIX}*")
+    states = smf.read_states(run, f"{GROUP_PREFIX}*")
     return sorted(
         fmri[len(GROUP_PREFIX) :]
         for fmri, status in states.items()
@@ -245,7 +245,7 @@ def dependency_fmris(group: Group, resource: Resource) -> list[str]:
 
 def base_definition(values: Mapping[str, str], needs: Sequence[str]) -> InstanceDefinition:
     """Return the part of the definition that every instance has: its parameters and dependencies."""
-    lines = [f"setprop sundog/{key} = astring: {quoted(value)}" for key, value in values.items()]
+    lines = [f"setprop sundog/{key} = astring: {quote_value(value)}" for key, value in values.items()]
     # An instance without dependencies in its group depends on the coordinator, which grants its permit. It keeps
     # running when the coordinator restarts.
     entities, restart_on = (needs, "restart") if needs else ([COORDINATOR], "none")
@@ -253,7 +253,7 @@ def base_definition(values: Mapping[str, str], needs: Sequence[str]) -> Instance
         "setprop needs/grouping = astring: require_all",
         f"setprop needs/restart_on = astring: {restart_on}",
         "setprop needs/type = astring: service",
-        f"setprop needs/entities = fmri: ({' '.join(quoted(fmri) for fmri in entities)})",
+        f"setprop needs/entities = fmri: ({' '.join(quote_value(fmri) for fmri in entities)})",
     ]
     return InstanceDefinition(["general framework", "sundog application", "needs dependency"], lines)
 

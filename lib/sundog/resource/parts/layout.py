@@ -63,27 +63,27 @@ class SmfSync:
     def set_timeout_multipliers(self, run: Run, cluster: Cluster, factors: Mapping[str, float]) -> None:
         """Apply each group's timeout multiplier to its SMF method timeouts. Raises CommandFailed."""
         self._factors = factors
-        states = smf.states(run, *INSTANCE_PATTERNS)
+        states = smf.read_states(run, *INSTANCE_PATTERNS)
         present = {
             name: group
             for name, group in cluster.groups.items()
             if all(fmri in states for fmri in instances.group_fmris(group))
         }
-        smf.configure(run, instances.timeouts_batch(replace(cluster, groups=present), factors))
+        smf.run_svccfg(run, instances.timeouts_batch(replace(cluster, groups=present), factors))
 
     def _write_all(self, run: Run, cluster: Cluster, groups: Sequence[Group]) -> dict[str, str]:
         """Write the groups, and return the reason for each one that failed.
 
         Raises SundogError if SMF does not respond.
         """
-        states = smf.states(run, *INSTANCE_PATTERNS)
+        states = smf.read_states(run, *INSTANCE_PATTERNS)
         try:
             self._write(run, groups, states, set().union(*_obsolete_instances(cluster, states).values()))
             return {}
         except SundogError as error:
             if _is_timeout(error):
                 raise
-        states = smf.states(run, *INSTANCE_PATTERNS)
+        states = smf.read_states(run, *INSTANCE_PATTERNS)
         obsolete = _obsolete_instances(cluster, states)
         causes = {}
         for name in dict.fromkeys([*(group.name for group in groups), *obsolete]):
@@ -95,7 +95,9 @@ class SmfSync:
                 causes[name] = _describe_error(error)
         return causes
 
-    def _write(self, run: Run, groups: Sequence[Group], states: Mapping[str, smf.Seen], obsolete: set[str]) -> None:
+    def _write(
+        self, run: Run, groups: Sequence[Group], states: Mapping[str, smf.InstanceState], obsolete: set[str]
+    ) -> None:
         previous = {
             group.name: self._written_groups.pop(group.name) for group in groups if group.name in self._written_groups
         }

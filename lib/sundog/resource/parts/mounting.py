@@ -15,7 +15,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Problem, State
 from sundog.resource.parts import holding
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, Done
+from sundog.solaris.run import CommandFailed, CommandResult
 from sundog.solaris.storage import mnttab
 
 UMOUNT = "/usr/sbin/umount"
@@ -67,7 +67,7 @@ class MountOptions(Field):
 
 def find_mount(host: Host, mountpoint: str) -> Optional[mnttab.Mount]:
     """Return the topmost mount on a mount point, or None. Raises CommandFailed."""
-    return next((entry for entry in reversed(mnttab.mounts(host.run)) if entry.place == mountpoint), None)
+    return next((entry for entry in reversed(mnttab.list_mounts(host.run)) if entry.place == mountpoint), None)
 
 
 def is_mounted(host: Host, source: str, mountpoint: str) -> bool:
@@ -89,7 +89,7 @@ def refuse_symlink(mountpoint: str) -> None:
         )
 
 
-def mount(host: Host, fstype: str, source: str, mountpoint: str, options: str, timeout_s: float) -> Done:
+def mount(host: Host, fstype: str, source: str, mountpoint: str, options: str, timeout_s: float) -> CommandResult:
     """Create the mount point if it is missing, run mount(8) and return its result. Raises ConfigProblem, OSError."""
     refusal = MountOptions(options).refusal
     if refusal:

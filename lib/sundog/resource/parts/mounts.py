@@ -27,9 +27,9 @@ def mount_missing(run: Run, pool: str) -> list[str]:
 
     Raises MountpointNotEmpty, CommandFailed.
     """
-    file_systems = zfs.file_systems(run, pool)
+    file_systems = zfs.list_file_systems(run, pool)
     mounted = {entry.name for entry in file_systems if entry.wanted and entry.mounted}
-    missing = zfs.unmounted(run, file_systems)
+    missing = zfs.find_unmounted(run, file_systems)
     if not missing:
         return sorted(mounted)
     mountpoints = [entry.mountpoint for entry in missing]
@@ -41,7 +41,7 @@ def mount_missing(run: Run, pool: str) -> list[str]:
     ]
     other_pool_mounts = [
         entry
-        for entry in mnttab.mounts(run)
+        for entry in mnttab.list_mounts(run)
         if any(is_below(entry.place, mountpoint) for mountpoint in mountpoints)
         and _is_other_cluster_pool(run, pool, entry)
     ]
@@ -64,7 +64,7 @@ def mount_missing(run: Run, pool: str) -> list[str]:
             try:
                 zfs.mount(run, entry.name)
                 mounted.add(entry.name)
-            except zfs.LeftOut as skipped:
+            except zfs.NotMountable as skipped:
                 log(f"sundog: skipping {entry.name}: {skipped.what}")
     finally:
         for name in moved:
@@ -75,16 +75,20 @@ def mount_missing(run: Run, pool: str) -> list[str]:
 def _is_other_cluster_pool(run: Run, pool: str, mount: mnttab.Mount) -> bool:
     """Return whether the mount belongs to another pool of the cluster, which happened to start first."""
     other = mount.source.partition("/")[0]
-    return mount.kind == "zfs" and other != pool and other in smf.each(run, "sundog/pool", POOL_INSTANCES).values()
+    return (
+        mount.kind == "zfs"
+        and other != pool
+        and other in smf.read_property_of_instances(run, "sundog/pool", POOL_INSTANCES).values()
+    )
 
 
-def _mountpoint_of(file_system: zfs.FileSystem) -> str:
+def _mountpoint_of(file_system: zfs.ZfsFileSystem) -> str:
     return file_system.mountpoint
 
 
 def refuse_occupied(run: Run, pool: str, mountpoint: str, own: Sequence[str] = ()) -> None:
     """Raise MountpointNotEmpty if the mount point contains anything but empty directories and the mounts in `own`."""
-    mounted = mnttab.mounts(run)
+    mounted = mnttab.list_mounts(run)
     for mount in mounted:
         if mount.place in own or mount.place == mountpoint or not is_below(mount.place, mountpoint):
             continue

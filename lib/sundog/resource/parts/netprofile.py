@@ -18,7 +18,7 @@ QUERY_TIMEOUT_S = 30.0
 
 def profile_problems(host: Host) -> list[Problem]:
     if not os.path.exists(NETADM):
-        instance = smf.states(host.run, NWAM).get(NWAM)
+        instance = smf.read_states(host.run, NWAM).get(NWAM)
         if instance is None or instance.state == smf.DISABLED:
             return []
         return [

@@ -41,7 +41,7 @@ class DeviceSelection(NamedTuple):
 
     def search_directory(self) -> str:
         """Return the directory that `zpool import` may search, or "" for all devices. Raises OSError."""
-        return pooldisks.link(self.labels[0].pool_guid, disk_names(self.labels)) if self.has_outsiders else ""
+        return pooldisks.write_links(self.labels[0].pool_guid, disk_names(self.labels)) if self.has_outsiders else ""
 
 
 class StaleDeviceCheck:
@@ -55,7 +55,9 @@ class StaleDeviceCheck:
 
     def is_complete_in(self, directory: str) -> bool:
         """Return whether the links in a directory lead to all devices of the pool, and all of them are current."""
-        labels = self._filter_own_labels(list(poollabels.read_labels(self._run, pooldisks.linked(directory)).values()))
+        labels = self._filter_own_labels(
+            list(poollabels.read_labels(self._run, pooldisks.linked_devices(directory)).values())
+        )
         current = self._record.current
         visible = {(label.vdev, devices.device_tag(label.guid)) for label in labels}
         members = {
@@ -95,7 +97,7 @@ class StaleDeviceCheck:
         """Import from the selected devices. Raises OSError, and the errors of `select` and `zpool.import_pool`."""
         selection = self.select_devices(with_age=True)
         if self._guid and not selection.labels:
-            raise zpool.not_found(self._pool)
+            raise zpool.not_found_error(self._pool)
         directory = selection.search_directory()
         # A stale half has also missed the export, so its label still names the host on which it was lost.
         zpool.import_pool(
@@ -107,7 +109,7 @@ class StaleDeviceCheck:
             folder=directory,
         )
         if directory:
-            pooldisks.imported(selection.labels[0].pool_guid)
+            pooldisks.mark_imported(selection.labels[0].pool_guid)
 
     def verify_imported(self) -> None:
         """Check the devices that ZFS really uses: the pool may have been imported by hand, or a disk may just have
@@ -135,8 +137,8 @@ class StaleDeviceCheck:
         return staleness.judge_import(self._record.current, self._labels_in_use())
 
     def _labels_in_use(self) -> list[DeviceLabel]:
-        status = poolstatus.of_pools(self._run, [self._pool], zpool.LOOK_S).get(self._pool)
-        working = [row.name for row in status.devices if row.state in zpool.WORKING] if status else []
+        status = poolstatus.read_pools(self._run, [self._pool], zpool.QUERY_TIMEOUT_S).get(self._pool)
+        working = [row.name for row in status.devices if row.state in zpool.WORKING_STATES] if status else []
         by_name = poollabels.read_labels(self._run, working)
         labels = self._filter_own_labels(list(by_name.values()))
         unread = [name for name in working if name not in by_name]

@@ -22,7 +22,7 @@ def identity_key(pool: str) -> str:
 
 def load_keys(host: Host, pool: str) -> bool:
     """Load the missing keys that need no prompt, and return whether there were any. Raises CommandFailed."""
-    missing = [key for key in zfs.keys(host.run, pool) if key.status == "unavailable" and key.place != "none"]
+    missing = [key for key in zfs.list_keys(host.run, pool) if key.status == "unavailable" and key.place != "none"]
     for key in missing:
         if key.place == "prompt":
             log(
@@ -38,9 +38,11 @@ def key_file_identities(host: Host, pool: str) -> dict[str, str]:
 
     Raises CommandFailed.
     """
-    if not zpool.encrypts(host.run, pool):
+    if not zpool.has_encryption(host.run, pool):
         return {}
-    paths = [key.place[len(FILE_SCHEME) :] for key in zfs.keys(host.run, pool) if key.place.startswith(FILE_SCHEME)]
+    paths = [
+        key.place[len(FILE_SCHEME) :] for key in zfs.list_keys(host.run, pool) if key.place.startswith(FILE_SCHEME)
+    ]
     local = zoneneeds.local_paths(host, list(dict.fromkeys(paths)))
     return {identity_key(pool): " ".join(path for path in local if " " not in path)}
 

@@ -25,7 +25,7 @@ POOL_DISKS_TIMEOUT_S = 8.0
 
 def read_all_labels(run: Run) -> tuple[DeviceLabel, ...]:
     """Return the labels of all disks of this host. Raises CommandFailed."""
-    return _run_reader(run, [pooldisks.RAW], ALL_DISKS_TIMEOUT_S)
+    return _run_reader(run, [pooldisks.RAW_DEVICES], ALL_DISKS_TIMEOUT_S)
 
 
 def read_labels(run: Run, names: Sequence[str]) -> dict[str, DeviceLabel]:

@@ -23,7 +23,7 @@ class ExpectedMounts(NamedTuple):
     """The names of the file systems that should be mounted, and the shares that should exist."""
 
     mounts: list[str]
-    shares: list[zfs.WantedShare]
+    shares: list[zfs.ConfiguredShare]
 
 
 class MountHealth(NamedTuple):
@@ -37,7 +37,7 @@ def save_expected(pool: str, expected: ExpectedMounts) -> None:
     """Record the expected mounts and shares. If this fails, each health check queries ZFS instead."""
     path = _record_path(pool)
     with contextlib.suppress(OSError):
-        os.makedirs(pooldisks.FOLDER, 0o700, exist_ok=True)
+        os.makedirs(pooldisks.CACHE_DIRECTORY, 0o700, exist_ok=True)
         with open(f"{path}.new", "w", encoding="utf-8") as file:
             json.dump(expected._asdict(), file)
         os.replace(f"{path}.new", path)
@@ -53,10 +53,10 @@ def check_mounts(run: Run, pool: str) -> MountHealth:
     recorded = _load_expected(pool)
     if recorded is not None and _is_met(run, recorded):
         return MountHealth()
-    file_systems = zfs.file_systems(run, pool)
-    unmounted = [entry.name for entry in zfs.unmounted(run, file_systems)]
+    file_systems = zfs.list_file_systems(run, pool)
+    unmounted = [entry.name for entry in zfs.find_unmounted(run, file_systems)]
     mounted = [entry.name for entry in file_systems if entry.wanted and entry.mounted]
-    shares = zfs.wanted_shares(run, pool)
+    shares = zfs.list_configured_shares(run, pool)
     if recorded is not None:
         unmounted = [name for name in unmounted if name in recorded.mounts]
     current = ExpectedMounts(sorted([*mounted, *unmounted]), shares)
@@ -70,7 +70,7 @@ def check_mounts(run: Run, pool: str) -> MountHealth:
             warning=f"{_names_with_verb(unmounted)} not mounted: run 'zfs mount {unmounted[0]}', or set "
             "canmount=noauto if that is intended"
         )
-    unshared = list(dict.fromkeys(entry.name for entry in zfs.unshared(shares)))
+    unshared = list(dict.fromkeys(entry.name for entry in zfs.find_unshared(shares)))
     if unshared:
         return MountHealth(
             warning=f"{_names_with_verb(unshared)} not shared as sharenfs or sharesmb asks: run 'zfs share "
@@ -80,21 +80,21 @@ def check_mounts(run: Run, pool: str) -> MountHealth:
 
 
 def _is_met(run: Run, expected: ExpectedMounts) -> bool:
-    mounted = {entry.source for entry in mnttab.mounts(run) if entry.kind == "zfs"} if expected.mounts else set()
-    return mounted.issuperset(expected.mounts) and not zfs.unshared(expected.shares)
+    mounted = {entry.source for entry in mnttab.list_mounts(run) if entry.kind == "zfs"} if expected.mounts else set()
+    return mounted.issuperset(expected.mounts) and not zfs.find_unshared(expected.shares)
 
 
 def _load_expected(pool: str) -> Optional[ExpectedMounts]:
     try:
         with open(_record_path(pool), encoding="utf-8") as file:
             stored = json.load(file)
-        return ExpectedMounts(list(stored["mounts"]), [zfs.WantedShare(*entry) for entry in stored["shares"]])
+        return ExpectedMounts(list(stored["mounts"]), [zfs.ConfiguredShare(*entry) for entry in stored["shares"]])
     except (OSError, ValueError, KeyError, TypeError):
         return None
 
 
 def _record_path(pool: str) -> str:
-    return f"{pooldisks.FOLDER}/{pool}.expected"
+    return f"{pooldisks.CACHE_DIRECTORY}/{pool}.expected"
 
 
 def _format_names(names: Sequence[str]) -> str:

@@ -60,7 +60,7 @@ class PoolSurveyor:
             return None
         if status.is_suspended:
             return None  # it acknowledges no write, and the states of its devices mean little
-        working = [row for row in status.devices if row.state in zpool.WORKING and not row.is_resilvering]
+        working = [row for row in status.devices if row.state in zpool.WORKING_STATES and not row.is_resilvering]
         self._refresh_labels(status, working)
         self._healthy_since = {
             row.name: self._healthy_since.get(row.name, now)
@@ -112,10 +112,10 @@ def survey_pools(
 ) -> dict[str, DeviceSurvey]:
     """Check the pools that are unhealthy, due or forced, with at most two `zpool status`. Raises SundogError."""
     is_watching = any(surveyor.current and pool not in forced for pool, surveyor in surveyors.items())
-    statuses = poolstatus.of_unhealthy_pools(run, STATUS_TIMEOUT_S) if is_watching else {}
+    statuses = poolstatus.read_unhealthy_pools(run, STATUS_TIMEOUT_S) if is_watching else {}
     due = [pool for pool, surveyor in surveyors.items() if pool not in statuses and (pool in forced or surveyor.is_due)]
     try:
-        statuses.update(poolstatus.of_pools(run, due, STATUS_TIMEOUT_S) if due else {})
+        statuses.update(poolstatus.read_pools(run, due, STATUS_TIMEOUT_S) if due else {})
     except SundogError:
         # The command opens the pools' disks, and one may hang. Later checks must be free to see ZFS fault that disk.
         for pool in due:

@@ -11,21 +11,21 @@ from sundog.errors import SundogError
 from sundog.kinds import defect
 from sundog.solaris.host import Host
 from sundog.solaris.log import log
-from sundog.solaris.run import Done, Run, never
+from sundog.solaris.run import CommandResult, Run, never_cancelled
 
 _COMMAND_FOR_GROUP = re.compile(r"\b(accept|online) GROUP")
 
 
-def cache_commands(run: Run, over: Callable[[], bool] = never) -> Run:
+def cache_commands(run: Run, over: Callable[[], bool] = never_cancelled) -> Run:
     """Wrap `run` so that each command runs only once in a round of checks.
 
     All pools are then found by one `zpool import`, which reads every disk of the host. Once `over` returns True, the
     round is cancelled: the cache is bypassed, and `run` reports the cancellation itself.
     """
-    results: dict[tuple[str, ...], Done] = {}
+    results: dict[tuple[str, ...], CommandResult] = {}
     locks: dict[tuple[str, ...], threading.Lock] = {}
 
-    def cached_run(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+    def cached_run(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
         key = tuple(argv)
         with locks.setdefault(key, threading.Lock()):
             if over() or key not in results:

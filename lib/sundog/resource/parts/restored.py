@@ -70,15 +70,15 @@ def checked_permit(host: Host, pool: str, permit: Permit) -> Permit:
     """Return the permit with which the pool may be imported. Raises PoolUnverified, CommandFailed."""
     if not is_pending(pool, permit.known):
         return permit
-    if zpool.health(host.run, pool) is None:
-        for problem in import_problems(pool, zpool.found(host.run), permit.known):
+    if zpool.read_health(host.run, pool) is None:
+        for problem in import_problems(pool, zpool.list_importable(host.run), permit.known):
             raise PoolUnverified(*problem)
     guid = pending_pools().get(pool, "")
     # Force only proves that a node of this cluster has stopped writing. The last writer may belong to the old one.
     return permit._replace(force=False, known={**permit.known, f"pool {pool}": guid} if guid else permit.known)
 
 
-def import_problems(pool: str, listed: Sequence[zpool.Importable], known: Mapping[str, str]) -> list[Problem]:
+def import_problems(pool: str, listed: Sequence[zpool.ImportablePool], known: Mapping[str, str]) -> list[Problem]:
     """Return the reasons why a pending pool must not be imported, given the listing of `zpool import`."""
     named = [entry for entry in listed if entry.name == pool]
     if not named or not is_pending(pool, known):
@@ -106,7 +106,7 @@ def import_problems(pool: str, listed: Sequence[zpool.Importable], known: Mappin
                 f"connect all its disks; or, to serve it as it is: {accept()}",
             )
         ]
-    if candidate.elsewhere or "last accessed by another system" in candidate.status:
+    if candidate.is_imported_elsewhere or "last accessed by another system" in candidate.status:
         return [
             Problem(
                 f"pool {pool} was not exported before the restore, and another host may still write to it",

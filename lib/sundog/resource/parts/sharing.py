@@ -40,8 +40,8 @@ def find_share(kind: str, path: str, name: str = "") -> Optional[shares.Share]:
     return next(
         (
             share
-            for share in shares.shares()
-            if (share.kind, share.place) == (kind, path) and (not name or share.name in ("", name))
+            for share in shares.list_shares()
+            if (share.protocol, share.path) == (kind, path) and (not name or share.name in ("", name))
         ),
         None,
     )
@@ -61,7 +61,7 @@ def start_server(host: Host, server: str) -> None:
     params = service.Params(Fmri(server))
     if not service.is_settled(service.read_state(host, params), *service.RUNNING_STATES):
         with contextlib.suppress(CommandFailed):  # only the server's state matters, not an error of a dependency
-            smf.act(host.run, "enable", ["-rt"], [server])
+            smf.run_svcadm(host.run, "enable", ["-rt"], [server])
         service.start(host, params, Permit(0, False, ""))
 
 
@@ -75,7 +75,7 @@ def check_share(host: Host, kind: str, server: str, path: str, name: str = "") -
 
 def server_problems(host: Host, server: str, package: str) -> list[Problem]:
     """Check that the server is installed and not in maintenance. It need not run, because the start enables it."""
-    instance = smf.states(host.run, server).get(server)
+    instance = smf.read_states(host.run, server).get(server)
     if instance is None:
         return [Problem(f"this host has no {server}", f"pkg install {package}")]
     return (

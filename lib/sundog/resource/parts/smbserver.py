@@ -24,7 +24,7 @@ BUILT_IN = ("ipc$", "c$", "vss$")
 
 def server_start_time(run: Run) -> str:
     """Return when svc.startd last started the server, as text for comparison. Raises CommandFailed."""
-    return smf.values(run, SERVER, "restarter/start_method_timestamp")
+    return smf.read_property(run, SERVER, "restarter/start_method_timestamp")
 
 
 def save_start_time(name: str, server_started_at: str) -> None:
@@ -78,7 +78,9 @@ def remove_from_server(run: Run, place: str, name: str) -> None:
 
 def nested_shares(run: Run, place: str) -> list[shares.Share]:
     """Return the cluster's active SMB shares above or below a directory, with their names. Raises CommandFailed."""
-    paths, names, options = (smf.each(run, f"sundog/{key}", INSTANCES) for key in ("path", "name", "options"))
+    paths, names, options = (
+        smf.read_property_of_instances(run, f"sundog/{key}", INSTANCES) for key in ("path", "name", "options")
+    )
     cluster_shares = [
         shares.Share(decode_value(path), decode_value(names.get(fmri, "")), "smb", decode_value(options.get(fmri, "")))
         for fmri, path in paths.items()
@@ -86,9 +88,9 @@ def nested_shares(run: Run, place: str) -> list[shares.Share]:
     return [
         share
         for share in cluster_shares
-        if share.place != place
-        and (is_below(share.place, place) or is_below(place, share.place))
-        and shares.is_listed("smb", share.place)
+        if share.path != place
+        and (is_below(share.path, place) or is_below(place, share.path))
+        and shares.is_shared("smb", share.path)
     ]
 
 

@@ -12,9 +12,9 @@ from sundog.errors import SundogError
 from sundog.kinds import MOVE, RESTART, Condition, State
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
-from sundog.solaris.net.addresses import same
+from sundog.solaris.net.addresses import is_same_address
 from sundog.solaris.net.ipadm import AddressObject
-from sundog.solaris.run import Done
+from sundog.solaris.run import CommandResult
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.services import ZLOGIN
 
@@ -37,16 +37,16 @@ def is_exclusive_ip(host: Host, zone: str, start: bool = False) -> bool:
 
     With `start`, wait for a zone that is rebooting, and raise ZoneNotUp if it does not come up.
     """
-    status = zones.zones(host.run).get(zone)
+    status = zones.list_zones(host.run).get(zone)
     began_at = alive_at = time.monotonic()
     while start and status is not None and status.state in DOWN_STATES:
         now = time.monotonic()
-        if status.state != "installed" or zones.attended(zone):
+        if status.state != "installed" or zones.has_zoneadmd(zone):
             alive_at = now
         if now >= min(began_at + REBOOT_TIMEOUT_S * host.stretch, alive_at + HALTED_S * host.stretch):
             break
         time.sleep(POLL_INTERVAL_S)
-        status = zones.zones(host.run).get(zone)
+        status = zones.list_zones(host.run).get(zone)
     if start and (status is None or status.state not in UP_STATES):
         raise ZoneNotUp(
             f"zone {zone} is {status.state if status else 'not configured'}, so it cannot have an address",
@@ -68,20 +68,20 @@ def will_be_exclusive_ip(host: Host, zone: str, known: Mapping[str, str]) -> boo
 def list_addresses(host: Host, zone: str) -> list[AddressObject]:
     """Return the addresses inside a running zone. Raises CommandFailed."""
 
-    def run_in_zone(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+    def run_in_zone(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
         return host.run([ZLOGIN, zone, *argv], timeout_s=timeout_s)
 
-    return ipadm.addresses(run_in_zone)
+    return ipadm.list_addresses(run_in_zone)
 
 
 def check_address(host: Host, zone: str, address: str) -> State:
     """Check an address that the global zone does not list: it vanished with its zone, or is in the zone's own stack."""
-    status = zones.zones(host.run).get(zone)
+    status = zones.list_zones(host.run).get(zone)
     if status is not None and status.state in DOWN_STATES:  # the zone's own resource reports a failure of the zone
         return State(Condition.UNKNOWN, f"zone {zone}, which has address {address}, is {status.state}")
     if status is None or status.state != "running" or not status.ip.startswith("excl"):
         return State(Condition.OFFLINE, f"address {address} is not in zone {zone}")
-    existing = next((entry for entry in list_addresses(host, zone) if same(entry.address, address)), None)
+    existing = next((entry for entry in list_addresses(host, zone) if is_same_address(entry.address, address)), None)
     if existing is None:
         return State(Condition.FAILED, f"zone {zone} has no address {address}")
     condition = {"ok": Condition.ONLINE, "tentative": Condition.UNKNOWN}.get(existing.state, Condition.FAILED)
@@ -99,7 +99,9 @@ def wait_for_address(host: Host, zone: str, address: str) -> None:
     error = ""
     while time.monotonic() < deadline:
         try:
-            state = next((entry.state for entry in list_addresses(host, zone) if same(entry.address, address)), "")
+            state = next(
+                (entry.state for entry in list_addresses(host, zone) if is_same_address(entry.address, address)), ""
+            )
         except SundogError as failure:  # the zone is still booting
             error = failure.what
             is_exclusive_ip(host, zone, start=True)  # raises if the zone has died

@@ -10,7 +10,7 @@ from sundog.kinds import Permit
 from sundog.resource.parts import zoneparent
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zoneroot, zones
-from sundog.solaris.zone.brands import Brand, brand
+from sundog.solaris.zone.brands import Brand, get_brand
 from sundog.solaris.zone.zones import ZoneFailed
 
 ATTACH_TIMEOUT_S = 900.0
@@ -32,26 +32,26 @@ def attach_zone(host: Host, name: str, permit: Permit) -> None:
 
     Raises ZoneNotInstalled, ZoneFailed, RootUnknown, CommandFailed.
     """
-    zone = zones.zones(host.run)[name]
-    rules = brand(zone.brand)
-    if rules.roots:
-        zoneroot.mount_last(host.run, zone.path)
-    if rules.stale:
-        remove_in_zone_root(zone.path, rules.stale)
-    variants = [*rules.attach, *([rules.force] if rules.force and permit.force else [])]
+    zone = zones.list_zones(host.run)[name]
+    rules = get_brand(zone.brand)
+    if rules.has_root_datasets:
+        zoneroot.mount_last_root(host.run, zone.path)
+    if rules.stale_path:
+        remove_in_zone_root(zone.path, rules.stale_path)
+    variants = [*rules.attach, *([rules.force_options] if rules.force_options and permit.force else [])]
     first_error: Optional[ZoneFailed] = None
     deadline = time.monotonic() + ATTACH_DEADLINE_S
     for options in variants:
-        environment = SHORT_PKG_TIMEOUTS if rules.refreshes and "-u" not in options else ()
+        environment = SHORT_PKG_TIMEOUTS if rules.refreshes_catalogs and "-u" not in options else ()
         try:
-            zones.act(host.run, name, "attach", *options, timeout_s=ATTACH_TIMEOUT_S, environment=environment)
+            zones.run_zoneadm(host.run, name, "attach", *options, timeout_s=ATTACH_TIMEOUT_S, environment=environment)
             break
         except ZoneFailed as failed:
-            failed.said = failed.said or zones.logged(name)
-            if failed.full and rules.roots:
+            failed.said = failed.said or zones.read_attach_log(name)
+            if failed.is_pool_full and rules.has_root_datasets:
                 # The pool is full. Either the zone root is as this host left it, or the boot finds none, because only
-                # the last root is active (see `zoneroot.keep`).
-                zones.act(host.run, name, "mark", "-F", "installed", timeout_s=MARK_TIMEOUT_S)
+                # the last root is active (see `zoneroot.record_mounted_root`).
+                zones.run_zoneadm(host.run, name, "mark", "-F", "installed", timeout_s=MARK_TIMEOUT_S)
                 return
             if rules.files and not has_files(zone.path):
                 raise not_installed_error(name, zone.path, failed.said) from None
@@ -61,8 +61,8 @@ def attach_zone(host: Host, name: str, permit: Permit) -> None:
             first_error = first_error or failed
             if options == variants[-1] or time.monotonic() > deadline:
                 raise first_error from None
-    if rules.roots:
-        zoneroot.keep(host.run, zone.path)
+    if rules.has_root_datasets:
+        zoneroot.record_mounted_root(host.run, zone.path)
 
 
 def not_installed_error(name: str, zonepath: str, output: Optional[str]) -> ZoneNotInstalled:
@@ -102,12 +102,12 @@ def has_files(path: str) -> bool:
 
 def release_zone(host: Host, name: str, rules: Brand) -> str:
     """Mark a halted zone as detached without touching its files, and return its new state. Raises ZoneFailed."""
-    fallback = "unavailable" if rules.let_go == MARK_CONFIGURED else "configured"
+    fallback = "unavailable" if rules.mark_args == MARK_CONFIGURED else "configured"
     try:
-        zones.act(host.run, name, "mark", *rules.let_go, timeout_s=MARK_TIMEOUT_S)
-        return rules.let_go[-1]
+        zones.run_zoneadm(host.run, name, "mark", *rules.mark_args, timeout_s=MARK_TIMEOUT_S)
+        return rules.mark_args[-1]
     except ZoneFailed:
-        zones.act(
+        zones.run_zoneadm(
             host.run,
             name,
             "mark",

@@ -37,10 +37,10 @@ def _compare(host: Host, zone: str, copy: str) -> str:
     baseline = read_text(copy + EXPORT_SUFFIX)
     if baseline is None:
         return SAME
-    saved = zones.saved_at(zone)
+    saved = zones.config_mtime(zone)
     compared_at, _, result = (read_text(copy + COMPARED_SUFFIX) or "").partition(" ")
     if compared_at != saved:
-        result = SAME if zones.exported(host.run, zone) == baseline else EDITED
+        result = SAME if zones.export_config(host.run, zone) == baseline else EDITED
         with contextlib.suppress(OSError):  # a full /var must not hide the result
             _write_private(copy + COMPARED_SUFFIX, f"{saved} {result}")
     return result
@@ -61,9 +61,9 @@ def accept_brand_changes(host: Host, zone: str, copy: str) -> Iterator[None]:
 
 def _save_baseline(host: Host, zone: str, copy: str) -> None:
     try:
-        compared = f"{zones.saved_at(zone)} {SAME}"
+        compared = f"{zones.config_mtime(zone)} {SAME}"
         if read_text(copy + COMPARED_SUFFIX) != compared:
-            _write_private(copy + EXPORT_SUFFIX, zones.exported(host.run, zone))
+            _write_private(copy + EXPORT_SUFFIX, zones.export_config(host.run, zone))
             _write_private(copy + COMPARED_SUFFIX, compared)
     except _IGNORED_ERRORS:
         delete_baseline(copy)  # an older export would make the brand's change look like a manual one

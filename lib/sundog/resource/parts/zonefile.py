@@ -9,7 +9,7 @@ from typing import Iterator, Optional, Sequence
 from sundog.config.zone_description import ZoneDescription
 from sundog.kinds import Problem
 from sundog.resource.parts import zoneparent
-from sundog.solaris.zone.brands import BRANDS, brand
+from sundog.solaris.zone.brands import BRANDS, get_brand
 from sundog.solaris.zone.zones import Zone
 from sundog.text import shorten
 
@@ -52,7 +52,7 @@ class ZoneFile(ZoneDescription):
     def remarks(cls, text: str) -> Sequence[tuple[str, str]]:
         """Return warnings about the limits of the zone's brand and about doubtful settings, each with its remedy."""
         name = global_properties(text).get("brand", "")
-        warnings = [(f"a zone of brand {name}: {what}", remedy) for what, remedy in brand(name).cannot]
+        warnings = [(f"a zone of brand {name}: {what}", remedy) for what, remedy in get_brand(name).limitations]
         if name == "solaris-kz" and "keysource" not in text:
             warnings.append(
                 (
@@ -101,7 +101,7 @@ class ZoneFile(ZoneDescription):
     def against_address(cls, text: str) -> str:
         name = global_properties(text).get("brand", "")
         # In a shared-IP zone, the host itself assigns the address.
-        if brand(name).ipadm or brand(name).smf and ip_type(text) == "shared":
+        if get_brand(name).ipadm or get_brand(name).smf and ip_type(text) == "shared":
             return ""
         return f"a zone of brand {name} has no ipadm to report its addresses"
 

@@ -11,7 +11,7 @@ from sundog.solaris.host import Host
 from sundog.solaris.net import dladm, ipadm
 from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage.pooldisks import is_below
-from sundog.solaris.zone.brands import brand
+from sundog.solaris.zone.brands import get_brand
 from sundog.solaris.zone.zones import Zone
 
 ANY_RELEASE = "-"  # the zone's packages do not depend on the host's release
@@ -21,8 +21,8 @@ MAX_PATHS = 8  # limited because the paths are stored in the ledger
 
 def describe_requirements(host: Host, zone: Zone, text: str) -> str:
     """Return the zone's requirements as one line: the release, then paths and datasets. Raises CommandFailed."""
-    rules = brand(zone.brand)
-    version = release.release(host.run) if rules.packaged else ANY_RELEASE
+    rules = get_brand(zone.brand)
+    version = release.read_release(host.run) if rules.packaged else ANY_RELEASE
     # The zonepath itself is local only by mistake, or if each host has its own copy.
     paths = [*([zone.path] if rules.files else []), *zonefile.host_paths(text)]
     has_own_parent = zoneparent.is_checked_by(zone.brand) and zoneparent.is_parent_local(host, zone.path)
@@ -39,7 +39,7 @@ def local_paths(host: Host, paths: Sequence[str]) -> list[str]:
     """
     if not paths:
         return []
-    mounts = mnttab.mounts(host.run)
+    mounts = mnttab.list_mounts(host.run)
 
     def containing_mount(path: str) -> tuple[str, str, str]:
         """Return the mount point, type and pool of the file system that contains the path."""
@@ -61,7 +61,7 @@ def local_paths(host: Host, paths: Sequence[str]) -> list[str]:
 def local_datasets(host: Host, names: Sequence[str]) -> list[str]:
     """Return the datasets that are in the host's root pool, which never moves with a group."""
     root = (
-        next((mount.source for mount in mnttab.mounts(host.run) if mount.place == "/" and mount.kind == "zfs"), "")
+        next((mount.source for mount in mnttab.list_mounts(host.run) if mount.place == "/" and mount.kind == "zfs"), "")
         if names
         else ""
     )
@@ -75,7 +75,7 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
     """
     wanted, _, rest = known.get(identity_key(name), "").partition(" ")
     if wanted not in ("", ANY_RELEASE):
-        local_release = release.release(host.run)
+        local_release = release.read_release(host.run)
         if release.is_later(wanted, local_release):
             yield Problem(
                 f"zone {name} has the packages of {wanted}, and this host is older: {local_release}",
@@ -90,7 +90,7 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
                 f"zone {name} is at {path}, on the local disks of its owner, and cannot move to this host",
                 f"move it to the group's pool, and correct its file: zoneadm -z {name} move PATH",
             )
-        elif path in paths and not os.path.exists(path) or path in datasets and not zfs.exists(host.run, path):
+        elif path in paths and not os.path.exists(path) or path in datasets and not zfs.has_dataset(host.run, path):
             yield Problem(
                 f"zone {name} uses {path}, which does not exist on this host",
                 "create it here as well, or keep it on the group's pool",
@@ -127,7 +127,7 @@ def missing_link_problems(host: Host, name: str, wanted: Sequence[str]) -> Itera
 
     Interfaces count too, because an IPMP group has no datalink.
     """
-    existing = {*dladm.links(host.run), *ipadm.interfaces(host.run)} if wanted else set()
+    existing = {*dladm.list_datalinks(host.run), *ipadm.list_interfaces(host.run)} if wanted else set()
     for link_name in wanted:
         if link_name not in existing:
             yield Problem(
@@ -141,7 +141,7 @@ def used_link_problems(host: Host, name: str, borrowed: Sequence[str]) -> Iterat
 
     Raises CommandFailed.
     """
-    interfaces = ipadm.interfaces(host.run) if borrowed else {}
+    interfaces = ipadm.list_interfaces(host.run) if borrowed else {}
     for link_name in borrowed:
         if interfaces.get(link_name, "disabled") != "disabled":
             yield Problem(

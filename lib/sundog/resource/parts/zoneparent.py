@@ -17,7 +17,7 @@ REMEDY = "make the zonepath a dataset below the pool's own, as /POOL/ZONE"
 
 
 def is_checked_by(brand: str) -> bool:
-    return brand in BRANDS and BRANDS[brand].roots
+    return brand in BRANDS and BRANDS[brand].has_root_datasets
 
 
 def parent_directory(zonepath: str) -> str:
@@ -42,7 +42,7 @@ def is_parent_local(host: Host, zonepath: str) -> bool:
     """On the owner, return whether the parent stays on this host when the zone's pool moves. Raises CommandFailed."""
     from sundog.resource.parts.holding import POOL_INSTANCES
 
-    mounts = mnttab.mounts(host.run)
+    mounts = mnttab.list_mounts(host.run)
     zone_pool, parent_pool, root_pool = (
         dataset_at(mounts, path).partition("/")[0]
         for path in (os.path.normpath(zonepath), parent_directory(zonepath), "/")
@@ -50,7 +50,8 @@ def is_parent_local(host: Host, zonepath: str) -> bool:
     if not zone_pool or zone_pool == parent_pool:
         return False
     return (
-        parent_pool in ("", root_pool) or parent_pool not in smf.each(host.run, "sundog/pool", POOL_INSTANCES).values()
+        parent_pool in ("", root_pool)
+        or parent_pool not in smf.read_property_of_instances(host.run, "sundog/pool", POOL_INSTANCES).values()
     )
 
 
@@ -58,5 +59,5 @@ def check_local_parent(host: Host, zone: str, zonepath: str) -> Optional[Problem
     """Check a parent that is on the host's own storage, and so exists without the pool. Raises CommandFailed."""
     if parent_directory(zonepath) == "/":
         return parent_problem(zone, zonepath)
-    dataset = dataset_at(mnttab.mounts(host.run), parent_directory(zonepath))
+    dataset = dataset_at(mnttab.list_mounts(host.run), parent_directory(zonepath))
     return parent_problem(zone, zonepath) if not dataset or dataset.startswith("rpool/ROOT/") else None

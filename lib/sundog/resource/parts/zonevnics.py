@@ -18,10 +18,10 @@ from sundog.solaris.zone import zones
 
 def find_vnics(host: Host, zone: str, texts: Sequence[str]) -> list[str]:
     """Return the existing VNICs that the zone files or the host's own zone configuration name. Raises CommandFailed."""
-    if "global-nic" in zones.saved_xml(zone):
-        texts = [*texts, zones.exported(host.run, zone)]
+    if "global-nic" in zones.read_config_xml(zone):
+        texts = [*texts, zones.export_config(host.run, zone)]
     names = {name for text in texts for name in zonefile.on_demand_vnics(text)}
-    return sorted(names & dladm.vnics(host.run)) if names else []
+    return sorted(names & dladm.list_vnics(host.run)) if names else []
 
 
 def delete_vnics(host: Host, zone: str, texts: Sequence[str]) -> None:

@@ -3,7 +3,7 @@
 import socket
 
 
-def numeric(address: str) -> tuple[int, int]:
+def to_number(address: str) -> tuple[int, int]:
     """Return the family and value of an address, or (0, 0) if it is not IPv4 or IPv6, as when none is assigned yet."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     try:
@@ -12,5 +12,5 @@ def numeric(address: str) -> tuple[int, int]:
         return 0, 0
 
 
-def same(address: str, other: str) -> bool:
-    return bool(address) and numeric(address) == numeric(other)
+def is_same_address(address: str, other: str) -> bool:
+    return bool(address) and to_number(address) == to_number(other)

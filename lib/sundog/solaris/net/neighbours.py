@@ -26,25 +26,25 @@ SOLICITATION = 135
 ADVERTISEMENT = 136
 BROADCAST = b"\xff" * 6
 ALL_NODES = b"\x33\x33\0\0\0\1"
-PATIENCE_S = 0.1
+REPLY_TIMEOUT_S = 0.1
 #: The directory in which probe results are cached, one file for each address.
-ASKED = "/var/run/sundog/addresses"
-ASK_EACH_S = 20.0
+CACHE_DIRECTORY = "/var/run/sundog/addresses"
+PROBE_INTERVAL_S = 20.0
 #: The IP stack counts each reply as a conflict, and gives an address up after 3 conflicts within 30 s of one another
 #: (ip_nce_conflict). Its own checks use this interval (_arp_defend_interval).
-AFTER_ANSWER_S = 300.0
+CONFLICT_PROBE_INTERVAL_S = 300.0
 
 #: The sender's link-layer address, and the payload.
-Heard = tuple[bytes, bytes]
+ReceivedPacket = tuple[bytes, bytes]
 
 
 class Dlpi:
     """A datalink that is opened with dlpi_open(3DLPI). The library's functions return 10000 on success."""
 
     # DLPI_SUCCESS, DL_CURR_PHYS_ADDR, DLPI_PHYSADDR_MAX
-    FINE = 10000
-    CURRENT = 2
-    MOST = 64
+    SUCCESS = 10000
+    CURRENT_PHYSICAL_ADDRESS = 2
+    MAX_ADDRESS_BYTES = 64
     # DLPI_ETIMEDOUT, DL_SYSERR
     TIMED_OUT = 10006
     SYSTEM_ERROR = 4
@@ -52,15 +52,18 @@ class Dlpi:
     def __init__(self, interface: str, kind: int, library: Any) -> None:
         self.library = library
         self.handle = ctypes.c_void_p()
-        self.must(library.dlpi_open(interface.encode(), ctypes.byref(self.handle), 0))
+        self.check_result(library.dlpi_open(interface.encode(), ctypes.byref(self.handle), 0))
         try:
-            self.must(library.dlpi_bind(self.handle, ctypes.c_uint(kind), None))
+            self.check_result(library.dlpi_bind(self.handle, ctypes.c_uint(kind), None))
             if kind == IPV6:
-                self.must(library.dlpi_enabmulti(self.handle, ALL_NODES, ctypes.c_size_t(len(ALL_NODES))))
-            address_buffer, length = ctypes.create_string_buffer(self.MOST), ctypes.c_size_t(self.MOST)
-            self.must(
+                self.check_result(library.dlpi_enabmulti(self.handle, ALL_NODES, ctypes.c_size_t(len(ALL_NODES))))
+            address_buffer, length = (
+                ctypes.create_string_buffer(self.MAX_ADDRESS_BYTES),
+                ctypes.c_size_t(self.MAX_ADDRESS_BYTES),
+            )
+            self.check_result(
                 library.dlpi_get_physaddr(
-                    self.handle, ctypes.c_uint(self.CURRENT), address_buffer, ctypes.byref(length)
+                    self.handle, ctypes.c_uint(self.CURRENT_PHYSICAL_ADDRESS), address_buffer, ctypes.byref(length)
                 )
             )
         except OSError:
@@ -68,22 +71,22 @@ class Dlpi:
             raise
         self.mac = address_buffer.raw[: length.value]
 
-    def must(self, result: int) -> None:
+    def check_result(self, result: int) -> None:
         if result == self.SYSTEM_ERROR:
             raise OSError(ctypes.get_errno(), f"libdlpi: {os.strerror(ctypes.get_errno())}")
-        if result != self.FINE:
+        if result != self.SUCCESS:
             raise OSError(f"libdlpi returned error {result}")
 
     def send(self, to: bytes, message: bytes) -> None:
-        self.must(
+        self.check_result(
             self.library.dlpi_send(
                 self.handle, to, ctypes.c_size_t(len(to)), message, ctypes.c_size_t(len(message)), None
             )
         )
 
-    def receive(self, within_s: float) -> Optional[Heard]:
-        sender = ctypes.create_string_buffer(self.MOST)
-        length = ctypes.c_size_t(self.MOST)
+    def receive(self, within_s: float) -> Optional[ReceivedPacket]:
+        sender = ctypes.create_string_buffer(self.MAX_ADDRESS_BYTES)
+        length = ctypes.c_size_t(self.MAX_ADDRESS_BYTES)
         message = ctypes.create_string_buffer(1514)
         size = ctypes.c_size_t(1514)
         result = self.library.dlpi_recv(
@@ -91,28 +94,28 @@ class Dlpi:
         )
         if result == self.TIMED_OUT or result == self.SYSTEM_ERROR and ctypes.get_errno() == errno.EINTR:
             return None
-        self.must(result)  # a read error does not prove that there is no reply
+        self.check_result(result)  # a read error does not prove that there is no reply
         return sender.raw[: length.value], message.raw[: size.value]
 
     def close(self) -> None:
         self.library.dlpi_close(self.handle)
 
 
-def wire(interface: str, kind: int) -> Any:
+def open_datalink(interface: str, kind: int) -> Any:
     """Open a datalink for the EtherType `kind`. Raises OSError."""
     return Dlpi(interface, kind, ctypes.CDLL("libdlpi.so.1", use_errno=True))
 
 
-def answering(run: Run, interface: str, address: str, most: int = 2, source: str = "") -> list[str]:
-    """Call `rivals` for any IP interface. Raises OSError, SundogError.
+def probe_interface(run: Run, interface: str, address: str, most: int = 2, source: str = "") -> list[str]:
+    """Call `probe_datalink` for any IP interface. Raises OSError, SundogError.
 
     The interface of an IPMP group is not a datalink, so the probe is sent on one of the group's members.
     """
-    link, *other_links = ipadm.members(run).get(interface) or [interface]
-    return rivals(link, address, connect=wire, most=most, source=source, beside=other_links)
+    link, *other_links = ipadm.ipmp_members(run).get(interface) or [interface]
+    return probe_datalink(link, address, connect=open_datalink, most=most, source=source, beside=other_links)
 
 
-def macs(links: Sequence[str], connect: Callable[[str, int], Any]) -> list[bytes]:
+def local_mac_addresses(links: Sequence[str], connect: Callable[[str, int], Any]) -> list[bytes]:
     """Return the MAC addresses of these local datalinks.
 
     A datalink that cannot be opened cannot reply, and is skipped.
@@ -124,10 +127,10 @@ def macs(links: Sequence[str], connect: Callable[[str, int], Any]) -> list[bytes
     return addresses
 
 
-def rivals(
+def probe_datalink(
     interface: str,
     address: str,
-    connect: Callable[[str, int], Any] = wire,
+    connect: Callable[[str, int], Any] = open_datalink,
     most: int = 2,
     source: str = "",
     beside: Sequence[str] = (),
@@ -144,7 +147,7 @@ def rivals(
     raw = socket.inet_pton(family, address)
     raw_source = socket.inet_pton(family, source) if source else bytes(len(raw))
     kind = ARP if len(raw) == 4 else IPV6
-    local_macs = macs(beside, connect)
+    local_macs = local_mac_addresses(beside, connect)
     datalink = connect(interface, kind)
     try:
         if len(datalink.mac) != 6:
@@ -154,12 +157,12 @@ def rivals(
                 BROADCAST, struct.pack("!HHBBH6s4s6x4s", 1, 0x0800, 6, 4, REQUEST, datalink.mac, raw_source, raw)
             )
         else:
-            datalink.send(b"\x33\x33\xff" + raw[13:], solicitation(raw, raw_source, datalink.mac))
+            datalink.send(b"\x33\x33\xff" + raw[13:], build_solicitation(raw, raw_source, datalink.mac))
         responders: list[str] = []
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + REPLY_TIMEOUT_S
         while len(responders) < most and (remaining_s := deadline - time.monotonic()) > 0:
             packet = datalink.receive(remaining_s)
-            if packet is not None and packet[0] not in (datalink.mac, *local_macs) and claims(packet[1], raw):
+            if packet is not None and packet[0] not in (datalink.mac, *local_macs) and is_address_claim(packet[1], raw):
                 mac = ":".join(f"{byte:x}" for byte in packet[0])
                 responders += [mac] if mac not in responders else []
         return responders
@@ -167,14 +170,14 @@ def rivals(
         datalink.close()
 
 
-def claims(message: bytes, raw: bytes) -> bool:
+def is_address_claim(message: bytes, raw: bytes) -> bool:
     """Return whether the sender of `message` claims the address `raw`."""
     if len(raw) == 4:
         return message[14:18] == raw
     return message[6:7] == bytes([ICMPV6]) and message[40:41] == bytes([ADVERTISEMENT]) and message[48:64] == raw
 
 
-def solicitation(raw: bytes, source: bytes = bytes(16), mac: bytes = b"") -> bytes:
+def build_solicitation(raw: bytes, source: bytes = bytes(16), mac: bytes = b"") -> bytes:
     """Build a neighbour solicitation (RFC 4861, 4.3): for duplicate address detection, or address resolution if there
     is a `source`.
     """
@@ -191,14 +194,14 @@ def solicitation(raw: bytes, source: bytes = bytes(16), mac: bytes = b"") -> byt
     )
 
 
-def watched(
-    interface: str, address: str, ask: Callable[[str, str], str], each_s: float = ASK_EACH_S, mark: str = ""
+def probe_with_cache(
+    interface: str, address: str, ask: Callable[[str, str], str], each_s: float = PROBE_INTERVAL_S, mark: str = ""
 ) -> str:
     """Return the result of the probe `ask`, from the cache while that is recent, or "" if the probe fails.
 
     `mark` is a prefix that separates the cache files of different kinds of probe.
     """
-    path = f"{ASKED}/{mark}{address.replace(':', '.')}"
+    path = f"{CACHE_DIRECTORY}/{mark}{address.replace(':', '.')}"
     try:
         age_s = time.time() - os.stat(path).st_mtime
         with open(path, encoding="ascii") as file:
@@ -206,11 +209,11 @@ def watched(
     except OSError:
         age_s = each_s
         cached = ""
-    if 0 <= age_s < (AFTER_ANSWER_S if cached else each_s):
+    if 0 <= age_s < (CONFLICT_PROBE_INTERVAL_S if cached else each_s):
         return cached
     try:
         result = ask(interface, address)
-        make_directory(ASKED, 0o700)
+        make_directory(CACHE_DIRECTORY, 0o700)
         with open(path, "w", encoding="ascii") as file:
             file.write(result)
     except (OSError, SundogError):

@@ -17,8 +17,8 @@ from binascii import crc32
 from typing import Any, Iterator, Optional, Sequence
 
 LABEL_SIZE = 256 * 1024
-CONFIG_AT = 16 * 1024
-UBERBLOCKS_AT = 128 * 1024
+CONFIG_OFFSET = 16 * 1024
+UBERBLOCKS_OFFSET = 128 * 1024
 UBERBLOCK_STEP = 1024
 UBERBLOCK_MAGIC = 0x00BAB10C
 XDR = 1
@@ -70,17 +70,17 @@ def unpack_pairs(data: bytes, offset: int) -> tuple[Pairs, int]:
                 pairs[name].append(item)
 
 
-def tree_of(vdev: Pairs) -> list[Any]:
+def vdev_tree(vdev: Pairs) -> list[Any]:
     """Return a vdev as [GUID, children, parity]."""
-    return [vdev["guid"], [tree_of(child) for child in vdev.get("children", ())], vdev.get("nparity", 0)]
+    return [vdev["guid"], [vdev_tree(child) for child in vdev.get("children", ())], vdev.get("nparity", 0)]
 
 
-def config_of(label: bytes) -> Optional[Pairs]:
+def parse_config(label: bytes) -> Optional[Pairs]:
     """Return the configuration in a label, or None unless it is from a data or log device of an importable pool."""
-    if len(label) < LABEL_SIZE or label[CONFIG_AT] != XDR:
+    if len(label) < LABEL_SIZE or label[CONFIG_OFFSET] != XDR:
         return None
     try:
-        pairs = unpack_pairs(label[:UBERBLOCKS_AT], CONFIG_AT + 4)[0]
+        pairs = unpack_pairs(label[:UBERBLOCKS_OFFSET], CONFIG_OFFSET + 4)[0]
         if pairs["state"] not in (ACTIVE, EXPORTED) or pairs["txg"] == 0:  # 0: detached, or not yet attached
             return None
         return {
@@ -89,17 +89,17 @@ def config_of(label: bytes) -> Optional[Pairs]:
             "guid": pairs["guid"],
             "txg": pairs["txg"],
             "vdev": pairs["vdev_tree"]["id"],
-            "tree": tree_of(pairs["vdev_tree"]),
+            "tree": vdev_tree(pairs["vdev_tree"]),
         }
     except (struct.error, KeyError, TypeError, RecursionError):
         return None
 
 
-def uberblocks_of(label: bytes) -> Iterator[tuple[int, int, int]]:
+def parse_uberblocks(label: bytes) -> Iterator[tuple[int, int, int]]:
     """Yield the transaction group, root pointer checksum and time of each uberblock, in whichever byte order it was
     written.
     """
-    for offset in range(UBERBLOCKS_AT, LABEL_SIZE, UBERBLOCK_STEP):
+    for offset in range(UBERBLOCKS_OFFSET, LABEL_SIZE, UBERBLOCK_STEP):
         for order in "<>":
             magic, _, txg, _, written_at = struct.unpack_from(f"{order}5Q", label, offset)
             if magic == UBERBLOCK_MAGIC:
@@ -116,10 +116,10 @@ def read_device(path: str) -> Optional[Pairs]:
             os.close(descriptor)
     except OSError:
         return None
-    valid = [(config, label) for config, label in zip(map(config_of, labels), labels) if config is not None]
+    valid = [(config, label) for config, label in zip(map(parse_config, labels), labels) if config is not None]
     if not valid:
         return None
-    uberblocks = {uberblock for _, label in valid for uberblock in uberblocks_of(label)}
+    uberblocks = {uberblock for _, label in valid for uberblock in parse_uberblocks(label)}
     return {
         **max((config for config, _ in valid), key=lambda config: config["txg"]),
         "path": path,
@@ -128,7 +128,7 @@ def read_device(path: str) -> Optional[Pairs]:
     }
 
 
-def by_disk(paths: Sequence[str]) -> list[list[str]]:
+def group_by_disk(paths: Sequence[str]) -> list[list[str]]:
     """Group the devices by disk, so that a hung disk blocks only one thread."""
     disks: dict[str, list[str]] = {}
     for path in paths:
@@ -138,7 +138,7 @@ def by_disk(paths: Sequence[str]) -> list[list[str]]:
 
 
 def main(paths: Sequence[str]) -> None:
-    disks = by_disk(paths)
+    disks = group_by_disk(paths)
     waiting = iter(disks)
     lock = threading.Lock()
 

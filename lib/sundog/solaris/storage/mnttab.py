@@ -6,7 +6,7 @@ from typing import NamedTuple
 from sundog.solaris.run import CommandFailed, Run
 
 MOUNT = "/usr/sbin/mount"
-LOOK_S = 20.0
+QUERY_TIMEOUT_S = 20.0
 #: SOURCE - MOUNTPOINT FSTYPE - no OPTIONS. Spaces in names are not escaped (mount.c, print_mnttab).
 _ROW = re.compile(r"(.+?) - (/.*) (\S+) - no (\S*)$")
 
@@ -18,9 +18,9 @@ class Mount(NamedTuple):
     in_zone: bool = False  # True if it is mounted and unmounted together with a zone
 
 
-def mounts(run: Run) -> list[Mount]:
+def list_mounts(run: Run) -> list[Mount]:
     """Return the mounts in the order in which they were made. Raises CommandFailed."""
-    result = run([MOUNT, "-p"], timeout_s=LOOK_S)
+    result = run([MOUNT, "-p"], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
     rows = filter(None, map(_ROW.match, result.out.splitlines()))

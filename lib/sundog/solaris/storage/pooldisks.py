@@ -11,51 +11,51 @@ import time
 from typing import Iterable, Sequence
 
 from sundog.solaris.run import Run
-from sundog.solaris.storage.zpool import ZPOOL, Importable, listing, serving
+from sundog.solaris.storage.zpool import ZPOOL, ImportablePool, parse_pools, parse_working_disks
 
-FOLDER = "/var/sundog/pools"
-DISKS = "/dev/dsk"
-RAW = "/dev/rdsk"
-LOOK_S = 60.0
-MOUNTS_EACH_S = 600.0
+CACHE_DIRECTORY = "/var/sundog/pools"
+BLOCK_DEVICES = "/dev/dsk"
+RAW_DEVICES = "/dev/rdsk"
+QUERY_TIMEOUT_S = 60.0
+MOUNTS_MAX_AGE_S = 600.0
 #: A directory that has not been verified for this long is not used. Another host may have replaced disks since then, so
 #: the only link left for a mirror may lead to a removed disk with old data.
-FRESH_S = 1800.0
+LINKS_MAX_AGE_S = 1800.0
 _SLICE = re.compile(r"[sp]\d+$")
 
 
-def folder(guid: str) -> str:
+def link_directory(guid: str) -> str:
     """Return the directory of links to a pool's disks, or "" if this host has not recently seen the complete pool."""
-    path = f"{FOLDER}/{guid}"
-    return path if guid and _names(path) and _age_s(path) < FRESH_S else ""
+    path = f"{CACHE_DIRECTORY}/{guid}"
+    return path if guid and _list_directory(path) and _age_s(path) < LINKS_MAX_AGE_S else ""
 
 
-def note(pool: Importable) -> None:
+def record_disks(pool: ImportablePool) -> None:
     """Record the disks of a healthy pool. Errors are ignored, because this is only a cache."""
-    if not pool.guid or not pool.disks or pool.others or pool.state != "ONLINE":
+    if not pool.guid or not pool.disks or pool.other_devices or pool.state != "ONLINE":
         return
     with contextlib.suppress(OSError):
-        link(pool.guid, map(_slice, pool.disks))
+        write_links(pool.guid, map(_with_slice, pool.disks))
 
 
-def link(guid: str, disks: Iterable[str]) -> str:
+def write_links(guid: str, disks: Iterable[str]) -> str:
     """Make the pool's directory hold links to exactly these devices, and return its path. Raises OSError."""
-    path = f"{FOLDER}/{guid}"
+    path = f"{CACHE_DIRECTORY}/{guid}"
     wanted = set(disks)
-    known = set(_names(path))
+    known = set(_list_directory(path))
     if known != wanted:
         os.makedirs(path, 0o700, exist_ok=True)
         for name in known - wanted:
             os.unlink(f"{path}/{name}")
         for name in wanted - known:
-            os.symlink(f"{DISKS}/{name}", f"{path}/{name}")
+            os.symlink(f"{BLOCK_DEVICES}/{name}", f"{path}/{name}")
     os.utime(path)
     return path
 
 
-def linked(path: str) -> list[str]:
+def linked_devices(path: str) -> list[str]:
     """Return the names of the devices in a pool's directory."""
-    return _names(path)
+    return _list_directory(path)
 
 
 def raw_paths(disk: str) -> list[str]:
@@ -63,73 +63,73 @@ def raw_paths(disk: str) -> list[str]:
 
     A bootable whole disk has its labels in slice 1.
     """
-    if disk.startswith("/") and not disk.startswith((f"{FOLDER}/", f"{DISKS}/")):
+    if disk.startswith("/") and not disk.startswith((f"{CACHE_DIRECTORY}/", f"{BLOCK_DEVICES}/")):
         return [disk]
     name = disk.rpartition("/")[2]
-    return [f"{RAW}/{name}"] if _SLICE.search(name) else [f"{RAW}/{name}s0", f"{RAW}/{name}s1"]
+    return [f"{RAW_DEVICES}/{name}"] if _SLICE.search(name) else [f"{RAW_DEVICES}/{name}s0", f"{RAW_DEVICES}/{name}s1"]
 
 
-def _slice(disk: str) -> str:
+def _with_slice(disk: str) -> str:
     """Return the device name with its slice, which zpool omits for a whole disk."""
     return disk if _SLICE.search(disk) else f"{disk}s0"
 
 
-def raw(pool: str) -> Sequence[str]:
+def last_raw_devices(pool: str) -> Sequence[str]:
     """Return the raw devices of an imported pool as ZFS last reported them, for reads that bypass ZFS."""
-    return [f"{RAW}/{name}" for name in _lines(f"{FOLDER}/{pool}.disks")]
+    return [f"{RAW_DEVICES}/{name}" for name in _read_lines(f"{CACHE_DIRECTORY}/{pool}.disks")]
 
 
-def forget(pool: str) -> None:
+def forget_raw_devices(pool: str) -> None:
     """Forget the raw devices of a pool, because the record does not apply to a new import."""
     with contextlib.suppress(OSError):
-        os.unlink(f"{FOLDER}/{pool}.disks")
+        os.unlink(f"{CACHE_DIRECTORY}/{pool}.disks")
 
 
-def imported(guid: str) -> None:
+def mark_imported(guid: str) -> None:
     """Record that a pool was imported through the links.
 
-    ZFS names its disks by the links until `note_imported` runs.
+    ZFS names its disks by the links until `record_imported_disks` runs.
     """
-    with contextlib.suppress(OSError), open(f"{FOLDER}/{guid}.imported", "w", encoding="ascii"):
+    with contextlib.suppress(OSError), open(f"{CACHE_DIRECTORY}/{guid}.imported", "w", encoding="ascii"):
         pass
 
 
-def note_imported(run: Run, pool: str, guid: str) -> None:
+def record_imported_disks(run: Run, pool: str, guid: str) -> None:
     """Record the disks of an imported pool, and make ZFS use their usual names, such as c0t5d0.
 
     `zpool status` looks up a disk's name again if the old path does not lead to its device ID (libzfs_pool.c,
     zpool_vdev_name), so the links are moved away during that command. The kernel keeps the disks open meanwhile.
     """
-    marker = f"{FOLDER}/{guid}.imported"
-    path = f"{FOLDER}/{guid}"
+    marker = f"{CACHE_DIRECTORY}/{guid}.imported"
+    path = f"{CACHE_DIRECTORY}/{guid}"
     uses_link_names = os.path.exists(marker)
     if uses_link_names:
-        _rename(path, f"{path}.aside")
+        _try_rename(path, f"{path}.aside")
     try:
-        result = run([ZPOOL, "status", pool], timeout_s=LOOK_S)
+        result = run([ZPOOL, "status", pool], timeout_s=QUERY_TIMEOUT_S)
     finally:
         if uses_link_names:
-            _rename(f"{path}.aside", path)
+            _try_rename(f"{path}.aside", path)
     if not result.ok:
         return
     with contextlib.suppress(OSError):
         if uses_link_names:
             os.unlink(marker)
-        _write(f"{FOLDER}/{pool}.disks", map(_slice, serving(result.out)))
-    for listed in listing(result.out)[:1]:
-        note(listed._replace(guid=guid))
+        _write_lines(f"{CACHE_DIRECTORY}/{pool}.disks", map(_with_slice, parse_working_disks(result.out)))
+    for listed in parse_pools(result.out)[:1]:
+        record_disks(listed._replace(guid=guid))
 
 
-def mounts(guid: str) -> Sequence[str]:
+def recorded_mounts(guid: str) -> Sequence[str]:
     """Return the recorded mount points of a pool on this host. Of nested mount points, only the topmost is listed."""
-    return _lines(f"{FOLDER}/{guid}.mounts")
+    return _read_lines(f"{CACHE_DIRECTORY}/{guid}.mounts")
 
 
-def mounts_are_old(guid: str) -> bool:
-    return _age_s(f"{FOLDER}/{guid}.mounts") > MOUNTS_EACH_S
+def is_mount_record_stale(guid: str) -> bool:
+    return _age_s(f"{CACHE_DIRECTORY}/{guid}.mounts") > MOUNTS_MAX_AGE_S
 
 
-def note_mounts(guid: str, mountpoints: Iterable[str]) -> None:
+def record_mounts(guid: str, mountpoints: Iterable[str]) -> None:
     """Record the topmost mount points of a pool."""
     topmost: list[str] = []
     for mountpoint in sorted(mountpoints):
@@ -137,7 +137,7 @@ def note_mounts(guid: str, mountpoints: Iterable[str]) -> None:
             topmost.append(mountpoint)
     if guid:
         with contextlib.suppress(OSError):
-            _write(f"{FOLDER}/{guid}.mounts", topmost)
+            _write_lines(f"{CACHE_DIRECTORY}/{guid}.mounts", topmost)
 
 
 def is_below(path: str, parent: str) -> bool:
@@ -145,7 +145,7 @@ def is_below(path: str, parent: str) -> bool:
     return f"{path}/".startswith(f"{parent.rstrip('/')}/")
 
 
-def _names(path: str) -> list[str]:
+def _list_directory(path: str) -> list[str]:
     try:
         return sorted(os.listdir(path))
     except OSError:
@@ -161,7 +161,7 @@ def _age_s(path: str) -> float:
     return age_s if age_s >= 0 else float("inf")
 
 
-def _lines(path: str) -> list[str]:
+def _read_lines(path: str) -> list[str]:
     try:
         with open(path, encoding="utf-8") as file:
             return file.read().splitlines()
@@ -169,12 +169,12 @@ def _lines(path: str) -> list[str]:
         return []
 
 
-def _write(path: str, lines: Iterable[str]) -> None:
-    os.makedirs(FOLDER, 0o700, exist_ok=True)
+def _write_lines(path: str, lines: Iterable[str]) -> None:
+    os.makedirs(CACHE_DIRECTORY, 0o700, exist_ok=True)
     with open(path, "w", encoding="utf-8") as file:
         file.write("".join(f"{line}\n" for line in lines))
 
 
-def _rename(path: str, new_path: str) -> None:
+def _try_rename(path: str, new_path: str) -> None:
     with contextlib.suppress(OSError):
         os.rename(path, new_path)

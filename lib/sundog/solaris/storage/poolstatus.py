@@ -34,27 +34,27 @@ class PoolStatus(NamedTuple):
         return self.scan.startswith("resilver in progress") or _FAILED_RESILVER.match(self.scan) is not None
 
 
-def of_pools(run: Run, pools: Sequence[str], timeout_s: float) -> dict[str, PoolStatus]:
+def read_pools(run: Run, pools: Sequence[str], timeout_s: float) -> dict[str, PoolStatus]:
     """Return the status of these pools by name, omitting those that are not imported. Raises CommandFailed."""
-    return _ask(run, pools, timeout_s)
+    return _read_status(run, pools, timeout_s)
 
 
-def of_unhealthy_pools(run: Run, timeout_s: float) -> dict[str, PoolStatus]:
+def read_unhealthy_pools(run: Run, timeout_s: float) -> dict[str, PoolStatus]:
     """Return the status of the unhealthy pools, without opening any disk of a healthy pool. Raises CommandFailed."""
-    return _ask(run, ["-x"], timeout_s)
+    return _read_status(run, ["-x"], timeout_s)
 
 
-def _ask(run: Run, args: Sequence[str], timeout_s: float) -> dict[str, PoolStatus]:
+def _read_status(run: Run, args: Sequence[str], timeout_s: float) -> dict[str, PoolStatus]:
     result = run([ZPOOL, "status", *args], timeout_s=timeout_s)
     if result.timed_out or not (result.ok or _NO_POOL.search(result.said)):
         raise CommandFailed(result)
     blocks = re.split(r"^ *pool: ", result.out, flags=re.MULTILINE)[1:]
-    return {block.partition("\n")[0].strip(): parse(block) for block in blocks}
+    return {block.partition("\n")[0].strip(): parse_status(block) for block in blocks}
 
 
-def parse(block: str) -> PoolStatus:
+def parse_status(block: str) -> PoolStatus:
     """Parse the status of one pool. A device is a row below the pool's row that is not followed by a deeper row."""
-    rows = _rows(block)
+    rows = _parse_rows(block)
     depths = [depth for depth, _ in rows]
     devices = tuple(row for (depth, row), after in zip(rows, [*depths[1:], 0]) if after <= depth)
     scan = _SCAN.search(block)
@@ -62,7 +62,7 @@ def parse(block: str) -> PoolStatus:
     return PoolStatus(devices, len(devices) < len(rows), is_suspended, scan[1] if scan else "")
 
 
-def _rows(block: str) -> list[tuple[int, DeviceRow]]:
+def _parse_rows(block: str) -> list[tuple[int, DeviceRow]]:
     """Return each vdev with its indentation. Unused spares have no error counts, so they do not match."""
     rows = []
     is_cache = False

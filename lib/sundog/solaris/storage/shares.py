@@ -5,12 +5,12 @@ from typing import NamedTuple
 from sundog.errors import SundogError
 from sundog.solaris.run import CommandFailed, Run
 
-TABLE = "/etc/dfs/sharetab"
+SHARETAB = "/etc/dfs/sharetab"
 SHARE = "/usr/sbin/share"
 UNSHARE = "/usr/sbin/unshare"
-SHARE_S = 60.0
+SHARE_TIMEOUT_S = 60.0
 #: libshare.c, sa_errorstr.
-_NESTED = ("path is a subpath of share", "path is parent of a share")
+_NESTED_SHARE_ERRORS = ("path is a subpath of share", "path is parent of a share")
 
 
 class ShareUnchanged(SundogError):
@@ -24,23 +24,23 @@ class NestedShare(CommandFailed):
 class Share(NamedTuple):
     """A row of sharetab. `name` is the share name for SMB clients, or "" if the table does not have it."""
 
-    place: str
+    path: str
     name: str
-    kind: str
+    protocol: str
     options: str
 
 
-def shares() -> list[Share]:
+def list_shares() -> list[Share]:
     """Return all shares, or an empty list if sharetab does not exist yet."""
     try:
-        with open(TABLE, encoding="utf-8", errors="replace") as file:
+        with open(SHARETAB, encoding="utf-8", errors="replace") as file:
             rows = [line.rstrip("\n").split("\t") for line in file]
     except OSError:
         return []
-    return [Share(row[0], _name(row[1]), row[2], row[3] if len(row) > 3 else "") for row in rows if len(row) > 2]
+    return [Share(row[0], _parse_name(row[1]), row[2], row[3] if len(row) > 3 else "") for row in rows if len(row) > 2]
 
 
-def _name(column: str) -> str:
+def _parse_name(column: str) -> str:
     """Return the share name. illumos lists an SMB share as "-@smb", with its group but no name (libsharecore.c,
     sa_fillshare).
     """
@@ -48,8 +48,8 @@ def _name(column: str) -> str:
     return "" if name == "-" else name
 
 
-def is_listed(protocol: str, path: str) -> bool:
-    return any((entry.kind, entry.place) == (protocol, path) for entry in shares())
+def is_shared(protocol: str, path: str) -> bool:
+    return any((entry.protocol, entry.path) == (protocol, path) for entry in list_shares())
 
 
 def share(run: Run, protocol: str, path: str, name: str = "", options: str = "", persistent: bool = False) -> None:
@@ -67,20 +67,20 @@ def share(run: Run, protocol: str, path: str, name: str = "", options: str = "",
             path,
             *([name] if name else []),
         ],
-        timeout_s=SHARE_S,
+        timeout_s=SHARE_TIMEOUT_S,
     )
     if not result.ok:
-        nested = any(message in result.said for message in _NESTED)
+        nested = any(message in result.said for message in _NESTED_SHARE_ERRORS)
         raise (
             NestedShare(
                 result,
-                f"NFS refuses a directory above or below another share of the same file system: 'cat {TABLE}' "
+                f"NFS refuses a directory above or below another share of the same file system: 'cat {SHARETAB}' "
                 "lists them",
             )
             if nested
             else CommandFailed(result)
         )
-    if not is_listed(protocol, path):
+    if not is_shared(protocol, path):
         raise ShareUnchanged(
             f"{path} is not shared by {protocol.upper()}, although share(8) has reported success",
             "check whether its share group is disabled: sharemgr list -v; svcs -x",
@@ -93,12 +93,12 @@ def unshare(run: Run, protocol: str, path: str, persistent: bool = False) -> Non
 
     Given a share name instead, illumos removes the share but reports a failure (sa_legacy_unshare).
     """
-    result = run([UNSHARE, "-F", protocol, *(["-p"] if persistent else []), path], timeout_s=SHARE_S)
+    result = run([UNSHARE, "-F", protocol, *(["-p"] if persistent else []), path], timeout_s=SHARE_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
-    if is_listed(protocol, path):
+    if is_shared(protocol, path):
         raise ShareUnchanged(
             f"{path} is still shared by {protocol.upper()}, although unshare(8) has reported success",
-            f"grep {path} {TABLE}; sharemgr show -v",
+            f"grep {path} {SHARETAB}; sharemgr show -v",
             result.last_line or None,
         )

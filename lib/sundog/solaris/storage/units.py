@@ -6,40 +6,40 @@ parsed messages come from stmfadm.c and itadm.c of illumos.
 
 import os
 
-from sundog.solaris.run import CommandFailed, Done, Run
+from sundog.solaris.run import CommandFailed, CommandResult, Run
 
 STMFADM = "/usr/sbin/stmfadm"
 ITADM = "/usr/sbin/itadm"
-VOLUMES = ("/dev/zvol/rdsk/", "/dev/zvol/dsk/")
-LOOK_S = 30.0
-CHANGE_S = 60.0
+VOLUME_DIRECTORIES = ("/dev/zvol/rdsk/", "/dev/zvol/dsk/")
+QUERY_TIMEOUT_S = 30.0
+CHANGE_TIMEOUT_S = 60.0
 BUSY = "resource busy"
 #: Transient errors: another command is running, or a target needs more than the 9 s that stmfadm waits.
-PASSING = (BUSY, "Configuration changed during processing", "Waiting for completion timed out")
+TRANSIENT_ERRORS = (BUSY, "Configuration changed during processing", "Waiting for completion timed out")
 
 
-def of(run: Run, pool: str) -> dict[str, str]:
-    """Like `served`, for the volumes of one pool. The result is empty if the host has no COMSTAR."""
+def logical_units_of_pool(run: Run, pool: str) -> dict[str, str]:
+    """Like `list_logical_units`, for the volumes of one pool. The result is empty if the host has no COMSTAR."""
     if not os.path.exists(STMFADM):
         return {}
-    result = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
-    return {volume: unit for volume, unit in _volumes(result).items() if volume.partition("/")[0] == pool}
+    result = run([STMFADM, "list-lu", "-v"], timeout_s=QUERY_TIMEOUT_S)
+    return {volume: unit for volume, unit in _parse_logical_units(result).items() if volume.partition("/")[0] == pool}
 
 
-def served(run: Run, online: bool = False) -> dict[str, str]:
+def list_logical_units(run: Run, online: bool = False) -> dict[str, str]:
     """Map each volume to the GUID of its logical unit; with `online`, only units that are online.
 
     Raises CommandFailed.
     """
-    result = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
+    result = run([STMFADM, "list-lu", "-v"], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result, "svcadm enable svc:/system/stmf:default")
     if BUSY in result.err:  # the exit status covers only the last unit, and a busy unit is listed without its file
         raise CommandFailed(result._replace(rc=1))
-    return _volumes(result, online)
+    return _parse_logical_units(result, online)
 
 
-def _volumes(result: Done, online: bool = False) -> dict[str, str]:
+def _parse_logical_units(result: CommandResult, online: bool = False) -> dict[str, str]:
     unit_by_volume = {}
     unit = ""
     state = ""
@@ -49,15 +49,15 @@ def _volumes(result: Done, online: bool = False) -> dict[str, str]:
             unit = value
         elif key == "Operational Status":
             state = value
-        volume = next((value[len(directory) :] for directory in VOLUMES if value.startswith(directory)), "")
+        volume = next((value[len(directory) :] for directory in VOLUME_DIRECTORIES if value.startswith(directory)), "")
         if key == "Data File" and volume and (state == "Online" or not online):
             unit_by_volume[volume] = unit
     return unit_by_volume
 
 
-def targets(run: Run) -> dict[str, str]:
+def list_targets(run: Run) -> dict[str, str]:
     """Map each target to its state: "Online", "Offline" or a transitional state. Raises CommandFailed."""
-    result = run([STMFADM, "list-target", "-v"], timeout_s=LOOK_S)
+    result = run([STMFADM, "list-target", "-v"], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result, "svcadm enable svc:/system/stmf:default")
     states = {}
@@ -71,9 +71,9 @@ def targets(run: Run) -> dict[str, str]:
     return states
 
 
-def groups(run: Run, kind: str) -> dict[str, str]:
+def list_group_members(run: Run, kind: str) -> dict[str, str]:
     """Map each initiator (`kind` "hg") or target ("tg") to its one group. Raises CommandFailed."""
-    result = run([STMFADM, f"list-{kind}", "-v"], timeout_s=LOOK_S)
+    result = run([STMFADM, f"list-{kind}", "-v"], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
     group_by_member = {}
@@ -87,9 +87,9 @@ def groups(run: Run, kind: str) -> dict[str, str]:
     return group_by_member
 
 
-def change(run: Run, *argv: str, fine: str = "") -> Done:
+def run_change(run: Run, *argv: str, fine: str = "") -> CommandResult:
     """Run a command that changes the configuration. Raises CommandFailed, unless the error message contains `fine`."""
-    result = run(argv, timeout_s=CHANGE_S)
+    result = run(argv, timeout_s=CHANGE_TIMEOUT_S)
     if not result.ok and not (fine and fine in result.said):
         raise CommandFailed(result)
     return result

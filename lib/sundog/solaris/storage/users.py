@@ -8,10 +8,10 @@ from sundog.solaris.run import Run
 
 FUSER = "/usr/sbin/fuser"
 PS = "/usr/bin/ps"
-LOOK_S = 20.0
+QUERY_TIMEOUT_S = 20.0
 #: The usage letters and the user of a process, as in "co(ann)" (fuser.c, report_process).
-_WHO = re.compile(r"([a-z]*)\(([^)]*)\)")
-_HOW = {
+_PROCESS_ENTRY = re.compile(r"([a-z]*)\(([^)]*)\)")
+_USAGE_BY_LETTER = {
     "c": "sits in",
     "o": "has a file open in",
     "t": "runs a program of",
@@ -20,43 +20,49 @@ _HOW = {
 }
 
 
-class User(NamedTuple):
+class FileSystemUser(NamedTuple):
     pid: int
     login: str
     place: str
     how: str
 
 
-def users(run: Run, mountpoints: Sequence[str]) -> list[User]:
+def find_processes(run: Run, mountpoints: Sequence[str]) -> list[FileSystemUser]:
     """Return the processes that use any of these mounted file systems, each with the first mount point that it uses."""
     if not mountpoints:
         return []
-    result = run([FUSER, "-cu", *mountpoints], timeout_s=LOOK_S)
+    result = run([FUSER, "-cu", *mountpoints], timeout_s=QUERY_TIMEOUT_S)
     pids = [int(word) for word in result.out.split() if word.isdigit()]
     entries = [
         (mountpoint, letters, login)
         for line in result.err.splitlines()
         for mountpoint, _, rest in [line.partition(": ")]
-        for letters, login in _WHO.findall(rest)
+        for letters, login in _PROCESS_ENTRY.findall(rest)
     ]
     if len(entries) != len(pids):  # a process belongs to a user without a name
         entries = [(mountpoints[0], "", "")] * len(pids)
-    processes: dict[int, User] = {}
+    processes: dict[int, FileSystemUser] = {}
     for pid, (mountpoint, letters, login) in zip(pids, entries):
         processes.setdefault(
-            pid, User(pid, login, mountpoint, next((_HOW[letter] for letter in _HOW if letter in letters), "uses"))
+            pid,
+            FileSystemUser(
+                pid,
+                login,
+                mountpoint,
+                next((_USAGE_BY_LETTER[letter] for letter in _USAGE_BY_LETTER if letter in letters), "uses"),
+            ),
         )
     return list(processes.values())
 
 
-def names(run: Run, pids: Sequence[int]) -> dict[int, str]:
+def command_names(run: Run, pids: Sequence[int]) -> dict[int, str]:
     """Map each pid to its command name, such as "sh". Processes that have exited, or that ps does not list, are
     omitted.
     """
     if not pids:
         return {}
     try:
-        result = run([PS, "-o", "pid=", "-o", "comm=", "-p", ",".join(map(str, pids))], timeout_s=LOOK_S)
+        result = run([PS, "-o", "pid=", "-o", "comm=", "-p", ",".join(map(str, pids))], timeout_s=QUERY_TIMEOUT_S)
     except SundogError:
         return {}
     rows = (line.split(None, 1) for line in result.out.splitlines())

@@ -7,20 +7,20 @@ from sundog.solaris.run import CommandFailed, Run
 from sundog.solaris.storage import shares
 
 ZFS = "/usr/sbin/zfs"
-LOOK_S = 60.0
-MOUNT_S = 300.0
-SHARED = "name,mounted,zoned,mountpoint,sharenfs,sharesmb"
-SPACE_S = 5.0
+QUERY_TIMEOUT_S = 60.0
+MOUNT_TIMEOUT_S = 300.0
+SHARE_PROPERTIES = "name,mounted,zoned,mountpoint,sharenfs,sharesmb"
+SPACE_TIMEOUT_S = 5.0
 #: An import silently skips a file system in these states, and an explicit mount fails with these messages (zfs_main.c,
 #: share_mount_one).
-LEFT_OUT = ("encryption key not loaded", "partially-completed state")
+NOT_MOUNTABLE_ERRORS = ("encryption key not loaded", "partially-completed state")
 
 
-class LeftOut(SundogError):
+class NotMountable(SundogError):
     """A file system cannot be mounted yet, because its key is not loaded or it is not completely received."""
 
 
-class FileSystem(NamedTuple):
+class ZfsFileSystem(NamedTuple):
     name: str
     mountpoint: str
     mounted: bool
@@ -28,19 +28,19 @@ class FileSystem(NamedTuple):
     noauto: bool = False  # canmount=noauto
 
 
-class WantedShare(NamedTuple):
+class ConfiguredShare(NamedTuple):
     """A share that the property sharenfs or sharesmb of a mounted file system configures."""
 
     name: str
-    place: str
-    kind: str  # nfs, smb
+    mountpoint: str
+    protocol: str  # nfs, smb
 
 
-def file_systems(run: Run, pool: str) -> list[FileSystem]:
+def list_file_systems(run: Run, pool: str) -> list[ZfsFileSystem]:
     """Return the file systems of an imported pool, parents first. Raises CommandFailed."""
     result = run(
         [ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", "name,mounted,canmount,zoned,mountpoint", pool],
-        timeout_s=LOOK_S,
+        timeout_s=QUERY_TIMEOUT_S,
     )
     if not result.ok:
         raise CommandFailed(result)
@@ -48,27 +48,33 @@ def file_systems(run: Run, pool: str) -> list[FileSystem]:
     for line in result.out.splitlines():
         name, mounted, canmount, zoned, mountpoint = (line.split("\t") + [""] * 5)[:5]
         is_auto_mounted = canmount == "on" and zoned != "on" and mountpoint.startswith("/")
-        systems.append(FileSystem(name, mountpoint, mounted == "yes", is_auto_mounted, canmount == "noauto"))
+        systems.append(ZfsFileSystem(name, mountpoint, mounted == "yes", is_auto_mounted, canmount == "noauto"))
     return systems
 
 
-def unmounted(run: Run, systems: Sequence[FileSystem]) -> list[FileSystem]:
-    """Return the file systems that an import would mount but that are not mounted. `systems` comes from `file_systems`.
+def find_unmounted(run: Run, systems: Sequence[ZfsFileSystem]) -> list[ZfsFileSystem]:
+    """Return the file systems that an import would mount but that are not mounted. `systems` comes from
+    `list_file_systems`.
 
     An import skips a file system that has canmount=noauto, is locked, or is not completely received, together with all
     its descendants (libzfs_mount.c, zfs_iter_cb). Raises CommandFailed.
     """
     skipped = [system.name for system in systems[1:] if system.noauto and not system.mounted]
-    return mountable(run, [system for system in systems if not _is_within(system.name, skipped)])
+    return find_mountable(run, [system for system in systems if not _is_within(system.name, skipped)])
 
 
-def mountable(run: Run, systems: Sequence[FileSystem]) -> list[FileSystem]:
-    """Like `unmounted`, but include the descendants of a file system with canmount=noauto. Raises CommandFailed."""
+def find_mountable(run: Run, systems: Sequence[ZfsFileSystem]) -> list[ZfsFileSystem]:
+    """Like `find_unmounted`, but include the descendants of a file system with canmount=noauto. Raises
+    CommandFailed.
+    """
     missing = [system for system in systems if system.wanted and not system.mounted]
     if not missing:
         return []
     top = systems[0].name
-    skipped = [*_having(run, top, "keystatus", "unavailable"), *_having(run, top, "inconsistent", "1")]
+    skipped = [
+        *_datasets_with_property(run, top, "keystatus", "unavailable"),
+        *_datasets_with_property(run, top, "inconsistent", "1"),
+    ]
     return [system for system in missing if not _is_within(system.name, skipped)]
 
 
@@ -76,20 +82,22 @@ def _is_within(name: str, trees: Sequence[str]) -> bool:
     return any(f"{name}/".startswith(f"{tree}/") for tree in trees)
 
 
-def _having(run: Run, top: str, prop: str, value: str) -> list[str]:
+def _datasets_with_property(run: Run, top: str, prop: str, value: str) -> list[str]:
     """Return the datasets from `top` down whose property has this value, or none if this ZFS does not know the
     property.
     """
-    result = run([ZFS, "get", "-H", "-r", "-o", "name,value", prop, top], timeout_s=LOOK_S)
+    result = run([ZFS, "get", "-H", "-r", "-o", "name,value", prop, top], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok and "invalid property" not in result.said:
         raise CommandFailed(result)
     rows = (line.partition("\t") for line in result.out.splitlines())
     return [name for name, _, actual in rows if actual == value]
 
 
-def filled(run: Run) -> dict[str, int]:
+def pool_usage_percent(run: Run) -> dict[str, int]:
     """Map each pool to its used space, in percent of the space that ZFS lets users write. Raises CommandFailed."""
-    result = run([ZFS, "get", "-H", "-p", "-d", "0", "-o", "name,property,value", "used,available"], timeout_s=SPACE_S)
+    result = run(
+        [ZFS, "get", "-H", "-p", "-d", "0", "-o", "name,property,value", "used,available"], timeout_s=SPACE_TIMEOUT_S
+    )
     if not result.ok:
         raise CommandFailed(result)
     space: dict[str, dict[str, int]] = {}
@@ -104,33 +112,33 @@ def filled(run: Run) -> dict[str, int]:
     }
 
 
-def dataset(run: Run, path: str) -> str:
+def dataset_of_path(run: Run, path: str) -> str:
     """Return the name of the file system that holds `path`, or "" if that is not ZFS. Raises CommandFailed."""
-    result = run([ZFS, "list", "-H", "-o", "name", path], timeout_s=LOOK_S)
+    result = run([ZFS, "list", "-H", "-o", "name", path], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok and "not a ZFS" not in result.said:
         raise CommandFailed(result)
     return result.out.strip() if result.ok else ""
 
 
-def exists(run: Run, name: str) -> bool:
+def has_dataset(run: Run, name: str) -> bool:
     """Return whether this host has a file system of that name. Raises CommandFailed."""
-    result = run([ZFS, "list", "-H", "-o", "name", name], timeout_s=LOOK_S)
+    result = run([ZFS, "list", "-H", "-o", "name", name], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok and "does not exist" not in result.said:
         raise CommandFailed(result)
     return result.ok
 
 
-def created(run: Run, path: str) -> str:
+def creation_time(run: Run, path: str) -> str:
     """Return the creation time of the file system that holds `path`, in seconds since 1970, or "" if that is not ZFS.
 
     A clone, such as a boot environment (beadm(8)), has a different creation time. Raises CommandFailed.
     """
-    name = dataset(run, path)
-    result = run([ZFS, "get", "-H", "-p", "-o", "value", "creation", name], timeout_s=LOOK_S) if name else None
+    name = dataset_of_path(run, path)
+    result = run([ZFS, "get", "-H", "-p", "-o", "value", "creation", name], timeout_s=QUERY_TIMEOUT_S) if name else None
     return result.out.strip() if result is not None and result.ok else ""
 
 
-class Key(NamedTuple):
+class EncryptionKey(NamedTuple):
     """The encryption key of a file system or volume.
 
     `status` is "available" or "unavailable". The location is "prompt", a URL, or "none" if the key is inherited.
@@ -141,40 +149,41 @@ class Key(NamedTuple):
     place: str
 
 
-def keys(run: Run, pool: str) -> list[Key]:
-    """Return the keys of a pool that uses encryption (see `encrypts` in solaris/storage/zpool.py).
+def list_keys(run: Run, pool: str) -> list[EncryptionKey]:
+    """Return the keys of a pool that uses encryption (see `has_encryption` in solaris/storage/zpool.py).
 
     Raises CommandFailed.
     """
     result = run(
-        [ZFS, "list", "-H", "-r", "-t", "filesystem,volume", "-o", "name,keystatus,keylocation", pool], timeout_s=LOOK_S
+        [ZFS, "list", "-H", "-r", "-t", "filesystem,volume", "-o", "name,keystatus,keylocation", pool],
+        timeout_s=QUERY_TIMEOUT_S,
     )
     if not result.ok:
         raise CommandFailed(result)
-    return [Key(*(line.split("\t") + [""] * 3)[:3]) for line in result.out.splitlines()]
+    return [EncryptionKey(*(line.split("\t") + [""] * 3)[:3]) for line in result.out.splitlines()]
 
 
-def load_key(run: Run, key: Key) -> None:
+def load_key(run: Run, key: EncryptionKey) -> None:
     """Load an encryption key, unless it is already loaded. Raises CommandFailed."""
-    result = run([ZFS, "load-key", key.name], timeout_s=LOOK_S)
+    result = run([ZFS, "load-key", key.name], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok and "already loaded" not in result.said:
         raise CommandFailed(result, f"this host needs the key of {key.name}, too: {key.place}")
 
 
 def mount(run: Run, name: str) -> None:
-    """Mount one file system. Raises `LeftOut`, CommandFailed."""
-    result = run([ZFS, "mount", name], timeout_s=MOUNT_S)
-    if not result.ok and any(message in result.said for message in LEFT_OUT):
-        raise LeftOut(
+    """Mount one file system. Raises `NotMountable`, CommandFailed."""
+    result = run([ZFS, "mount", name], timeout_s=MOUNT_TIMEOUT_S)
+    if not result.ok and any(message in result.said for message in NOT_MOUNTABLE_ERRORS):
+        raise NotMountable(
             result.last_line, f"'zfs get all {name}' shows the key location, or the token to resume the receive"
         )
     if not result.ok and "already mounted" not in result.said:
         raise CommandFailed(result, f"'zfs get mountpoint,canmount {name}'; the directory must be empty")
 
 
-def wanted_shares(run: Run, top: str) -> list[WantedShare]:
+def list_configured_shares(run: Run, top: str) -> list[ConfiguredShare]:
     """Return the shares that are configured for a file system and its descendants. Raises CommandFailed."""
-    result = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", SHARED, top], timeout_s=LOOK_S)
+    result = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", SHARE_PROPERTIES, top], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
     configured = []
@@ -182,41 +191,42 @@ def wanted_shares(run: Run, top: str) -> list[WantedShare]:
         name, mounted, zoned, mountpoint, *values = (line.split("\t") + [""] * 6)[:6]
         if mounted == "yes" and zoned != "on" and mountpoint.startswith("/"):
             configured += [
-                WantedShare(name, mountpoint, protocol)
+                ConfiguredShare(name, mountpoint, protocol)
                 for protocol, value in zip(("nfs", "smb"), values)
                 if value not in ("", "-", "off")
             ]
     return configured
 
 
-def unshared(wanted: Sequence[WantedShare]) -> list[WantedShare]:
+def find_unshared(wanted: Sequence[ConfiguredShare]) -> list[ConfiguredShare]:
     """Return the shares in `wanted` that are missing from sharetab(5)."""
-    active = {(entry.place, entry.kind) for entry in shares.shares()} if wanted else set()
-    return [entry for entry in wanted if (entry.place, entry.kind) not in active]
+    active = {(entry.path, entry.protocol) for entry in shares.list_shares()} if wanted else set()
+    return [entry for entry in wanted if (entry.mountpoint, entry.protocol) not in active]
 
 
-def share_missing(run: Run, wanted: Sequence[WantedShare]) -> list[str]:
+def share_missing(run: Run, wanted: Sequence[ConfiguredShare]) -> list[str]:
     """Create the shares in `wanted` that are missing. A failed export has unshared everything (zpool_disable_datasets).
 
     Returns an error message for each share that is still missing. The result is read from sharetab, because `zfs share`
     exits with status 0 if the SMB server does not come online (libshare_smb.c, smb_enable_share).
     """
     errors = {
-        name: run([ZFS, "share", name], timeout_s=MOUNT_S).last_line
-        for name in dict.fromkeys(entry.name for entry in unshared(wanted))
+        name: run([ZFS, "share", name], timeout_s=MOUNT_TIMEOUT_S).last_line
+        for name in dict.fromkeys(entry.name for entry in find_unshared(wanted))
     }
     return [
-        errors.get(entry.name) or f"{entry.name} is not shared by {entry.kind.upper()}" for entry in unshared(wanted)
+        errors.get(entry.name) or f"{entry.name} is not shared by {entry.protocol.upper()}"
+        for entry in find_unshared(wanted)
     ]
 
 
-def share(run: Run, pool: str) -> list[str]:
+def share_pool(run: Run, pool: str) -> list[str]:
     """Call `share_missing` for all shares that are configured in a pool. Raises CommandFailed."""
-    return share_missing(run, wanted_shares(run, pool))
+    return share_missing(run, list_configured_shares(run, pool))
 
 
 def unmount(run: Run, name: str) -> None:
     """Unmount a file system if it is mounted. Raises CommandFailed."""
-    result = run([ZFS, "unmount", name], timeout_s=MOUNT_S)
+    result = run([ZFS, "unmount", name], timeout_s=MOUNT_TIMEOUT_S)
     if not result.ok and "not currently mounted" not in result.said:
         raise CommandFailed(result)

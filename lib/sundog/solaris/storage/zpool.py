@@ -4,26 +4,30 @@ import re
 from typing import NamedTuple, Optional
 
 from sundog.errors import ConfigProblem, SundogError
-from sundog.solaris.run import CommandFailed, Done, Run
+from sundog.solaris.run import CommandFailed, CommandResult, Run
 from sundog.solaris.storage.zfs import ZFS
 
 ZPOOL = "/usr/sbin/zpool"
 READ_ONLY = "readonly=on"
-LOOK_S = 60.0
-REFUSAL_S = 20.0
+QUERY_TIMEOUT_S = 60.0
+SUSPENSION_CHECK_TIMEOUT_S = 20.0
 #: The states in which a pool or a device is usable.
-WORKING = ("ONLINE", "DEGRADED")
+WORKING_STATES = ("ONLINE", "DEGRADED")
 #: A disk's row in the listing of a pool: its name, with or without its directory, and its state.
-_DISK = re.compile(r"(?:/\S*/)?c\d+(?:t[0-9A-Fa-f]+)?d\d+(?:[sp]\d+)?\s+[A-Z]+")
+_DISK_ROW = re.compile(r"(?:/\S*/)?c\d+(?:t[0-9A-Fa-f]+)?d\d+(?:[sp]\d+)?\s+[A-Z]+")
 #: The row of a file, or of a missing disk, which is listed by its GUID.
-_OTHER = re.compile(r"\t *(?:/\S+|\d+)\s+[A-Z]+")
-_NONE = re.compile("no such pool|no pools available")
+_OTHER_DEVICE_ROW = re.compile(r"\t *(?:/\S+|\d+)\s+[A-Z]+")
+_NO_POOL = re.compile("no such pool|no pools available")
 
 #: Phrases in the first status line of a pool from a later ZFS version (zpool_main.c, show_import).
-_NEWER = ("feature(s) not supported on this system", "read-only mode on this system", "incompatible version")
+_NEWER_VERSION_MESSAGES = (
+    "feature(s) not supported on this system",
+    "read-only mode on this system",
+    "incompatible version",
+)
 
 #: The sections that hold no data disks. A pool works without these devices, and a cache may be local to one host.
-_ASIDE = ("logs", "cache", "spares")
+_AUXILIARY_SECTIONS = ("logs", "cache", "spares")
 
 #: The message IDs of a pool whose I/O is suspended or failing, or that another host has taken over (illumos.org/msg).
 SUSPENDED_MESSAGE = re.compile(r"ZFS-8000-(?:HC|JQ|MM)\b")
@@ -50,14 +54,16 @@ class PoolForeign(ConfigProblem):
     """A different pool of the same name is present on this host."""
 
 
-class Pool(NamedTuple):
-    """A pool that is imported on this host. `health` is ONLINE, DEGRADED, FAULTED, UNAVAIL, SUSPENDED or similar."""
+class ImportedPool(NamedTuple):
+    """A pool that is imported on this host. `read_health` is ONLINE, DEGRADED, FAULTED, UNAVAIL, SUSPENDED or
+    similar.
+    """
 
     health: str
     guid: str
 
 
-class Trouble(NamedTuple):
+class UnhealthyPools(NamedTuple):
     """The names of the suspended and of the resilvering pools.
 
     A resilvering pool may be suspended too, because only the resilver is reported (libzfs_status.c).
@@ -67,7 +73,7 @@ class Trouble(NamedTuple):
     resilvering: tuple[str, ...]
 
 
-class Importable(NamedTuple):
+class ImportablePool(NamedTuple):
     """A pool as `zpool import` lists it. `disks` holds the devices that have Solaris disk names."""
 
     state: str
@@ -75,11 +81,11 @@ class Importable(NamedTuple):
     disks: tuple[str, ...] = ()
     name: str = ""
     guid: str = ""
-    others: tuple[str, ...] = ()  # files, and the GUIDs of missing disks
+    other_devices: tuple[str, ...] = ()  # files, and the GUIDs of missing disks
     spares: tuple[str, ...] = ()
 
     @property
-    def elsewhere(self) -> bool:
+    def is_imported_elsewhere(self) -> bool:
         """Whether multihost=on shows that another host has imported the pool.
 
         It is then UNAVAIL, even with healthy disks.
@@ -87,62 +93,62 @@ class Importable(NamedTuple):
         return "currently imported by another system" in self.status
 
     @property
-    def newer(self) -> bool:
+    def is_newer_version(self) -> bool:
         """Whether `zpool upgrade` on a later release gave the pool features, or a version, that this host does not
         support.
         """
-        return any(message in self.status for message in _NEWER)
+        return any(message in self.status for message in _NEWER_VERSION_MESSAGES)
 
 
-def pools(run: Run) -> dict[str, Pool]:
+def list_imported(run: Run) -> dict[str, ImportedPool]:
     """Return the pools that are imported on this host, by name. Raises CommandFailed."""
-    result = run([ZPOOL, "list", "-H", "-o", "name,health,guid"], timeout_s=LOOK_S)
-    if not result.ok and not _NONE.search(result.said):
+    result = run([ZPOOL, "list", "-H", "-o", "name,health,guid"], timeout_s=QUERY_TIMEOUT_S)
+    if not result.ok and not _NO_POOL.search(result.said):
         raise CommandFailed(result)
     rows = ((line.split("\t") + [""])[:3] for line in result.out.splitlines() if "\t" in line)
-    return {name: Pool(health, guid) for name, health, guid in rows}
+    return {name: ImportedPool(health, guid) for name, health, guid in rows}
 
 
-def health(run: Run, pool: str) -> Optional[str]:
+def read_health(run: Run, pool: str) -> Optional[str]:
     """Return the health of a pool, or None if it is not imported on this host. Raises CommandFailed."""
-    imported = pools(run).get(pool)
+    imported = list_imported(run).get(pool)
     return imported.health if imported else None
 
 
-def trouble(run: Run) -> Trouble:
+def find_unhealthy(run: Run) -> UnhealthyPools:
     """Return the suspended and the resilvering pools. On illumos, `zpool list` reflects only the state of the disks.
 
     `zpool status -x` opens no disk of a healthy pool (zpool_main.c, status_callback). Raises CommandFailed.
     """
-    result = run([ZPOOL, "status", "-x"], timeout_s=LOOK_S)
-    if not result.ok and not _NONE.search(result.said):
+    result = run([ZPOOL, "status", "-x"], timeout_s=QUERY_TIMEOUT_S)
+    if not result.ok and not _NO_POOL.search(result.said):
         raise CommandFailed(result)
     blocks = re.split(r"^ *pool: ", result.out, flags=re.MULTILINE)[1:]
     block_by_pool = {block.partition("\n")[0].strip(): block for block in blocks}
-    return Trouble(
+    return UnhealthyPools(
         tuple(pool for pool, block in block_by_pool.items() if SUSPENDED_MESSAGE.search(block)),
         tuple(pool for pool, block in block_by_pool.items() if _RESILVERING in block),
     )
 
 
-def suspended(run: Run) -> tuple[str, ...]:
+def list_suspended(run: Run) -> tuple[str, ...]:
     """Return the pools that `zpool status` reports as suspended. Raises CommandFailed."""
-    return trouble(run).suspended
+    return find_unhealthy(run).suspended
 
 
-def refuses_io(run: Run, pool: str) -> Optional[bool]:
+def is_io_suspended(run: Run, pool: str) -> Optional[bool]:
     """Return whether the kernel reports a pool as suspended, or None on timeout.
 
     The kernel immediately refuses to open a dataset of a suspended pool (zfs_ioctl.c, POOL_CHECK_SUSPENDED).
     """
-    result = run([ZFS, "list", "-H", "-o", "name", pool], timeout_s=REFUSAL_S)
+    result = run([ZFS, "list", "-H", "-o", "name", pool], timeout_s=SUSPENSION_CHECK_TIMEOUT_S)
     return None if result.timed_out else "I/O is currently suspended" in result.said
 
 
-def condition(run: Run, pool: str) -> Optional[str]:
-    """Like `health`, but also return SUSPENDED if only `zpool status` reports that state."""
-    listed_health = health(run, pool)
-    return "SUSPENDED" if listed_health is not None and pool in suspended(run) else listed_health
+def read_effective_health(run: Run, pool: str) -> Optional[str]:
+    """Like `read_health`, but also return SUSPENDED if only `zpool status` reports that state."""
+    listed_health = read_health(run, pool)
+    return "SUSPENDED" if listed_health is not None and pool in list_suspended(run) else listed_health
 
 
 def import_pool(run: Run, pool: str, *, force: bool, timeout_s: float, guid: str = "", folder: str = "") -> bool:
@@ -165,19 +171,19 @@ def import_pool(run: Run, pool: str, *, force: bool, timeout_s: float, guid: str
     if result.ok or "already created/imported" in result.said:
         return not incomplete
     if incomplete or "already exists" in result.said:
-        imported = pools(run).get(pool)
+        imported = list_imported(run).get(pool)
         if imported is not None and guid in ("", imported.guid):
             return not incomplete
-    raise refusal(pool, result, force)
+    raise import_error(pool, result, force)
 
 
-def encrypts(run: Run, pool: str) -> bool:
+def has_encryption(run: Run, pool: str) -> bool:
     """Return whether anything in the pool is encrypted. Always False on older ZFS and on Solaris, whose keys work
     differently.
 
     Raises CommandFailed on timeout, because a start would otherwise skip locked datasets whose keys are available.
     """
-    result = run([ZPOOL, "get", "-H", "-o", "value", "feature@encryption", pool], timeout_s=LOOK_S)
+    result = run([ZPOOL, "get", "-H", "-o", "value", "feature@encryption", pool], timeout_s=QUERY_TIMEOUT_S)
     if result.timed_out:
         raise CommandFailed(result)
     return result.ok and result.out.strip() == "active"
@@ -185,7 +191,9 @@ def encrypts(run: Run, pool: str) -> bool:
 
 def import_options(run: Run, pool: str) -> list[str]:
     """Return `altroot=PATH` and READ_ONLY, if the pool was imported with them. Raises CommandFailed."""
-    result = run([ZPOOL, "get", "all", pool], timeout_s=LOOK_S)  # an older ZFS has no readonly, and refuses the name
+    result = run(
+        [ZPOOL, "get", "all", pool], timeout_s=QUERY_TIMEOUT_S
+    )  # an older ZFS has no readonly, and refuses the name
     if not result.ok:
         raise CommandFailed(result)
     rows = (line.split() for line in result.out.splitlines())
@@ -199,7 +207,7 @@ def import_options(run: Run, pool: str) -> list[str]:
 
 def uncache_pool(run: Run, pool: str) -> None:
     """Remove an imported pool from the host's cache file, so that a reboot does not import it. Raises CommandFailed."""
-    result = run([ZPOOL, "set", "cachefile=none", pool], timeout_s=LOOK_S)
+    result = run([ZPOOL, "set", "cachefile=none", pool], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
 
@@ -209,15 +217,15 @@ def retire_device(run: Run, pool: str, guid: int) -> str:
 
     Raises CommandFailed.
     """
-    if run([ZPOOL, "detach", pool, str(guid)], timeout_s=LOOK_S).ok:
+    if run([ZPOOL, "detach", pool, str(guid)], timeout_s=QUERY_TIMEOUT_S).ok:
         return "detached"
-    result = run([ZPOOL, "offline", pool, str(guid)], timeout_s=LOOK_S)
+    result = run([ZPOOL, "offline", pool, str(guid)], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
     return "offline"
 
 
-def refusal(pool: str, result: Done, force: bool) -> SundogError:
+def import_error(pool: str, result: CommandResult, force: bool) -> SundogError:
     """Return the error that describes a failed import."""
     message = next((line.strip() for line in result.said.splitlines() if "cannot import" in line), result.last_line)
     if "is imported on" in result.said or "currently imported" in result.said:
@@ -242,12 +250,12 @@ def refusal(pool: str, result: Done, force: bool) -> SundogError:
         return PoolForeign(
             f"another pool {pool} is imported on this host", f"zpool status {pool}; zpool export {pool}", message
         )
-    if _NONE.search(result.said):
-        return not_found(pool, message)
+    if _NO_POOL.search(result.said):
+        return not_found_error(pool, message)
     return CommandFailed(result)
 
 
-def not_found(pool: str, said: Optional[str] = None) -> PoolNotFound:
+def not_found_error(pool: str, said: Optional[str] = None) -> PoolNotFound:
     return PoolNotFound(
         f"pool {pool} is on no device that this host sees",
         "compare 'zpool import' and 'format' here with a host that sees it",
@@ -275,36 +283,36 @@ def export_pool(run: Run, pool: str, *, timeout_s: float) -> None:
     raise CommandFailed(result)
 
 
-def found(run: Run) -> list[Importable]:
+def list_importable(run: Run) -> list[ImportablePool]:
     """Return the pools that `zpool import` finds. Several may have the same name. Raises CommandFailed."""
-    result = run([ZPOOL, "import"], timeout_s=LOOK_S)
-    if not result.ok and not _NONE.search(result.said):
+    result = run([ZPOOL, "import"], timeout_s=QUERY_TIMEOUT_S)
+    if not result.ok and not _NO_POOL.search(result.said):
         raise CommandFailed(result)
-    return listing(result.out)
+    return parse_pools(result.out)
 
 
-def importable(run: Run) -> dict[str, Importable]:
+def importable_by_name(run: Run) -> dict[str, ImportablePool]:
     """Return the importable pools by name. Of pools with the same name, the first is returned, with the disks of all.
 
     Raises CommandFailed.
     """
-    by_name: dict[str, Importable] = {}
-    for pool in found(run):
+    by_name: dict[str, ImportablePool] = {}
+    for pool in list_importable(run):
         first = by_name.get(pool.name)
         by_name[pool.name] = first._replace(disks=first.disks + pool.disks) if first else pool
     return by_name
 
 
-def listing(text: str) -> list[Importable]:
+def parse_pools(text: str) -> list[ImportablePool]:
     """Parse the pool blocks that `zpool import` prints, with the keys at any indentation."""
-    pools: list[Importable] = []
+    pools: list[ImportablePool] = []
     in_spares = False
     for line in text.splitlines():
         key, colon, value = line.strip().partition(": ")
         if line.startswith("\t") and not line[1:2].isspace():
             in_spares = key == "spares"
         if key == "pool" and colon:
-            pools.append(Importable("", "", name=value.strip()))
+            pools.append(ImportablePool("", "", name=value.strip()))
             continue
         if not pools:
             continue
@@ -318,21 +326,21 @@ def listing(text: str) -> list[Importable]:
         elif in_spares and line.startswith("\t  "):
             # Spares have no state here, and the logs section may follow them (zpool_main.c, show_import).
             pools[-1] = pool._replace(spares=(*pool.spares, key.split()[0].rpartition("/")[2]))
-        elif _DISK.match(key):
+        elif _DISK_ROW.match(key):
             pools[-1] = pool._replace(disks=(*pool.disks, key.split()[0].rpartition("/")[2]))
-        elif _OTHER.match(line):
-            pools[-1] = pool._replace(others=(*pool.others, key.split()[0]))
+        elif _OTHER_DEVICE_ROW.match(line):
+            pools[-1] = pool._replace(other_devices=(*pool.other_devices, key.split()[0]))
     return pools
 
 
-def serving(text: str) -> list[str]:
+def parse_working_disks(text: str) -> list[str]:
     """Return the working data disks from the `zpool status` output of one pool."""
     disks: list[str] = []
     is_auxiliary = False
     for line in text.splitlines():
         columns = line.split()
         if line.startswith("\t") and columns and not line[1:2].isspace():
-            is_auxiliary = columns[0] in _ASIDE
-        elif not is_auxiliary and _DISK.match(line.strip()) and columns[1] in ("ONLINE", "DEGRADED"):
+            is_auxiliary = columns[0] in _AUXILIARY_SECTIONS
+        elif not is_auxiliary and _DISK_ROW.match(line.strip()) and columns[1] in ("ONLINE", "DEGRADED"):
             disks.append(columns[0].rpartition("/")[2])
     return disks

@@ -7,13 +7,13 @@ brands were tested where.
 
 from typing import NamedTuple
 
-Words = tuple[str, ...]
+AttachOptions = tuple[str, ...]
 
-_PLAIN: Words = ()
-_UPDATED: Words = ("-u",)
+_NO_OPTIONS: AttachOptions = ()
+_UPDATE: AttachOptions = ("-u",)
 #: Without this, each host would continue with its own clone, and with old data when the zone returns to that host.
-_LAST: Words = ("-x", "attach-last-booted-zbe")
-_SAME: Words = (*_LAST, "-x", "deny-zbe-clone")
+_LAST_BOOTED: AttachOptions = ("-x", "attach-last-booted-zbe")
+_LAST_BOOTED_NO_CLONE: AttachOptions = (*_LAST_BOOTED, "-x", "deny-zbe-clone")
 _NO_SMF = (
     "the state of its services is not visible from the host",
     "add a monitor that checks them to the group, such as one of type tcp",
@@ -23,45 +23,51 @@ _NO_SMF = (
 class Brand(NamedTuple):
     """How the zones of one brand are attached, stopped and checked."""
 
-    attach: tuple[Words, ...] = (_PLAIN, _UPDATED)  # sets of options, tried in order until one succeeds
-    force: Words = ()  # used instead after a crash, when the last owner can no longer write
-    stale: str = ""  # a path below the zone's root that is removed before an attach, as a detach does
-    let_go: Words = ("-F", "configured")  # arguments of `zoneadm mark` for a zone that is not detached
-    roots: bool = False  # one root file system for each boot environment (solaris/zone/zoneroot.py)
+    attach: tuple[AttachOptions, ...] = (_NO_OPTIONS, _UPDATE)  # sets of options, tried in order until one succeeds
+    force_options: AttachOptions = ()  # used instead after a crash, when the last owner can no longer write
+    stale_path: str = ""  # a path below the zone's root that is removed before an attach, as a detach does
+    mark_args: AttachOptions = ("-F", "configured")  # arguments of `zoneadm mark` for a zone that is not detached
+    has_root_datasets: bool = False  # one root file system for each boot environment (solaris/zone/zoneroot.py)
     files: bool = True  # the zone is installed at its zonepath
     packaged: bool = False  # the zone's packages must not be newer than the host's
-    refreshes: bool = False  # each attach fetches the catalogs of the host's publishers
-    stop_s: float = 120.0  # time allowed for a shutdown; the host's own limit is 100 s
-    machine: str = ""  # the process for which a halt would wait half an hour
+    refreshes_catalogs: bool = False  # each attach fetches the catalogs of the host's publishers
+    stop_timeout_s: float = 120.0  # time allowed for a shutdown; the host's own limit is 100 s
+    vm_process: str = ""  # the process for which a halt would wait half an hour
     smf: bool = True  # the zone's services are visible from the global zone
     ipadm: bool = True  # `zlogin ZONE ipadm` reports the zone's addresses
-    cannot: tuple[tuple[str, str], ...] = ()  # warnings of `sundog check`, each with its remedy
+    limitations: tuple[tuple[str, str], ...] = ()  # warnings of `sundog check`, each with its remedy
 
 
 BRANDS: dict[str, Brand] = {
-    "solaris": Brand((_SAME, (*_UPDATED, *_SAME), _LAST, (*_UPDATED, *_LAST)), let_go=("unavailable",), packaged=True),
+    "solaris": Brand(
+        (_LAST_BOOTED_NO_CLONE, (*_UPDATE, *_LAST_BOOTED_NO_CLONE), _LAST_BOOTED, (*_UPDATE, *_LAST_BOOTED)),
+        mark_args=("unavailable",),
+        packaged=True,
+    ),
     "solaris-kz": Brand(
-        (_PLAIN,),
-        force=("-x", "force-takeover"),
-        let_go=("unavailable",),
+        (_NO_OPTIONS,),
+        force_options=("-x", "force-takeover"),
+        mark_args=("unavailable",),
         files=False,
         smf=False,
         ipadm=False,
-        cannot=(_NO_SMF,),
+        limitations=(_NO_SMF,),
     ),
-    "solaris10": Brand(let_go=("unavailable",), ipadm=False),
-    "ipkg": Brand(stale="var/pkg/linked", roots=True, packaged=True, refreshes=True),
-    "lipkg": Brand(stale="var/pkg/linked", roots=True, packaged=True, refreshes=True),
-    "sparse": Brand(roots=True, packaged=True, refreshes=True),
-    "pkgsrc": Brand(roots=True, packaged=True, refreshes=True),
-    "illumos": Brand((_PLAIN,)),
-    "lx": Brand((_PLAIN,), smf=False, ipadm=False, cannot=(_NO_SMF,)),
-    "bhyve": Brand((_PLAIN,), stop_s=420.0, machine="bhyve", smf=False, ipadm=False, cannot=(_NO_SMF,)),
-    "kvm": Brand((_PLAIN,), stop_s=180.0, smf=False, ipadm=False, cannot=(_NO_SMF,)),
+    "solaris10": Brand(mark_args=("unavailable",), ipadm=False),
+    "ipkg": Brand(stale_path="var/pkg/linked", has_root_datasets=True, packaged=True, refreshes_catalogs=True),
+    "lipkg": Brand(stale_path="var/pkg/linked", has_root_datasets=True, packaged=True, refreshes_catalogs=True),
+    "sparse": Brand(has_root_datasets=True, packaged=True, refreshes_catalogs=True),
+    "pkgsrc": Brand(has_root_datasets=True, packaged=True, refreshes_catalogs=True),
+    "illumos": Brand((_NO_OPTIONS,)),
+    "lx": Brand((_NO_OPTIONS,), smf=False, ipadm=False, limitations=(_NO_SMF,)),
+    "bhyve": Brand(
+        (_NO_OPTIONS,), stop_timeout_s=420.0, vm_process="bhyve", smf=False, ipadm=False, limitations=(_NO_SMF,)
+    ),
+    "kvm": Brand((_NO_OPTIONS,), stop_timeout_s=180.0, smf=False, ipadm=False, limitations=(_NO_SMF,)),
 }
 #: The settings for a brand that is not in the table.
-OTHER = Brand(roots=True, refreshes=True)
+DEFAULT_BRAND = Brand(has_root_datasets=True, refreshes_catalogs=True)
 
 
-def brand(name: str) -> Brand:
-    return BRANDS.get(name, OTHER)
+def get_brand(name: str) -> Brand:
+    return BRANDS.get(name, DEFAULT_BRAND)

@@ -6,7 +6,7 @@ options with a usage error, so there the same commands run inside the zone, thro
 
 from typing import Optional, Sequence
 
-from sundog.solaris.run import Done, Run
+from sundog.solaris.run import CommandResult, Run
 from sundog.solaris.smf import RESTARTER, SVCPROP, SVCS
 
 ZLOGIN = "/usr/sbin/zlogin"
@@ -16,25 +16,25 @@ FATAL_ERROR = 1
 USAGE_ERROR = 2
 
 
-def query(run: Run, zone: str, command: str, args: Sequence[str]) -> Done:
+def query(run: Run, zone: str, command: str, args: Sequence[str]) -> CommandResult:
     """Run svcs or svcprop for a zone, in the way that this host supports."""
     result = run([command, "-z", zone, *args], timeout_s=TIMEOUT_S)
     return run_inside(run, zone, command, args) if result.rc == USAGE_ERROR else result
 
 
-def run_inside(run: Run, zone: str, command: str, args: Sequence[str]) -> Done:
+def run_inside(run: Run, zone: str, command: str, args: Sequence[str]) -> CommandResult:
     """Run a command in the zone with `zlogin -S`, so that a health check does not involve its PAM, name services and su
     log.
     """
     return run([ZLOGIN, "-S", zone, command, *args], timeout_s=TIMEOUT_S)
 
 
-def list_in_all_zones(run: Run, fmri: str) -> Done:
+def list_in_all_zones(run: Run, fmri: str) -> CommandResult:
     """List the zone and state of an instance, one line for each running zone. Solaris reports a usage error."""
     return run([SVCS, "-Z", "-H", "-o", "zone,state", fmri], timeout_s=TIMEOUT_S)
 
 
-def state(run: Run, zone: str, fmri: str) -> str:
+def read_state(run: Run, zone: str, fmri: str) -> str:
     """Return the state of an instance in the zone, or "" if it is unknown."""
     result = list_in_all_zones(run, fmri)
     if result.rc == USAGE_ERROR:

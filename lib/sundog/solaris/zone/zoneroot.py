@@ -9,33 +9,33 @@ from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.solaris.run import CommandFailed, Run
-from sundog.solaris.storage.zfs import LOOK_S, MOUNT_S, ZFS
+from sundog.solaris.storage.zfs import MOUNT_TIMEOUT_S, QUERY_TIMEOUT_S, ZFS
 
 MOUNT = "/usr/sbin/mount"
-ACTIVE = "org.opensolaris.libbe:active"
-OWNER = "org.opensolaris.libbe:parentbe"
+ACTIVE_PROPERTY = "org.opensolaris.libbe:active"
+PARENT_BE_PROPERTY = "org.opensolaris.libbe:parentbe"
 #: Set on ROOT, and inherited by its children: the boot environment that last attached this zone of the cluster.
-LAST = "sundog:parentbe"
+LAST_PARENT_BE_PROPERTY = "sundog:parentbe"
 
 
-class RootUnknown(SundogError):
+class ZoneRootAmbiguous(SundogError):
     """The root on which the zone last ran cannot be determined among several."""
 
 
-class Root(NamedTuple):
+class ZoneRoot(NamedTuple):
     name: str
     mounted: bool  # at ZONEPATH/root
     active: bool  # True for the root that is booted, among those of its boot environment
-    owner: str  # the UUID of a boot environment
-    last: str
+    parent_be: str  # the UUID of a boot environment
+    last_parent_be: str
 
 
-def roots(run: Run, zonepath: str) -> list[Root]:
+def list_roots(run: Run, zonepath: str) -> list[ZoneRoot]:
     """Return the zone's root file systems: none for another brand, or if the zonepath is missing.
 
     Raises CommandFailed.
     """
-    listed = run([ZFS, "list", "-H", "-o", "name,mountpoint", zonepath, f"{zonepath}/root"], timeout_s=LOOK_S)
+    listed = run([ZFS, "list", "-H", "-o", "name,mountpoint", zonepath, f"{zonepath}/root"], timeout_s=QUERY_TIMEOUT_S)
     mounts = [line.split("\t") for line in listed.out.splitlines()]  # one line for each file system
     if not mounts or mounts[0][1] != zonepath:
         return []
@@ -50,10 +50,10 @@ def roots(run: Run, zonepath: str) -> list[Root]:
             "-t",
             "filesystem",
             "-o",
-            f"name,{ACTIVE},{OWNER},{LAST}",
+            f"name,{ACTIVE_PROPERTY},{PARENT_BE_PROPERTY},{LAST_PARENT_BE_PROPERTY}",
             f"{zonepath_dataset}/ROOT",
         ],
-        timeout_s=LOOK_S,
+        timeout_s=QUERY_TIMEOUT_S,
     )
     if not result.ok:
         if "does not exist" in result.said:
@@ -61,42 +61,45 @@ def roots(run: Run, zonepath: str) -> list[Root]:
         raise CommandFailed(result)
     rows = [line.split("\t") for line in result.out.splitlines()]
     return [
-        Root(name, name == root_dataset, active == "on", owner, last)
+        ZoneRoot(name, name == root_dataset, active == "on", owner, last)
         for name, active, owner, last in rows
         if name.rpartition("/")[0] == f"{zonepath_dataset}/ROOT"
     ]
 
 
-def mount_last(run: Run, zonepath: str) -> None:
-    """Mount the root on which the zone last ran, as an attach requires. Raises `RootUnknown`, CommandFailed."""
-    all_roots = roots(run, zonepath)
+def mount_last_root(run: Run, zonepath: str) -> None:
+    """Mount the root on which the zone last ran, as an attach requires. Raises `ZoneRootAmbiguous`, CommandFailed."""
+    all_roots = list_roots(run, zonepath)
     if not all_roots or any(root.mounted for root in all_roots):
         return
     # An update of the host clones the root for the next boot environment, and the clone is active too.
     active = [root for root in all_roots if root.active]
-    chosen = [root for root in active if root.owner == root.last] or active
+    chosen = [root for root in active if root.parent_be == root.last_parent_be] or active
     if len(chosen) != 1:
-        raise RootUnknown(
+        raise ZoneRootAmbiguous(
             f"{zonepath}/root could be any of {', '.join(root.name for root in chosen or all_roots)}",
-            f"import the zone's pool, and set {ACTIVE} to on for the root on which the zone last ran and to off for "
+            f"import the zone's pool, and set {ACTIVE_PROPERTY} to on for the root on which the zone last ran and to "
+            "off for "
             "the others",
         )
-    _must(run, MOUNT, "-F", "zfs", chosen[0].name, f"{zonepath}/root")
+    _run_checked(run, MOUNT, "-F", "zfs", chosen[0].name, f"{zonepath}/root")
 
 
-def keep(run: Run, zonepath: str) -> None:
+def record_mounted_root(run: Run, zonepath: str) -> None:
     """After an attach, record the boot environment of the mounted root and deactivate all other roots.
 
     Raises CommandFailed.
     """
-    all_roots = roots(run, zonepath)
+    all_roots = list_roots(run, zonepath)
     for mounted_root in [root for root in all_roots if root.mounted]:
-        _must(run, ZFS, "set", f"{LAST}={mounted_root.owner}", mounted_root.name.rpartition("/")[0])
+        _run_checked(
+            run, ZFS, "set", f"{LAST_PARENT_BE_PROPERTY}={mounted_root.parent_be}", mounted_root.name.rpartition("/")[0]
+        )
         for other in [root for root in all_roots if root.active and root != mounted_root]:
-            _must(run, ZFS, "set", f"{ACTIVE}=off", other.name)
+            _run_checked(run, ZFS, "set", f"{ACTIVE_PROPERTY}=off", other.name)
 
 
-def _must(run: Run, *argv: str) -> None:
-    result = run(argv, timeout_s=MOUNT_S)
+def _run_checked(run: Run, *argv: str) -> None:
+    result = run(argv, timeout_s=MOUNT_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)

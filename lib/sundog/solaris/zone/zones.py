@@ -7,7 +7,7 @@ from typing import NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.folders import is_own_file
-from sundog.solaris.columns import fields
+from sundog.solaris.columns import split_fields
 from sundog.solaris.run import CommandFailed, Run
 
 ZONEADM = "/usr/sbin/zoneadm"
@@ -16,15 +16,15 @@ ENV = "/usr/bin/env"
 ATTACH_LOGS = "/var/tmp"
 CONFIGURATIONS = "/etc/zones"
 DOORS = "/var/run/zones"
-LOOK_S = 60.0
-EXPORT_S = 5.0  # health checks and starts wait for this command
+QUERY_TIMEOUT_S = 60.0
+EXPORT_TIMEOUT_S = 5.0  # health checks and starts wait for this command
 
 
 class ZoneFailed(SundogError):
     """zoneadm refused or failed."""
 
     @property
-    def busy(self) -> bool:
+    def is_busy(self) -> bool:
         """Whether the zone's files are in use, or another zoneadm is working on it (vplat.c, unmount_filesystems;
         zoneadm.c).
         """
@@ -34,7 +34,7 @@ class ZoneFailed(SundogError):
         )
 
     @property
-    def ending(self) -> bool:
+    def is_shutting_down(self) -> bool:
         """Whether a shutdown of the zone is already in progress (zoneadmd.c, zone_graceful_shutdown)."""
         return "shutdown already in progress" in (self.said or "")
 
@@ -46,7 +46,7 @@ class ZoneFailed(SundogError):
         return any(phrase in (self.said or "") for phrase in ("must be a ZFS dataset", "root pool's 'ROOT' dataset"))
 
     @property
-    def full(self) -> bool:
+    def is_pool_full(self) -> bool:
         """Whether the zone's pool is out of space."""
         return "out of space" in (self.said or "") or "No space left" in (self.said or "")
 
@@ -60,20 +60,20 @@ class Zone(NamedTuple):
     ip: str = ""  # "shared", or "excl" for a zone with its own IP stack
 
 
-def zones(run: Run) -> dict[str, Zone]:
+def list_zones(run: Run) -> dict[str, Zone]:
     """Return the non-global zones by name. Raises CommandFailed."""
-    result = run([ZONEADM, "list", "-cp"], timeout_s=LOOK_S)
+    result = run([ZONEADM, "list", "-cp"], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
     by_name = {}
     for line in result.out.splitlines():
-        row = (fields(line) + [""] * 7)[:7]
+        row = (split_fields(line) + [""] * 7)[:7]
         if row[1] and row[1] != "global":
             by_name[row[1]] = Zone(row[2], row[3], row[5], row[6])
     return by_name
 
 
-def act(run: Run, zone: str, *command: str, timeout_s: float, environment: Sequence[str] = ()) -> None:
+def run_zoneadm(run: Run, zone: str, *command: str, timeout_s: float, environment: Sequence[str] = ()) -> None:
     """Run `zoneadm -z ZONE COMMAND…`. `environment` holds NAME=VALUE for the brand's scripts. Raises ZoneFailed."""
     prefix = [ENV, *environment] if environment else []
     result = run([*prefix, ZONEADM, "-z", zone, *command], timeout_s=timeout_s)
@@ -87,7 +87,7 @@ def act(run: Run, zone: str, *command: str, timeout_s: float, environment: Seque
     )
 
 
-def logged(zone: str) -> Optional[str]:
+def read_attach_log(zone: str) -> Optional[str]:
     """Return the relevant lines of the newest attach log.
 
     The illumos scripts report errors only there (shared/log.ksh).
@@ -103,19 +103,19 @@ def logged(zone: str) -> Optional[str]:
 
 def configure(run: Run, zone: str, file: str) -> None:
     """Create the zone's configuration from a file of zonecfg subcommands. Raises CommandFailed."""
-    result = run([ZONECFG, "-z", zone, "-f", file], timeout_s=LOOK_S)
+    result = run([ZONECFG, "-z", zone, "-f", file], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(
             result, f"correct the zone's file in the cluster's configuration, then sundog apply: {file}"
         )
 
 
-def saved_at(zone: str) -> str:
+def config_mtime(zone: str) -> str:
     """Return when the zone's configuration was last written, in nanoseconds. Raises OSError."""
     return str(os.stat(f"{CONFIGURATIONS}/{zone}.xml").st_mtime_ns)
 
 
-def saved_xml(name: str) -> str:
+def read_config_xml(name: str) -> str:
     """Return the XML file that zonecfg(8) keeps for a zone or template, or "" if it cannot be read."""
     try:
         with open(f"{CONFIGURATIONS}/{name}.xml", encoding="utf-8", errors="replace") as file:
@@ -126,35 +126,35 @@ def saved_xml(name: str) -> str:
 
 def template_ip_type(template: str) -> str:
     """Return the ip-type that this host's template sets, or "" if the template is missing or sets none."""
-    xml = saved_xml(template) or saved_xml(f"OMNI{template}")
+    xml = read_config_xml(template) or read_config_xml(f"OMNI{template}")
     match = re.search(r"""<zone\s[^>]*\bip-type=["'](\w+)""", xml)
     return match[1] if match else ""
 
 
-def exported(run: Run, zone: str) -> str:
+def export_config(run: Run, zone: str) -> str:
     """Return the zone's configuration as zonecfg subcommands. Raises CommandFailed."""
-    result = run([ZONECFG, "-z", zone, "export"], timeout_s=EXPORT_S)
+    result = run([ZONECFG, "-z", zone, "export"], timeout_s=EXPORT_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
     return result.out
 
 
-def forget(run: Run, zone: str) -> None:
+def delete_config(run: Run, zone: str) -> None:
     """Delete the configuration of a zone that is detached. Raises CommandFailed."""
-    result = run([ZONECFG, "-z", zone, "delete", "-F"], timeout_s=LOOK_S)
+    result = run([ZONECFG, "-z", zone, "delete", "-F"], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
 
 
-def boots_by_itself(run: Run, zone: str) -> bool:
+def has_autoboot(run: Run, zone: str) -> bool:
     """Return whether the configured zone has autoboot set. Raises CommandFailed."""
-    result = run([ZONECFG, "-z", zone, "info", "autoboot"], timeout_s=LOOK_S)
+    result = run([ZONECFG, "-z", zone, "info", "autoboot"], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
     return result.out.partition(":")[2].strip() == "true"
 
 
-def attended(zone: str) -> bool:
+def has_zoneadmd(zone: str) -> bool:
     """Return whether the zone still has a zoneadmd.
 
     A rebooting zone briefly counts as installed (zoneadmd.c, Z_REBOOT).

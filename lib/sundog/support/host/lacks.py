@@ -14,7 +14,7 @@ def objections(cluster: Cluster) -> list[str]:
     """Return the prerequisites that this host is missing to be a node of `cluster`."""
     from sundog.errors import ConfigProblem
     from sundog.link.key import load_key, require_trusted_owner
-    from sundog.solaris.watchdog import missing
+    from sundog.solaris.watchdog import missing_prerequisites
 
     problems = []
     try:
@@ -31,7 +31,7 @@ def objections(cluster: Cluster) -> list[str]:
         problems += [text for link in cluster.links.values() for text in link_objections(cluster, name, link)]
         problems += type_objections(cluster, name)
     if cluster.protection.watchdog:
-        problems += missing(cluster.protection.watchdog)
+        problems += missing_prerequisites(cluster.protection.watchdog)
     return problems + fence_objections(cluster, name) + message_objections(cluster)
 
 

@@ -9,11 +9,11 @@ from typing import Sequence
 from sundog import fmris
 from sundog.errors import SundogError
 from sundog.solaris import smf
-from sundog.solaris.columns import fields
-from sundog.solaris.contract import contracts
+from sundog.solaris.columns import split_fields
+from sundog.solaris.contract import list_contracts
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
-from sundog.solaris.net.addresses import numeric
+from sundog.solaris.net.addresses import to_number
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import users, zfs, zpool
 from sundog.solaris.zone import services as zone_services
@@ -34,13 +34,13 @@ def addresses(host: Host) -> str:
 
     The interface may have more addresses, for example on a server behind a load balancer.
     """
-    by_address = {address.address: address for address in ipadm.addresses(host.run) if address.interface == "lo0"}
+    by_address = {address.address: address for address in ipadm.list_addresses(host.run) if address.interface == "lo0"}
     unexpected = [
         address
         for address in by_address.values()
         if address.address in ("127.0.0.1", "::1") and address[1:3] != ("static", "ok")
     ]
-    if "127.0.0.1" not in by_address or unexpected or (0, 0) in map(numeric, by_address):
+    if "127.0.0.1" not in by_address or unexpected or (0, 0) in map(to_number, by_address):
         return "the loopback interface has " + (
             ", ".join(" ".join(address) for address in by_address.values()) or "no address"
         )
@@ -48,12 +48,12 @@ def addresses(host: Host) -> str:
 
 
 def interfaces(host: Host) -> str:
-    state = ipadm.interfaces(host.run).get("lo0", "not listed")
+    state = ipadm.list_interfaces(host.run).get("lo0", "not listed")
     return "" if state == "ok" else f"lo0 is {state}"
 
 
 def placed_addresses(host: Host) -> str:
-    reported = ipadm.zones_of(host.run)
+    reported = ipadm.address_zones(host.run)
     return "" if any(name.startswith("lo0/") for name in reported) else "it does not show the zone of lo0's addresses"
 
 
@@ -62,7 +62,7 @@ def address_options(host: Host) -> str:
 
 
 def groups(host: Host) -> str:
-    ipadm.groups(host.run)
+    ipadm.ipmp_group_by_interface(host.run)
     return ""
 
 
@@ -77,22 +77,22 @@ def instance_names(host: Host) -> str:
 
 def services(host: Host) -> str:
     """Check that svcs lists the restarter, which is online on every running host, and ignores an absent instance."""
-    reported = smf.states(host.run, smf.RESTARTER, ABSENT)
+    reported = smf.read_states(host.run, smf.RESTARTER, ABSENT)
     state = " ".join(reported.get(smf.RESTARTER, ("not listed",)))
     return "" if state == "online -" else f"{smf.RESTARTER} is {state}"
 
 
 def properties(host: Host) -> str:
-    state = smf.values(host.run, smf.RESTARTER, "restarter/state", current=True)
-    listed = smf.each(host.run, "restarter/state", "svc:/system/svc/*").get(smf.RESTARTER)
+    state = smf.read_property(host.run, smf.RESTARTER, "restarter/state", current=True)
+    listed = smf.read_property_of_instances(host.run, "restarter/state", "svc:/system/svc/*").get(smf.RESTARTER)
     if (state, listed) != ("online", "online"):
         return f"restarter/state of {smf.RESTARTER} is '{state}', and '{listed}' among others"
     return ""
 
 
 def absent_properties(host: Host) -> str:
-    value = smf.values(host.run, smf.RESTARTER, "sundog/absent")
-    return "" if value == "" and not smf.enabled(host.run, ABSENT) else "it reports a value for an absent property"
+    value = smf.read_property(host.run, smf.RESTARTER, "sundog/absent")
+    return "" if value == "" and not smf.is_enabled(host.run, ABSENT) else "it reports a value for an absent property"
 
 
 def services_of_zones(host: Host) -> str:
@@ -104,7 +104,7 @@ def services_of_zones(host: Host) -> str:
 
 def process_contracts(host: Host) -> str:
     """Check that ctstat lists a contract with members. svc.startd has started some process on every host."""
-    reported = contracts(host.run)
+    reported = list_contracts(host.run)
     return (
         ""
         if any(contract.fmri.startswith("svc:/") and contract.members for contract in reported)
@@ -124,7 +124,7 @@ def global_zone(host: Host) -> Sequence[str]:
     result = host.run([zones.ZONEADM, "list", "-cp"], timeout_s=LOOK_S)
     if not result.ok:
         raise CommandFailed(result)
-    return next((row for row in map(fields, result.out.splitlines()) if row[1:2] == ["global"]), [])
+    return next((row for row in map(split_fields, result.out.splitlines()) if row[1:2] == ["global"]), [])
 
 
 def zone_commands(host: Host) -> str:
@@ -132,9 +132,11 @@ def zone_commands(host: Host) -> str:
 
 
 def pools(host: Host) -> str:
-    zpool.suspended(host.run)
+    zpool.list_suspended(host.run)
     malformed = [
-        name for name, pool in zpool.pools(host.run).items() if not pool.guid.isdigit() or not pool.health.isupper()
+        name
+        for name, pool in zpool.list_imported(host.run).items()
+        if not pool.guid.isdigit() or not pool.health.isupper()
     ]
     return f"pool {malformed[0]} has no GUID or no health" if malformed else ""
 
@@ -144,23 +146,23 @@ def pool_options(host: Host) -> str:
 
 
 def file_systems(host: Host) -> str:
-    first_pool = list(zpool.pools(host.run))[:1]
+    first_pool = list(zpool.list_imported(host.run))[:1]
     for pool in first_pool:
-        reported = zfs.file_systems(host.run, pool)
-        if not reported or reported[0].name != pool or pool not in zfs.filled(host.run):
+        reported = zfs.list_file_systems(host.run, pool)
+        if not reported or reported[0].name != pool or pool not in zfs.pool_usage_percent(host.run):
             return f"pool {pool} is not listed correctly"
-        result = host.run([zfs.ZFS, "list", "-H", "-d", "0", "-o", zfs.SHARED, pool], timeout_s=LOOK_S)
+        result = host.run([zfs.ZFS, "list", "-H", "-d", "0", "-o", zfs.SHARE_PROPERTIES, pool], timeout_s=LOOK_S)
         if not result.ok:
             raise CommandFailed(result)
-    return "" if zfs.dataset(host.run, "/proc") == "" else "/proc is reported as a ZFS file system"
+    return "" if zfs.dataset_of_path(host.run, "/proc") == "" else "/proc is reported as a ZFS file system"
 
 
 def processes(host: Host) -> str:
     """Check that ps lists this process, and that fuser finds a user of the root file system."""
     pid = os.getpid()
-    if pid not in users.names(host.run, [pid]):
+    if pid not in users.command_names(host.run, [pid]):
         return f"{users.PS} does not show the command of process {pid}"
-    return "" if users.users(host.run, ["/"]) else f"{users.FUSER} lists no process that uses /"
+    return "" if users.find_processes(host.run, ["/"]) else f"{users.FUSER} lists no process that uses /"
 
 
 def unsaid(host: Host, command: Sequence[str], words: Sequence[str]) -> str:

@@ -20,7 +20,7 @@ from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage import zpool as zpools
 from sundog.solaris.zone import zones
-from sundog.solaris.zone.brands import brand
+from sundog.solaris.zone.brands import get_brand
 from sundog.support.host.outputs import LOOK_S, global_zone
 
 ZONENAME = "/usr/bin/zonename"
@@ -58,7 +58,7 @@ def system(host: Host) -> str:
 
 
 def version(host: Host) -> str:
-    output = release.release(host.run)
+    output = release.read_release(host.run)
     return "" if output.startswith(KNOWN) else f"its version is {output}"
 
 
@@ -117,7 +117,7 @@ def clock(host: Host) -> str:
 def emptied_at_boot(host: Host) -> str:
     """Check that the directories are on a tmpfs. Compare devices, because they are symbolic links on Solaris 11.4."""
     tmpfs_devices = set()
-    for mount in mnttab.mounts(host.run):
+    for mount in mnttab.list_mounts(host.run):
         if mount.kind == "tmpfs":
             try:
                 tmpfs_devices.add(os.stat(mount.place).st_dev)
@@ -177,9 +177,12 @@ def shared_spares(host: Host) -> str:
 
 def served_volumes(host: Host) -> str:
     """Check that no volume in a group's pool is exported other than by a resource."""
-    ours = smf.each(host.run, "sundog/pool", holding.POOL_INSTANCES).values()
+    ours = smf.read_property_of_instances(host.run, "sundog/pool", holding.POOL_INSTANCES).values()
     return "; ".join(
-        problem for pool in zpools.pools(host.run) if pool in ours for problem in holding.blocking_volumes(host, pool)
+        problem
+        for pool in zpools.list_imported(host.run)
+        if pool in ours
+        for problem in holding.blocking_volumes(host, pool)
     )
 
 
@@ -187,14 +190,14 @@ def zones_without_files(host: Host) -> str:
     """Check for installed zones without files, which a crash leaves behind when the zone has failed over."""
     names = [
         name
-        for name, entry in zones.zones(host.run).items()
-        if entry.state == "installed" and brand(entry.brand).files and not has_files(entry.path)
+        for name, entry in zones.list_zones(host.run).items()
+        if entry.state == "installed" and get_brand(entry.brand).files and not has_files(entry.path)
     ]
     return f"{', '.join(names)} counts as installed and has no files here" if names else ""
 
 
 def base_services(host: Host) -> str:
-    reported = smf.states(host.run, *NEEDED)
+    reported = smf.read_states(host.run, *NEEDED)
     return "; ".join(
         stands(name, reported)
         for name in NEEDED
@@ -202,14 +205,14 @@ def base_services(host: Host) -> str:
     )
 
 
-def stands(name: str, reported: Mapping[str, smf.Seen]) -> str:
+def stands(name: str, reported: Mapping[str, smf.InstanceState]) -> str:
     state = reported[name].state if name in reported else "absent"
     return f"{name} is {'in ' if state == smf.MAINTENANCE else ''}{state}"
 
 
 def own_services(host: Host) -> str:
     """Check that Sundog's services are present and not in maintenance. A disabled one is assumed to be intentional."""
-    reported = smf.states(host.run, *OWN)
+    reported = smf.read_states(host.run, *OWN)
     return "; ".join(
         stands(name, reported) for name in OWN if name not in reported or reported[name].state == smf.MAINTENANCE
     )
@@ -217,7 +220,7 @@ def own_services(host: Host) -> str:
 
 def upgrade_service(host: Host) -> str:
     """Check the upgrade service. If it is disabled, the daemons of the old release keep running after an upgrade."""
-    reported = smf.states(host.run, UPGRADE)
+    reported = smf.read_states(host.run, UPGRADE)
     is_working = UPGRADE in reported and reported[UPGRADE].state not in ("disabled", smf.MAINTENANCE)
     return "" if is_working else stands(UPGRADE, reported)
 
@@ -234,7 +237,7 @@ def rights(host: Host) -> str:
     """
     directory = f"{RIGHTS}.d"
     fragments = [os.path.join(directory, name) for name in os.listdir(directory)] if os.path.isdir(directory) else []
-    merged = not release.release(host.run).startswith(KNOWN[0])
+    merged = not release.read_release(host.run).startswith(KNOWN[0])
     for path in [RIGHTS] if merged else [RIGHTS, *fragments]:
         with open(path, encoding="utf-8", errors="replace") as file:
             if any(line.startswith(f"{PROFILE}:") for line in file):
@@ -260,7 +263,7 @@ def votes_written(host: Host) -> str:
 
 def _votes(host: Host) -> str:
     """Return the dataset that stores the votes, or that will store them."""
-    return zfs.dataset(host.run, VOTES if os.path.isdir(VOTES) else os.path.dirname(VOTES))
+    return zfs.dataset_of_path(host.run, VOTES if os.path.isdir(VOTES) else os.path.dirname(VOTES))
 
 
 def commands(host: Host) -> str:

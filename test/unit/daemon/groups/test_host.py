@@ -22,7 +22,7 @@ from sundog.resource import exec as exec_type
 from sundog.resource import floating_ip, zone, zpool
 from sundog.solaris import contract
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, CommandNotRun, Done
+from sundog.solaris.run import CommandFailed, CommandNotRun, CommandResult
 from unit import scripted
 
 APP = "svc:/system/sundog/resource/exec:web,server"
@@ -67,10 +67,10 @@ def test_what_smf_has_given_up_is_ended_whatever_its_stop_command_does(
 ) -> None:
     """After `svcadm mark -I maintenance` or a failed start, SMF watches no contract of the instance."""
 
-    def ctstat(argv: Sequence[str], **_: Any) -> Done:
+    def ctstat(argv: Sequence[str], **_: Any) -> CommandResult:
         assert argv[0] == "/usr/bin/ctstat"
         mine, other = (scripted.alive(pid) for pid in servers)
-        return Done(
+        return CommandResult(
             tuple(argv), 0, scripted.contract(71, APP, *mine) + scripted.contract(72, APP + "2", *other), "", False, 0.0
         )
 
@@ -85,7 +85,7 @@ def test_what_smf_has_given_up_is_ended_whatever_its_stop_command_does(
 
 
 def test_a_command_that_does_not_end_has_not_stopped(servers: Sequence[int], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(contract, "ENDED_WITHIN_S", 0.0)
+    monkeypatch.setattr(contract, "KILL_TIMEOUT_S", 0.0)
     monkeypatch.setattr(os, "kill", lambda pid, number: None)  # the process hangs in the kernel
     host, cluster = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
     host.host = scripted.host(ctstat=(0, scripted.contract(71, APP, servers[0]), ""))[0]
@@ -137,7 +137,9 @@ def test_only_groups_with_a_pool_that_is_here_have_come_up_with_the_host() -> No
     assert host.came_up(cluster) == ("web",)
 
 
-@pytest.mark.parametrize("fails", [CommandFailed(Done(("zpool",), -9, "", "", True, 60.0)), CommandNotRun("no memory")])
+@pytest.mark.parametrize(
+    "fails", [CommandFailed(CommandResult(("zpool",), -9, "", "", True, 60.0)), CommandNotRun("no memory")]
+)
 def test_a_pool_that_does_not_answer_hides_none_behind_it_and_is_waited_for_beside_the_others(
     fails: SundogError, monkeypatch: pytest.MonkeyPatch
 ) -> None:

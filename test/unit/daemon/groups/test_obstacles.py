@@ -13,7 +13,7 @@ from sundog.resource import exec as exec_type
 from sundog.resource import zpool
 from sundog.resource.parts import holding
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, CommandNotRun, Done
+from sundog.solaris.run import CommandFailed, CommandNotRun, CommandResult
 from sundog.solaris.storage import users
 from unit import scripted
 
@@ -45,9 +45,9 @@ def test_where_no_pool_answers_since_one_hangs_its_disks_are_asked(monkeypatch: 
     monkeypatch.setattr(zpool, "second_look", lambda *_: State(Condition.FAILED, "its disks cannot be read", "reset"))
     asked: list[float] = []
 
-    def run(argv: Any, *, timeout_s: float) -> Done:
+    def run(argv: Any, *, timeout_s: float) -> CommandResult:
         asked.append(timeout_s)
-        return Done(tuple(argv), -9, "", "", True, timeout_s)
+        return CommandResult(tuple(argv), -9, "", "", True, timeout_s)
 
     assert obstacles.find_unstoppable(Host(run), GROUP) == "data: its disks cannot be read"
     assert asked == [obstacles.QUERY_TIMEOUT_S]
@@ -80,14 +80,14 @@ def test_a_type_that_knows_nobody_who_could_hold_it_up_has_none(monkeypatch: pyt
 def test_what_a_command_has_left_is_named_with_its_programs(ps: Any, named: str) -> None:
     pids: list[int] = [os.getppid(), 1]
 
-    def run(argv: Any, **_: Any) -> Done:
+    def run(argv: Any, **_: Any) -> CommandResult:
         if argv[0] == users.PS:
             if ps is None:
                 raise CommandNotRun("no process")
-            return Done(tuple(argv), 0, ps.format(*pids), "", False, 0.0)
+            return CommandResult(tuple(argv), 0, ps.format(*pids), "", False, 0.0)
         app = APP.instance("web")
         method = scripted.contract(72, app, 4242).replace("aux:                   start", "aux:                   stop")
-        return Done(tuple(argv), 0, scripted.contract(71, app, *pids) + method, "", False, 0.0)
+        return CommandResult(tuple(argv), 0, scripted.contract(71, app, *pids) + method, "", False, 0.0)
 
     assert obstacles.find_lingering_processes(Host(run), GROUP) == {"app": named.format(*pids)}
 
@@ -95,7 +95,7 @@ def test_what_a_command_has_left_is_named_with_its_programs(ps: Any, named: str)
 def test_of_many_processes_some_are_named() -> None:
     pids = range(100, 110)
     said = obstacles.describe_processes(
-        obstacles.users.names(lambda *_, **__: Done((), 1, "", "", False, 0.0), pids), pids
+        obstacles.users.command_names(lambda *_, **__: CommandResult((), 1, "", "", False, 0.0), pids), pids
     )
     assert said == "processes 100, 101, 102, 103, 104 and 5 more"
 
@@ -103,5 +103,5 @@ def test_of_many_processes_some_are_named() -> None:
 def test_a_host_that_cannot_tell_says_so() -> None:
     with pytest.raises(SundogError):
         obstacles.find_lingering_processes(
-            Host(lambda argv, **_: Done(tuple(argv), 1, "", "ctstat: no", False, 0.0)), GROUP
+            Host(lambda argv, **_: CommandResult(tuple(argv), 1, "", "ctstat: no", False, 0.0)), GROUP
         )

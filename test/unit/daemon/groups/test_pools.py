@@ -50,7 +50,7 @@ class Owner:
 
 @pytest.fixture(autouse=True)
 def disks(tmp_path, monkeypatch):
-    monkeypatch.setattr(pooldisks, "RAW", str(tmp_path))
+    monkeypatch.setattr(pooldisks, "RAW_DEVICES", str(tmp_path))
     write_label(tmp_path / "c0t1d0s0", A, (A, B))
 
 

@@ -13,7 +13,7 @@ from sundog.config.model import Probe, Protection, Watchdog
 from sundog.daemon.guard.health import HostHealth, HostProblem
 from sundog.daemon.guard.orders import FailfastSettings
 from sundog.daemon.guard.probes import ProbeThread, check_disk_write, check_memory, check_process_start
-from sundog.solaris.watchdog import missing
+from sundog.solaris.watchdog import missing_prerequisites
 from sundog.terminal.overview import sick
 
 LIBRARY = str(Path(health_module.__file__).parents[3])
@@ -276,21 +276,21 @@ def test_an_old_failfast_is_told_of_once():
 def test_what_a_host_lacks_for_its_watchdog_is_said(tmp_path, monkeypatch):
     password = tmp_path / "bmc"
     watchdog = Watchdog(20.0, "lanplus", "none", {"n1": "10.9.0.1"}, "sundog", str(password))
-    monkeypatch.setattr(watchdog_module, "_IPMITOOL", ("/nowhere/ipmitool",))
-    assert [one.split(";")[1] for one in missing(watchdog)] == [
+    monkeypatch.setattr(watchdog_module, "_IPMITOOL_PATHS", ("/nowhere/ipmitool",))
+    assert [one.split(";")[1] for one in missing_prerequisites(watchdog)] == [
         " pkg install ipmitool",
         " write the BMC's password into it",
     ]
-    monkeypatch.setattr(watchdog_module, "_IPMITOOL", ("/bin/sh",))
+    monkeypatch.setattr(watchdog_module, "_IPMITOOL_PATHS", ("/bin/sh",))
     password.write_text("secret")
     password.chmod(0o644)
-    assert missing(watchdog) == [
+    assert missing_prerequisites(watchdog) == [
         f"protection.watchdog.password_file: {password} can be read by others; chmod 600 {password}"
     ]
     password.chmod(0o600)
-    assert missing(watchdog) == []
+    assert missing_prerequisites(watchdog) == []
     password.write_text("a password that is too long\n")
-    assert missing(watchdog) == [
+    assert missing_prerequisites(watchdog) == [
         f"protection.watchdog.password_file: {password} has a password of 27 bytes, and IPMI "
         "takes 20: choose a shorter one"
     ]
@@ -311,7 +311,7 @@ def test_a_hosts_own_controller_is_reached_by_the_driver_that_it_has(tmp_path, m
     monkeypatch.setattr(watchdog_module, "DRIVERS", {"bmc": str(tmp_path / "bmc"), "open": str(tmp_path / "ipmi0")})
     for driver in drivers:
         (tmp_path / driver).touch()
-    assert watchdog_module.ipmitool(Watchdog(20.0, asked), "n1")[1:] == ["-I", used]
+    assert watchdog_module.watchdog_command(Watchdog(20.0, asked), "n1")[1:] == ["-I", used]
 
 
 def test_a_watchdog_that_fails_is_told_of_and_when_it_is_back():

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sundog.solaris.columns import fields
+from sundog.solaris.columns import split_fields
 from sunlab import platform
 from sunlab.commands import zonecfg
 from sunlab.zones import config, instance, listing, registry, schema
@@ -308,8 +308,8 @@ def test_list_has_the_platforms_fields_and_columns(
 ) -> None:
     monkeypatch.setattr(listing, "here", lambda: system)
     row = listing.Row("-", Zone("web1", "installed", "/tank/a:b", "1234"), "ipkg", "shared")
-    assert len(fields(row.colons().rstrip("\n"))) == count
-    assert fields(row.colons())[:6] == ["-", "web1", "installed", "/tank/a:b", "1234", "ipkg"]
+    assert len(split_fields(row.colons().rstrip("\n"))) == count
+    assert split_fields(row.colons())[:6] == ["-", "web1", "installed", "/tank/a:b", "1234", "ipkg"]
     assert row.columns() == table
 
 
