@@ -181,9 +181,11 @@ def find_missing_secrets(cluster: Cluster) -> list[str]:
     is missing.
     """
     from sundog import monitor
-    from sundog.support.host.lacks import message_objections
+    from sundog.support.host.lacks import check_alerts_and_remote_clusters
 
     host = os.uname().nodename.split(".")[0]
     groups = [group for group in cluster.groups.values() if cluster.single or host in group.nodes]
     monitors = [*cluster.monitors, *(monitor_config for group in groups for monitor_config in group.monitors)]
-    return [text for monitor_config in monitors for text in monitor.lacks(monitor_config)] + message_objections(cluster)
+    return [
+        text for monitor_config in monitors for text in monitor.lacks(monitor_config)
+    ] + check_alerts_and_remote_clusters(cluster)

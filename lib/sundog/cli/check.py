@@ -14,7 +14,7 @@ from sundog.config.sections.fencing import describe_protection
 from sundog.config.survival import describe_fault_tolerance, voters
 from sundog.control.client import NoDaemon
 from sundog.errors import SundogError
-from sundog.support.host_check import IN_FORCE, Host, looked_at, read
+from sundog.support.host_check import ACTIVE_CONFIG, HostCheckResult, check_host, read_configuration
 
 
 @click.command(epilog=EXITS)
@@ -47,13 +47,15 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
       sundog check cluster.yaml --explain
       sundog check cluster.yaml --json | jq -r '.problems[].text, .votes.does_not_protect_from[]'
     """
-    if here and file is None and not os.path.exists(IN_FORCE):
-        return report_host_check(session, looked_at(None))
-    file = file or IN_FORCE
-    reading = read(file)
-    host = looked_at(reading.cluster) if here else Host()
+    if here and file is None and not os.path.exists(ACTIVE_CONFIG):
+        return report_host_check(session, check_host(None))
+    file = file or ACTIVE_CONFIG
+    reading = read_configuration(file)
+    host = check_host(reading.cluster) if here else HostCheckResult()
     refusals, unchecked = (
-        check_on_nodes(session, reading.cluster) if reading.cluster and file != IN_FORCE and not offline else ([], [])
+        check_on_nodes(session, reading.cluster)
+        if reading.cluster and file != ACTIVE_CONFIG and not offline
+        else ([], [])
     )
     voting = reading.cluster if reading.cluster and not reading.cluster.single else None
     fencing = describe_protection(voting) if voting else []
@@ -69,7 +71,7 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
         f"{file}: the nodes refuse it; it cannot be applied" if refusals else format_summary(file, reading),
     ]
     if here:
-        lines.append(f"the file is valid; this host {host.lacking}" if reading.cluster and host.lacks else host.verdict)
+        lines.append(f"the file is valid; this host {host.lacking}" if reading.cluster and host.lacks else host.summary)
     ok = reading.cluster is not None and not host.lacks and not refusals
     session.print_result(
         "\n".join(lines),
@@ -114,10 +116,10 @@ def check_on_nodes(session: Session, cluster: Cluster) -> tuple[list[str], list[
     )
 
 
-def report_host_check(session: Session, host: Host) -> int:
+def report_host_check(session: Session, host: HostCheckResult) -> int:
     """Print the result of the host check when there is no configuration. Return the exit status."""
     session.print_result(
-        "\n".join([*host.lines, f"{host.verdict}; there is no {IN_FORCE} yet"]),
+        "\n".join([*host.lines, f"{host.summary}; there is no {ACTIVE_CONFIG} yet"]),
         {
             "ok": not host.lacks,
             "problems": [],

@@ -5,7 +5,7 @@ import os
 import click
 
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
-from sundog.support.bundle import gathered, write
+from sundog.support.bundle import collect_parts, write_archive
 
 
 @click.command(epilog=EXITS)
@@ -31,9 +31,9 @@ def command(session: Session, output: str, anonymous: bool) -> None:
       sundog collect --anonymous --output /tmp/shop.tar.gz
       sundog collect --json
     """
-    name, texts, missing = gathered(session, anonymous)
+    name, texts, missing = collect_parts(session, anonymous)
     path = output or f"{name}.tar.gz"
-    write(path, name, texts)
+    write_archive(path, name, texts)
     lines = [f"{part} is not available: {reason}" for part, reason in missing.items()]
     session.print_result(
         "\n".join(

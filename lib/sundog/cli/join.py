@@ -73,9 +73,9 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
     finally:
         connection.close()
     session.record_change()
-    from sundog.support.host.lacks import objections
+    from sundog.support.host.lacks import find_missing_prerequisites
 
-    missing = objections(cluster)
+    missing = find_missing_prerequisites(cluster)
     addresses = list(cluster.nodes[guest.name].addresses)
     session.print_result(
         "\n".join(

@@ -149,8 +149,8 @@ def command(
         grep,
         tuple(hosts),
     )
-    source = journals.of_this_host if local else journals.of_cluster
-    selected = journals.of_files(files, lines, choice) if files else source(session, lines, follow, choice)
+    source = journals.read_local_journal if local else journals.read_cluster_journal
+    selected = journals.read_journal_files(files, lines, choice) if files else source(session, lines, follow, choice)
     printed = 0
     with until_interrupted():
         for entry in map(entries.with_remedy, selected) if advice else selected:

@@ -13,7 +13,7 @@ from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_s
 from sundog.errors import ConfigProblem
 from sundog.incident import read
 from sundog.incident.experience import measure_durations
-from sundog.support.host_check import IN_FORCE
+from sundog.support.host_check import ACTIVE_CONFIG
 from sundog.terminal import show
 
 _MAX_PAIRS = 10
@@ -67,10 +67,10 @@ def command(
       sundog rehearse
       sundog rehearse new/cluster.yaml --faults 200
     """
-    if file is not None or os.access(IN_FORCE, os.R_OK):
-        report = rehearse_file(session, IN_FORCE if file is None else file, faults, within_s, seed, directory)
+    if file is not None or os.access(ACTIVE_CONFIG, os.R_OK):
+        report = rehearse_file(session, ACTIVE_CONFIG if file is None else file, faults, within_s, seed, directory)
     elif (within_s, seed, directory) != (_DEFAULT_DURATION_S, _DEFAULT_SEED, None):
-        raise click.UsageError(f"--for, --seed and --directory need a FILE here: you cannot read {IN_FORCE}")
+        raise click.UsageError(f"--for, --seed and --directory need a FILE here: you cannot read {ACTIVE_CONFIG}")
     else:
         report = session.ask(_REPLY_TIMEOUT_S, op="rehearse", faults=faults)["rehearsal"]
     ok = not report["single_points"] and not report["two_owners"] and all(group["runs"] for group in report["groups"])

@@ -161,9 +161,9 @@ def _confirm(session: Session, plan: "RestorePlan") -> None:
 
 
 def _missing_prerequisites(plan: "RestorePlan") -> list[str]:
-    from sundog.support.host.lacks import objections
+    from sundog.support.host.lacks import find_missing_prerequisites
 
-    return [f"this host is not ready yet: {text}" for text in objections(plan.cluster)]
+    return [f"this host is not ready yet: {text}" for text in find_missing_prerequisites(plan.cluster)]
 
 
 def _next_steps(plan: "RestorePlan") -> list[str]:

@@ -12,7 +12,7 @@ from sundog.control.client import Refused
 from sundog.core.group.objections import NodeConditions
 from sundog.core.place import forecast, outage, whatif
 from sundog.errors import ConfigProblem
-from sundog.support.host_check import read
+from sundog.support.host_check import read_configuration
 from sundog.terminal import show
 
 _EXITS = """\b
@@ -57,7 +57,7 @@ def command(session: Session, fail: tuple[str, ...], config: str) -> None:
 
 
 def simulate_file(path: str, failing: list[str]) -> dict[str, Any]:
-    cluster = require_valid(read(path))
+    cluster = require_valid(read_configuration(path))
     return whatif.simulate_failures(
         cluster, NodeConditions(), forecast.stable_ledger(cluster), outage.ClusterCondition(), failing
     )

@@ -243,7 +243,7 @@ def host_check_lines() -> list[str]:
     from sundog.solaris.host import Host
     from sundog.support.host import table
 
-    results = table.looked_at(Host(), names())
+    results = table.check_requirements(Host(), names())
     others = [f"  {result}" for result in results if result.state != table.AS_ASSUMED]
     return [
         "",

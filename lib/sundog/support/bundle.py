@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 ETC = "/etc/sundog"
 VAR = "/var/sundog"
 LOGS = "/var/svc/log"
-COMMAND_S = 20.0
+COMMAND_TIMEOUT_S = 20.0
 #: Only this many bytes from the end of each SMF log are included.
 LOG_BYTES = 256 << 10
 COMMANDS = (
@@ -42,34 +42,34 @@ COMMANDS = (
 
 #: Patterns that find names in the output of 'zpool list' and 'zoneadm list -cv', because a host may have pools and
 #: zones that belong to no group.
-LISTED = {
+NAME_PATTERNS = {
     "pool": ("pools.txt", r"^([A-Za-z]\S*) +(?:[\d.,]+[BKMGTPE]?|-) "),
     "zone": ("zones.txt", r"^ *(?:\d+|-) +(\S+) +[a-z_]+ +/"),
 }
 #: The parts that contain only version information. They are not anonymised.
-RELEASES = ("about.txt", "release", "os-release")
+VERSION_PARTS = ("about.txt", "release", "os-release")
 
-Part = tuple[str, Callable[[], str]]
+BundlePart = tuple[str, Callable[[], str]]
 
 
 def for_download(control: str, anonymous: bool) -> dict[str, Any]:
     """Return the reply to the operation `collect`."""
-    name, texts, missing = gathered(SilentClient(control), anonymous)
+    name, texts, missing = collect_parts(SilentClient(control), anonymous)
     with tempfile.TemporaryDirectory() as directory:
         path = os.path.join(directory, name)
-        write(path, name, texts)
+        write_archive(path, name, texts)
         with open(path, "rb") as file:
             return {"file": f"{name}.tar.gz", "content": base64.b64encode(file.read()).decode(), "missing": missing}
 
 
-def gathered(session: DiagnosticClient, anonymous: bool) -> tuple[str, dict[str, str], dict[str, str]]:
+def collect_parts(session: DiagnosticClient, anonymous: bool) -> tuple[str, dict[str, str], dict[str, str]]:
     """Collect all parts. Return the archive's name, its texts without secrets, and the reason for each missing part."""
     host = os.uname().nodename.partition(".")[0]
     name = f"sundog-{'host' if anonymous else host}-{time.strftime('%Y%m%d-%H%M%S')}"
     contents: dict[str, str] = {}
     missing: dict[str, str] = {}
     with closing(session):
-        for part, read_part in parts(session):
+        for part, read_part in list_parts(session):
             session.step(f"collecting {part}")
             try:
                 contents[part] = contents.get(part, "") + read_part()
@@ -77,7 +77,7 @@ def gathered(session: DiagnosticClient, anonymous: bool) -> tuple[str, dict[str,
                 missing[part] = str(error)
                 contents[part] = contents.get(part, "") + f"not available: {error}\n"
         session.step("removing secrets")
-        clean = cleaner(anonymous, host, contents)
+        clean = make_cleaner(anonymous, host, contents)
         if anonymous and "cluster.yaml" not in missing:
             from sundog.support.anonymous.anonymizer import without_comments
 
@@ -85,14 +85,14 @@ def gathered(session: DiagnosticClient, anonymous: bool) -> tuple[str, dict[str,
         return (
             name,
             {
-                clean(part) if part.startswith("log/") else part: text if part in RELEASES else clean(text)
+                clean(part) if part.startswith("log/") else part: text if part in VERSION_PARTS else clean(text)
                 for part, text in contents.items()
             },
             missing,
         )
 
 
-def parts(session: DiagnosticClient) -> list[Part]:
+def list_parts(session: DiagnosticClient) -> list[BundlePart]:
     """Return each part's name in the archive, and the function that reads it.
 
     Parts with the same name are concatenated.
@@ -119,56 +119,58 @@ def parts(session: DiagnosticClient) -> list[Part]:
         ),
     ]
     return [
-        ("about.txt", about),
-        ("status.txt", lambda: overview(control.status())),
+        ("about.txt", version_text),
+        ("status.txt", lambda: status_text(control.status())),
         ("status.json", lambda: json.dumps(control.status())),
         ("quorum.json", lambda: json.dumps(control.quorum())),
         ("links.json", lambda: json.dumps(control.links())),
-        ("check.txt", check),
+        ("check.txt", host_check_text),
         ("cluster-log", lambda: cluster_log(session)),
         *(
-            (os.path.basename(path), lambda path=path: content(path))
+            (os.path.basename(path), lambda path=path: read_file(path))
             for path in files
             if os.path.exists(path) or path.endswith(("cluster.yaml", "journal"))
         ),
         *(
-            (f"log/{os.path.basename(path)}", lambda path=path: content(path, LOG_BYTES))
+            (f"log/{os.path.basename(path)}", lambda path=path: read_file(path, LOG_BYTES))
             for path in sorted(glob.glob(f"{LOGS}/*sundog*.log"))
         ),
-        *((f"{part}.txt", lambda argv=argv: answer(argv)) for part, *argv in COMMANDS),
+        *((f"{part}.txt", lambda argv=argv: command_output(argv)) for part, *argv in COMMANDS),
     ]
 
 
 def cluster_log(session: DiagnosticClient) -> str:
     from sundog.incident.entries import RECENT_ENTRIES, EntryFilter
-    from sundog.support.journals import of_cluster
+    from sundog.support.journals import read_cluster_journal
 
-    return "".join(json.dumps(entry) + "\n" for entry in of_cluster(session, RECENT_ENTRIES, False, EntryFilter()))
+    return "".join(
+        json.dumps(entry) + "\n" for entry in read_cluster_journal(session, RECENT_ENTRIES, False, EntryFilter())
+    )
 
 
-def about() -> str:
+def version_text() -> str:
     from sundog.version import VERSION
 
     return f"sundog {VERSION}, python {platform.python_version()}, {time.strftime('%Y-%m-%d %H:%M:%S %z')}\n"
 
 
-def overview(status: dict[str, Any]) -> str:
+def status_text(status: dict[str, Any]) -> str:
     from sundog.terminal.overview import overview
 
     return overview(status, {}, show.Page()) + "\n"
 
 
-def check() -> str:
+def host_check_text() -> str:
     """Return the output of 'sundog check --here'."""
-    from sundog.support.host_check import looked_at, read
+    from sundog.support.host_check import check_host, read_configuration
 
     path = os.path.join(ETC, "cluster.yaml")
-    reading = read(path) if os.path.exists(path) else None
-    host = looked_at(reading.cluster if reading else None)
-    return "\n".join([*map(str, reading.problems if reading else ()), *host.lines, host.verdict, ""])
+    reading = read_configuration(path) if os.path.exists(path) else None
+    host = check_host(reading.cluster if reading else None)
+    return "\n".join([*map(str, reading.problems if reading else ()), *host.lines, host.summary, ""])
 
 
-def content(path: str, max_bytes: int = 0) -> str:
+def read_file(path: str, max_bytes: int = 0) -> str:
     """Read a file, or only its last `max_bytes` bytes. Raises OSError."""
     with open(path, "rb") as file:
         if max_bytes:
@@ -176,9 +178,9 @@ def content(path: str, max_bytes: int = 0) -> str:
         return file.read().decode("utf-8", "replace")
 
 
-def answer(argv: list[str]) -> str:
+def command_output(argv: list[str]) -> str:
     """Run a command, and return its command line and output. Raises CommandNotRun."""
-    result = run_command(argv, timeout_s=COMMAND_S)
+    result = run_command(argv, timeout_s=COMMAND_TIMEOUT_S)
     if result.ok:
         note = ""
     elif result.timed_out:
@@ -188,31 +190,31 @@ def answer(argv: list[str]) -> str:
     return f"# {' '.join(argv)}{note}\n{result.out}{result.err}\n"
 
 
-def cleaner(anonymous: bool, host: str, contents: Mapping[str, str] = {}) -> Callable[[str], str]:
+def make_cleaner(anonymous: bool, host: str, contents: Mapping[str, str] = {}) -> Callable[[str], str]:
     """Return a function that removes secrets from a text and, if `anonymous`, names.
 
     `contents` holds the archive's parts.
     """
     path = os.path.join(ETC, "cluster.yaml")
     try:
-        source = content(path)
+        source = read_file(path)
     except OSError:
         source = ""
-    secrets = hidden.secrets_in([*glob.glob(f"{ETC}/*"), *hidden.named_files(source)])
-    secrets += hidden.secrets_of_alerts(source)
+    secrets = hidden.read_secrets([*glob.glob(f"{ETC}/*"), *hidden.find_paths(source)])
+    secrets += hidden.find_alert_secrets(source)
     if not anonymous:
-        return lambda text: hidden.without(text, secrets)
+        return lambda text: hidden.redact(text, secrets)
     anonymizer = _anonymizer(path, host, contents, secrets)
-    return lambda text: anonymizer.anonymize(hidden.without(text, secrets))
+    return lambda text: anonymizer.anonymize(hidden.redact(text, secrets))
 
 
 def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: list[str]) -> "Anonymizer":
     """Return an Anonymizer that knows the names in the configuration at `path` and in the parts of the archive."""
     from sundog.support.anonymous import sources
     from sundog.support.anonymous.anonymizer import Anonymizer
-    from sundog.support.host_check import read
+    from sundog.support.host_check import read_configuration
 
-    cluster = read(path).cluster if os.access(path, os.R_OK) else None
+    cluster = read_configuration(path).cluster if os.access(path, os.R_OK) else None
     if cluster is None and os.path.exists(path):
         raise SundogError(
             f"{path} cannot be read, so the names to replace are not known",
@@ -222,25 +224,25 @@ def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: list[st
     if cluster is not None:
         names += [("host", node) for node in cluster.nodes] + [("group", group) for group in cluster.groups]
         names += [("domain", name) for name in (cluster.name, *cluster.cluster_links)]
-        names += sources.in_configuration(cluster)
+        names += sources.find_in_configuration(cluster)
     # SMF keeps the logs of groups that were removed.
     names += [
         ("group", log.rpartition(":")[2].partition(".")[0]) for log in sorted(glob.glob(f"{LOGS}/*sundog-group:*.log"))
     ]
     names += [
         (kind, name)
-        for kind, (part, line) in LISTED.items()
+        for kind, (part, line) in NAME_PATTERNS.items()
         for name in re.findall(line, parts.get(part, ""), re.MULTILINE)
     ]
     for text in parts.values():
-        names += sources.in_text(text)
+        names += sources.find_in_text(text)
     anonymizer = Anonymizer()
     for kind, name in dict.fromkeys(names):
-        anonymizer.learn(kind, hidden.without(str(name), secrets))
+        anonymizer.learn(kind, hidden.redact(str(name), secrets))
     return anonymizer
 
 
-def write(path: str, directory: str, texts: dict[str, str]) -> None:
+def write_archive(path: str, directory: str, texts: dict[str, str]) -> None:
     """Write the archive, and delete it again if that fails. Raises SundogError."""
     try:
         file = os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb")

@@ -7,10 +7,10 @@ from sundog.control.client import CLUSTER_FILE, CONTROL
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 
-WITHIN_S = 3.0
+TIMEOUT_S = 3.0
 
 
-def possible(control: str) -> bool:
+def can_query_peers(control: str) -> bool:
     """Return whether other nodes can be queried.
 
     A non-default socket may belong to another cluster than /etc/sundog.
@@ -18,7 +18,7 @@ def possible(control: str) -> bool:
     return control == CONTROL and os.geteuid() == 0 and os.path.exists(CLUSTER_FILE)
 
 
-def status(node: str = "") -> Answer:
+def fetch_status(node: str = "") -> Answer:
     """Return the status of `node` or, by default, of the first node that has a leader. Raises SundogError."""
     import asyncio
 
@@ -27,31 +27,33 @@ def status(node: str = "") -> Answer:
     peers = load_peer_client(CLUSTER_FILE)
     request = {"op": "status"}
     if node:
-        return dict(asyncio.run(peers.ask(node, request, WITHIN_S))["status"])
-    return dict(asyncio.run(peers.ask_any(request, lambda answer: is_inside(answer["status"]), WITHIN_S))[1]["status"])
+        return dict(asyncio.run(peers.ask(node, request, TIMEOUT_S))["status"])
+    return dict(
+        asyncio.run(peers.ask_any(request, lambda answer: is_in_cluster(answer["status"]), TIMEOUT_S))[1]["status"]
+    )
 
 
-def better_status(control: str) -> Optional[Answer]:
+def fetch_member_status(control: str) -> Optional[Answer]:
     """Return the status of a node that is in the cluster, or None if there is none to be reached."""
     try:
-        return status() if possible(control) else None
+        return fetch_status() if can_query_peers(control) else None
     except SundogError:
         return None
 
 
-def is_inside(status: Mapping[str, Any]) -> bool:
+def is_in_cluster(status: Mapping[str, Any]) -> bool:
     return bool(status.get("leader")) and status["nodes"].get(status["node"], {}).get("state") != "out"
 
 
-def all_hosts(control: str, request: Mapping[str, Any]) -> dict[str, Answer]:
+def query_all_peers(control: str, request: Mapping[str, Any]) -> dict[str, Answer]:
     """Return the replies of the other nodes, or none if they cannot be queried."""
-    if not possible(control):
+    if not can_query_peers(control):
         return {}
     import asyncio
 
     from sundog.peers import load_peer_client
 
     try:
-        return asyncio.run(load_peer_client(CLUSTER_FILE).ask_all(request, within_s=WITHIN_S))
+        return asyncio.run(load_peer_client(CLUSTER_FILE).ask_all(request, within_s=TIMEOUT_S))
     except SundogError as error:
         return {"the other hosts": {**error.answer(), "error": str(error)}}

@@ -8,8 +8,8 @@ from typing import Callable, Iterable, Match, Pattern, Sequence, Union
 
 REMOVED = "(removed)"
 #: A shorter secret would match in any text.
-LEAST = 4
-LARGEST = 4096
+MIN_SECRET_LENGTH = 4
+MAX_SECRET_FILE_BYTES = 4096
 
 _SECOND_KEY = re.compile(r"^[A-Za-z0-9+/]{43}=$")  # while the cluster's key changes
 _NAMED = r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|(?:api|secret)[-_]?key|community|credential|_kg)s?"
@@ -54,7 +54,7 @@ _PATTERNS: tuple[tuple[Pattern[str], Union[str, Callable[[Match[str]], str]]], .
 )
 
 
-def without(text: str, secrets: Sequence[str] = ()) -> str:
+def redact(text: str, secrets: Sequence[str] = ()) -> str:
     """Return `text` without recognisable secrets, and without any occurrence of `secrets`."""
     for secret in sorted(secrets, key=len, reverse=True):
         text = text.replace(secret, REMOVED)
@@ -63,33 +63,37 @@ def without(text: str, secrets: Sequence[str] = ()) -> str:
     return text
 
 
-def secrets_in(paths: Iterable[str]) -> list[str]:
+def read_secrets(paths: Iterable[str]) -> list[str]:
     """Return the first line of each private file, which is where keys and passwords are stored."""
     secrets = []
     for path in paths:
         try:
             info = os.stat(path)
-            if not stat.S_ISREG(info.st_mode) or info.st_mode & 0o077 or info.st_size > LARGEST:
+            if not stat.S_ISREG(info.st_mode) or info.st_mode & 0o077 or info.st_size > MAX_SECRET_FILE_BYTES:
                 continue
             with open(path, encoding="utf-8-sig", errors="replace") as file:
                 first, second = file.readline().strip(), file.readline().strip()
         except OSError:
             continue
         # A PEM key is recognised by its first line, so that line must remain until the pattern is applied.
-        if len(first) >= LEAST and not first.startswith(("-----BEGIN", "#!")) and ".yaml" not in os.path.basename(path):
+        if (
+            len(first) >= MIN_SECRET_LENGTH
+            and not first.startswith(("-----BEGIN", "#!"))
+            and ".yaml" not in os.path.basename(path)
+        ):
             secrets += [first, json.dumps(first)[1:-1], *_SECOND_KEY.findall(second)]
     return secrets
 
 
-def named_files(source: str) -> list[str]:
+def find_paths(source: str) -> list[str]:
     """Return the paths in a configuration, which include its password files."""
     return re.findall(r"[:\[,]\s*['\"]?(/[^\s'\",}\]]+)", source)
 
 
-def secrets_of_alerts(source: str) -> list[str]:
+def find_alert_secrets(source: str) -> list[str]:
     """Return the path and query of each alert URL in a configuration. For a chat server, that part is the password.
 
     The text is searched with patterns, because it may not be valid YAML.
     """
     alerts = "".join(re.findall(r"""^['"]?alerts['"]? *:.*?(?=^\w|\Z)""", source, re.MULTILINE | re.DOTALL))
-    return re.findall(rf"https?://[^\s/?]+([/?][^\s'\",}}]{{{2 * LEAST},}})", alerts)
+    return re.findall(rf"https?://[^\s/?]+([/?][^\s'\",}}]{{{2 * MIN_SECRET_LENGTH},}})", alerts)

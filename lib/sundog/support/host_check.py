@@ -6,13 +6,13 @@ from typing import Any, NamedTuple, Optional
 from sundog.config.load import ValidationResult, validate_file
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
-from sundog.support.host.groups import refused
-from sundog.support.host.lacks import objections
+from sundog.support.host.groups import find_unstartable_groups
+from sundog.support.host.lacks import find_missing_prerequisites
 
-IN_FORCE = "/etc/sundog/cluster.yaml"
+ACTIVE_CONFIG = "/etc/sundog/cluster.yaml"
 
 
-class Host(NamedTuple):
+class HostCheckResult(NamedTuple):
     """The result of the host check: missing prerequisites, warnings, and the result for each requirement."""
 
     lacks: list[str] = []
@@ -31,12 +31,12 @@ class Host(NamedTuple):
         return f"has {len(self.lacks)} missing prerequisite{'s' if len(self.lacks) > 1 else ''}"
 
     @property
-    def verdict(self) -> str:
+    def summary(self) -> str:
         can = self.lacking if self.lacks else "can be a node"
         return f"this host {can}: {len(self.assumptions)} requirements were checked"
 
 
-def looked_at(cluster: Optional[Cluster]) -> Host:
+def check_host(cluster: Optional[Cluster]) -> HostCheckResult:
     """Check this host as a node of `cluster` or, if there is no configuration yet, for every resource type."""
     from sundog.resource import names as type_names
     from sundog.solaris.host import Host as ThisHost
@@ -47,26 +47,30 @@ def looked_at(cluster: Optional[Cluster]) -> Host:
         if cluster is None
         else {entry.type for group in cluster.groups.values() for entry in group.resources}
     )
-    results = table.looked_at(ThisHost(), types)
-    missing = [str(entry) for entry in results if entry.lacks]
-    warnings = [str(entry) for entry in results if entry.state != table.AS_ASSUMED and not entry.lacks]
+    results = table.check_requirements(ThisHost(), types)
+    missing = [str(entry) for entry in results if entry.is_blocking]
+    warnings = [str(entry) for entry in results if entry.state != table.AS_ASSUMED and not entry.is_blocking]
     if cluster and len(results) > 1:  # on another operating system nothing else is checked
         try:
             name = cluster.name if cluster.single else os.uname().nodename.split(".")[0]
-            warnings += refused(cluster, name, ThisHost())
+            warnings += find_unstartable_groups(cluster, name, ThisHost())
         except SundogError as error:
             warnings.append(str(error))
-    return Host((objections(cluster) if cluster else []) + missing, warnings, [entry.plain() for entry in results])
+    return HostCheckResult(
+        (find_missing_prerequisites(cluster) if cluster else []) + missing,
+        warnings,
+        [entry.plain() for entry in results],
+    )
 
 
 def of_this_host() -> dict[str, Any]:
     """Return the reply to the operation `check-host`."""
-    reading = read(IN_FORCE)
-    host = looked_at(reading.cluster)
-    return {"lacks": host.lacks, "warnings": [*map(str, reading.problems), *host.warnings], "text": host.verdict}
+    reading = read_configuration(ACTIVE_CONFIG)
+    host = check_host(reading.cluster)
+    return {"lacks": host.lacks, "warnings": [*map(str, reading.problems), *host.warnings], "text": host.summary}
 
 
-def read(file: str) -> ValidationResult:
+def read_configuration(file: str) -> ValidationResult:
     from sundog.resource import parameters
 
     return validate_file(file, parameters())

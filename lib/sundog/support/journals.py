@@ -19,7 +19,7 @@ from sundog.terminal import show
 POLL_S = 1.0
 
 
-def of_cluster(session: DiagnosticClient, lines: int, follow: bool, choice: EntryFilter) -> Iterator[Entry]:
+def read_cluster_journal(session: DiagnosticClient, lines: int, follow: bool, choice: EntryFilter) -> Iterator[Entry]:
     """Yield the merged entries of all nodes. Raises NoDaemon, Refused."""
     try:
         # To follow the journals, the position of the end of each is needed.
@@ -29,19 +29,19 @@ def of_cluster(session: DiagnosticClient, lines: int, follow: bool, choice: Entr
 
         if legacy.refusal_code(error.code, error.what) != UNKNOWN_OP:
             raise
-        yield from of_this_host(session, lines, follow, choice)
+        yield from read_local_journal(session, lines, follow, choice)
         return
     except NoDaemon as error:
         if follow:
             raise
-        answer = _without_coordinator(session, min(lines, MAX_LINES), choice, error)
+        answer = _read_without_coordinator(session, min(lines, MAX_LINES), choice, error)
     session.close()
     report_missing(answer["missing"])
     if answer.get("truncated") or lines > len(answer["entries"]) == MAX_LINES:
         _warn("older entries are omitted; use --until, or --local on each node")
     yield from replace(choice, since="").last(answer["entries"], lines)
     if follow:
-        yield from _following(session, choice, answer)
+        yield from _follow(session, choice, answer)
 
 
 def report_missing(missing: Mapping[str, str]) -> None:
@@ -54,7 +54,7 @@ def report_skipped(skipped: list[str]) -> None:
         _warn(text)
 
 
-def _following(session: DiagnosticClient, choice: EntryFilter, answer: Mapping[str, Any]) -> Iterator[Entry]:
+def _follow(session: DiagnosticClient, choice: EntryFilter, answer: Mapping[str, Any]) -> Iterator[Entry]:
     """Yield new entries. A node is followed by its cursor, or by time if it is of an earlier version or has not
     replied.
     """
@@ -79,7 +79,7 @@ def _following(session: DiagnosticClient, choice: EntryFilter, answer: Mapping[s
         yield from [entry for entry in answer["entries"] if entries.entry_identity(entry) not in seen]
 
 
-def of_files(paths: Sequence[str], lines: int, choice: EntryFilter) -> list[Entry]:
+def read_journal_files(paths: Sequence[str], lines: int, choice: EntryFilter) -> list[Entry]:
     """Return the last entries of journal files, which are read line by line. Raises NoJournal."""
     damages = {path: SkippedData() for path in paths}
     merged = choice.last_merged((entries.iter_journal_file(path, damage) for path, damage in damages.items()), lines)
@@ -89,8 +89,10 @@ def of_files(paths: Sequence[str], lines: int, choice: EntryFilter) -> list[Entr
     return merged
 
 
-def _without_coordinator(session: DiagnosticClient, lines: int, choice: EntryFilter, error: NoDaemon) -> dict[str, Any]:
-    answers = elsewhere.all_hosts(session.path, {**choice.request(lines), "here": True})
+def _read_without_coordinator(
+    session: DiagnosticClient, lines: int, choice: EntryFilter, error: NoDaemon
+) -> dict[str, Any]:
+    answers = elsewhere.query_all_peers(session.path, {**choice.request(lines), "here": True})
     name = os.uname().nodename.split(".")[0]
     try:
         own = [
@@ -107,7 +109,7 @@ def _without_coordinator(session: DiagnosticClient, lines: int, choice: EntryFil
     return entries.merge_node_replies({name: here, **answers}, lines, lines)
 
 
-def of_this_host(session: DiagnosticClient, lines: int, follow: bool, choice: EntryFilter) -> Iterator[Entry]:
+def read_local_journal(session: DiagnosticClient, lines: int, follow: bool, choice: EntryFilter) -> Iterator[Entry]:
     """Yield the entries of this node only. Raises NoDaemon."""
     if not follow and (choice or lines > RECENT_ENTRIES):
         try:

@@ -56,7 +56,7 @@ def few_types(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the command use the resource types of this test."""
     for module in (host_check, changes):
         monkeypatch.setattr(module, "examine_file", lambda file, _: validate_file(file, TYPES))
-    monkeypatch.setattr(table, "looked_at", lambda host, types: [])  # the test host is not Solaris
+    monkeypatch.setattr(table, "check_requirements", lambda host, types: [])  # the test host is not Solaris
 
 
 @pytest.fixture
@@ -205,13 +205,13 @@ def test_check_here_names_the_links_that_this_host_cannot_use(
 def test_check_here_without_a_configuration_looks_at_the_host_alone(
     file: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(check, "IN_FORCE", str(file.parent / "none.yaml"))
+    monkeypatch.setattr(check, "ACTIVE_CONFIG", str(file.parent / "none.yaml"))
     looked: list[object] = []
     row = table.SYSTEM._replace(name="clock", made_for="a good one", remedy="mend it")
-    slow = table.Found(row, table.DIFFERS, "it is slow")
+    slow = table.RequirementResult(row, table.DIFFERS, "it is slow")
     monkeypatch.setattr(
         table,
-        "looked_at",
+        "check_requirements",
         lambda host, types: looked.append(types) or [slow, slow._replace(row=row._replace(must=False, name="rights"))],
     )
     assert sundog(file, "check", "--here") == 2
@@ -222,7 +222,7 @@ def test_check_here_without_a_configuration_looks_at_the_host_alone(
         and "has 1 missing prerequisite: 2 requirements were checked" in out
     )
     assert looked == [names()]
-    monkeypatch.setattr(check, "IN_FORCE", str(file))
+    monkeypatch.setattr(check, "ACTIVE_CONFIG", str(file))
     assert sundog(file, "check", "--here", "--json") == 2
     answer = json.loads(said(capsys)[0])
     assert answer["votes"]["majority"] == 2 and answer["assumptions"][0]["state"] == "differs"

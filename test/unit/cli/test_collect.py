@@ -38,7 +38,7 @@ from unit.two_nodes import TWO
     ],
 )
 def test_a_secret_is_known_by_what_stands_before_it(text, told):
-    assert hidden.without(text) == told
+    assert hidden.redact(text) == told
 
 
 @pytest.mark.parametrize(
@@ -55,7 +55,7 @@ def test_a_secret_is_known_by_what_stands_before_it(text, told):
     ],
 )
 def test_what_is_none_stays(text):
-    assert hidden.without(text) == text
+    assert hidden.redact(text) == text
 
 
 @pytest.fixture
@@ -112,7 +112,7 @@ def test_it_works_without_a_coordinator_and_says_what_is_missing(host, sundog): 
 
 def test_the_archive_for_the_console_has_no_secret_either(host, monkeypatch):
     monkeypatch.setattr(bundle, "COMMANDS", ())
-    monkeypatch.setattr(bundle, "check", str)
+    monkeypatch.setattr(bundle, "host_check_text", str)
     told = bundle.for_download(str(host / "control"), anonymous=False)
     (host / told["file"]).write_bytes(base64.b64decode(told["content"]))
     assert "with (removed) and (removed)" in files(told["file"])["journal"] and "status.json" in told["missing"]
@@ -125,7 +125,7 @@ def test_webhooks_and_files_of_several_lines_keep_their_secrets(host):
     source = host / "ETC/cluster.yaml"
     source.write_text(source.read_text() + "alerts:\n  chat: {type: webhook, url: https://chat.example/hooks/T0/x9}\n")
     source.chmod(0o600)
-    clean = bundle.cleaner(False, "n1")
+    clean = bundle.make_cleaner(False, "n1")
     assert clean(source.read_text()) == source.read_text().replace("/hooks/T0/x9", hidden.REMOVED)
     assert json.loads(clean(json.dumps([*keys, 'hun"ter2']))) == [hidden.REMOVED] * 3
 
@@ -161,7 +161,7 @@ alerts:
         "pools.txt": "NAME     SIZE  ALLOC\nrpool   19.5G  2G\nscratch  9.5G  1G\n",
         "zones.txt": "  ID NAME    STATUS  PATH\n   0 global  running /\n   - lonely  installed /zones/lonely\n",
     }
-    clean = bundle.cleaner(True, "n1", had)
+    clean = bundle.make_cleaner(True, "n1", had)
     told = clean("".join([(host / "ETC/cluster.yaml").read_text(), *had.values(), "tank/web1 is full"]))
     assert not [one for one in ("tank", "web1", "backup", "ann", "bob", "firm", "scratch", "lonely") if one in told]
     assert "type: zpool, pool: pool-1" in told and "rpool" in told and "global" in told

@@ -13,8 +13,8 @@ from sundog.solaris.host import Host
 from sundog.solaris.run import CommandMissing, CommandResult
 from sundog.solaris.smf import RESTARTER
 from sundog.support.host import system, table
-from sundog.support.host.groups import refused
-from sundog.support.host.lacks import type_objections
+from sundog.support.host.groups import find_unstartable_groups
+from sundog.support.host.lacks import check_resources_and_monitors
 from unit.scripted import Script, contract
 
 SOLARIS = {
@@ -32,12 +32,12 @@ SOLARIS = {
     "svcprop -c -p general_ovr/enabled svc:/system/sundog/absent:default": "",
     f"svcs -H -o state,nstate,fmri {RESTARTER}": f"online - {RESTARTER}\n",
     "svcs -H -o state,nstate,fmri svc:/system/filesystem/local:default": "".join(
-        f"online - {fmri}\n" for fmri in system.NEEDED
+        f"online - {fmri}\n" for fmri in system.BASE_SERVICES
     ),
     "svcs -H -o state,nstate,fmri svc:/system/sundog/failfast:default": "".join(
-        f"disabled - {fmri}\n" for fmri in system.OWN
+        f"disabled - {fmri}\n" for fmri in system.SUNDOG_SERVICES
     ),
-    f"svcs -H -o state,nstate,fmri {system.UPGRADE}": f"online - {system.UPGRADE}\n",
+    f"svcs -H -o state,nstate,fmri {system.UPGRADE_SERVICE}": f"online - {system.UPGRADE_SERVICE}\n",
     "svcs -H -R": "",
     "svcs -Z": "global online\n",
     "svcprop -f -p sundog/pool": "",
@@ -76,7 +76,7 @@ ELSEWHERE = {
 }
 
 
-ROWS = {row.name: row for row in (table.SYSTEM, *table.TABLE) if row.name not in ELSEWHERE}
+ROWS = {row.name: row for row in (table.SYSTEM, *table.REQUIREMENTS) if row.name not in ELSEWHERE}
 
 
 @pytest.fixture(autouse=True)
@@ -84,14 +84,14 @@ def no_votes_yet(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(system.os.path, "isdir", lambda path: False)
 
 
-def look(name: str, answer: str = "", text: str = "") -> table.Found:
+def look(name: str, answer: str = "", text: str = "") -> table.RequirementResult:
     """Check one requirement on a host that meets all of them, except for one command's output."""
     answers: dict[str, Any] = {key: (0, said, "") for key, said in SOLARIS.items()}
     answers.update({key: (1, "", said) for key, said in ERRORS.items()})
     if answer:
         answers = {key: said for key, said in answers.items() if not key.startswith(answer)}
         answers[answer] = (0, text, "")
-    return table.one(Host(Script(answers)), ROWS[name])
+    return table.check_requirement(Host(Script(answers)), ROWS[name])
 
 
 @pytest.mark.parametrize("name", ROWS)
@@ -119,7 +119,7 @@ def test_a_host_of_solaris_is_as_assumed(name: str) -> None:
             "local:default is in maintenance",
         ),
         ("Sundog's services", "svcs -H", "", "svc:/system/sundog/failfast:default is absent"),
-        ("upgrade service", "svcs -H", f"disabled - {system.UPGRADE}\n", "upgrade:default is disabled"),
+        ("upgrade service", "svcs -H", f"disabled - {system.UPGRADE_SERVICE}\n", "upgrade:default is disabled"),
         ("crash dump", "dumpadm", "      Dump content: all pages\n", "dumps all pages"),
         ("crash dump", "dumpadm", "       Dump device: none (dumps disabled)\n", "no dump device"),
         ("place of the votes", "zfs list -H -o name /var", "rpool/ROOT/be1\n", "the boot environment rpool/ROOT/be1"),
@@ -158,8 +158,8 @@ def test_another_host_is_told_of(name: str, answer: str, text: str, seen: str) -
 
 def test_an_smf_that_refuses_the_names_of_instances_is_no_host_for_groups() -> None:
     script = Script({"svcs -H -R": (1, "", 'svcs: Restarter FMRI "x" is invalid.\n')})
-    found = table.one(Host(script), ROWS["instance names"])
-    assert found.lacks and "floating-ip:my_web-1,ip_v4-1" in found.seen
+    found = table.check_requirement(Host(script), ROWS["instance names"])
+    assert found.is_blocking and "floating-ip:my_web-1,ip_v4-1" in found.seen
 
 
 def test_a_command_that_does_not_answer_is_no_other_host_and_one_that_is_absent_is() -> None:
@@ -169,18 +169,18 @@ def test_a_command_that_does_not_answer_is_no_other_host_and_one_that_is_absent_
     def absent(argv: Any, **_: Any) -> CommandResult:
         raise CommandMissing("/usr/bin/ctstat cannot be run: No such file or directory")
 
-    row = next(row for row in table.TABLE if row.name == "ctstat")
-    assert table.one(Host(silent), row).state == table.UNKNOWN
-    missing = table.one(Host(absent), row)
-    assert missing.lacks and "pkg install" in str(missing) and "makers" not in str(missing)
+    row = next(row for row in table.REQUIREMENTS if row.name == "ctstat")
+    assert table.check_requirement(Host(silent), row).state == table.UNKNOWN
+    missing = table.check_requirement(Host(absent), row)
+    assert missing.is_blocking and "pkg install" in str(missing) and "makers" not in str(missing)
 
 
 def test_a_host_that_stays_off_after_a_panic_is_told_of(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     (tmp_path / "sundog").write_text("* as always\nset halt_on_panic = 1\n")
     monkeypatch.setattr(system.glob, "glob", lambda pattern: [str(tmp_path / "sundog")])
-    assert system.boots_after_panic(Host()) == f"{tmp_path}/sundog sets halt_on_panic"
+    assert system.check_reboot_after_panic(Host()) == f"{tmp_path}/sundog sets halt_on_panic"
     (tmp_path / "sundog").write_text("set halt_on_panic=0\n")
-    assert system.boots_after_panic(Host()) == ""
+    assert system.check_reboot_after_panic(Host()) == ""
 
 
 def test_an_address_of_a_load_balancer_is_no_other_loopback() -> None:
@@ -190,12 +190,12 @@ def test_an_address_of_a_load_balancer_is_no_other_loopback() -> None:
 
 def test_on_another_system_nothing_else_is_looked_at() -> None:
     linux = Host(Script({"uname": (0, "Linux 6.1\n", "")}))
-    assert [str(one)[:30] for one in table.looked_at(linux, ("zone",))] == ["system: this host runs Linux 6"]
+    assert [str(one)[:30] for one in table.check_requirements(linux, ("zone",))] == ["system: this host runs Linux 6"]
 
 
 def test_only_what_the_groups_need_is_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(table, "one", lambda host, row: table.Found(row, table.AS_ASSUMED))
-    names = {one.row.name for one in table.looked_at(Host(), ("exec",))}
+    monkeypatch.setattr(table, "check_requirement", lambda host, row: table.RequirementResult(row, table.AS_ASSUMED))
+    names = {one.row.name for one in table.check_requirements(Host(), ("exec",))}
     assert "ctstat" in names and not names & {"zoneadm list", "zpool list", "ipadm show-addr"}
 
 
@@ -204,7 +204,10 @@ def test_the_brand_of_a_zone_that_may_come_is_looked_for(monkeypatch: pytest.Mon
     web = Resource("z", "zone", (), SimpleNamespace(zone="web1", config="web1.cfg"))
     for text, wrong in (("create -t sparse", 0), ("create -t SYSsolaris-kz", 1), ("create -b; set brand=lx", 1)):
         cluster = Cluster("shop", "key", {}, {}, {"web": Group("web", ("n1",), (web,))}, files={"web1.cfg": text})
-        assert len(type_objections(cluster, "n1")) == wrong and type_objections(cluster, "n2") == []
+        assert (
+            len(check_resources_and_monitors(cluster, "n1")) == wrong
+            and check_resources_and_monitors(cluster, "n2") == []
+        )
 
 
 def test_a_group_that_could_not_come_to_this_host_is_told_of() -> None:
@@ -223,7 +226,7 @@ def test_a_group_that_could_not_come_to_this_host_is_told_of() -> None:
         return Group(name, nodes, (serves, unknown))
 
     groups = {one.name: one for one in (group("mail", "n2", "n1"), group("db", "n1"), group("far", "n2"))}
-    assert refused(Cluster("shop", "key", {}, {}, groups), "n1", Host(Script(answers))) == [
+    assert find_unstartable_groups(Cluster("shop", "key", {}, {}, groups), "n1", Host(Script(answers))) == [
         "group mail could not start here now: mta: there is no service svc:/site/mail:default on this host; "
         "install it, "
         "or correct its name"

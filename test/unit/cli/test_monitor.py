@@ -9,7 +9,7 @@ import pytest
 from sundog.cli.main import run
 from sundog.config.load import validate
 from sundog.resource import parameters
-from sundog.support.host.lacks import type_objections
+from sundog.support.host.lacks import check_resources_and_monitors
 from sundog.terminal import show
 from unit.talkers import answers, page, server
 from unit.two_nodes import TWO
@@ -59,7 +59,7 @@ def test_a_check_of_the_host_names_a_password_that_a_monitor_has_not_got_here() 
     login = '/", user: shop, password_file: /no/such/file}}'
     reading = validate((TEXT % 80).replace('/"}}', login), name="c.yaml", types=parameters(), fetch=lambda name: "")
     assert reading.cluster is not None, reading.problems
-    said = type_objections(reading.cluster, "n1")
+    said = check_resources_and_monitors(reading.cluster, "n1")
     assert [text[:46] for text in said if "monitor" in text] == ["monitor shop-page: password file /no/such/file"]
 
 

@@ -11,7 +11,7 @@ from sundog.config.sections.scsi import Scsi, all_fence_disks, disks_to_register
 from sundog.fence.ipmi import Params as Ipmi
 from sundog.fence.manual import Params as Manual
 from sundog.fence.redfish import Params as Redfish
-from sundog.support.host.lacks import controller_objections
+from sundog.support.host.lacks import check_controller_address
 
 TEXT = """cluster: shop
 nodes:
@@ -255,11 +255,11 @@ def test_a_host_whose_controller_another_nodes_fence_names_says_so(monkeypatch: 
     cluster = read(TEXT).cluster
     assert cluster is not None
     monkeypatch.setattr("sundog.joining.here.find_bmc_address", lambda run: "10.9.0.2")
-    [said] = controller_objections(cluster, "n1")
+    [said] = check_controller_address(cluster, "n1")
     assert said.startswith("fence device of n2: 10.9.0.2 is the controller of this host, n1, which would be")
-    assert controller_objections(cluster, "n2") == []
+    assert check_controller_address(cluster, "n2") == []
     monkeypatch.setattr("sundog.joining.here.find_bmc_address", lambda run: "")
-    assert controller_objections(cluster, "n1") == []
+    assert check_controller_address(cluster, "n1") == []
 
 
 def test_devices_change_while_the_cluster_runs() -> None:

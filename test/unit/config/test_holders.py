@@ -20,7 +20,7 @@ from sundog.config.witness import validate as examine_witness
 from sundog.daemon import start
 from sundog.daemon.holders.workers import worker_factory
 from sundog.errors import ConfigProblem
-from sundog.support.host.lacks import holder_objections
+from sundog.support.host.lacks import check_quorum_device
 from unit.two_nodes import TWO, WITNESS, cluster, read
 
 ENSEMBLE = TWO + (
@@ -173,17 +173,17 @@ def test_check_says_who_votes_and_what_that_is_good_for() -> None:
 
 
 def test_check_here_names_a_witness_that_is_not_reached_and_a_password_that_is_not_there() -> None:
-    [unreached] = holder_objections(WitnessHolder("w1", "127.0.0.1", 1))
+    [unreached] = check_quorum_device(WitnessHolder("w1", "127.0.0.1", 1))
     assert unreached.startswith("witness w1: cannot connect to 127.0.0.1 port 1 from this host")
-    found = holder_objections(ZooKeeperHolder("zookeeper", ("127.0.0.1:1",), "/s", "sundog", "/none"))
+    found = check_quorum_device(ZooKeeperHolder("zookeeper", ("127.0.0.1:1",), "/s", "sundog", "/none"))
     assert "password file /none" in found[0] and "ZooKeeper server: cannot connect to 127.0.0.1 port 1" in found[1]
     secure = ZooKeeperHolder("zookeeper", ("127.0.0.1:1",), certificate="/none.pem")
-    assert "zookeeper.tls: /none.pem: " in holder_objections(secure)[0]
+    assert "zookeeper.tls: /none.pem: " in check_quorum_device(secure)[0]
 
 
 def test_without_kazoo_the_check_and_the_start_say_so(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "kazoo.client", None)
-    assert "kazoo, which is not installed" in holder_objections(ZooKeeperHolder("zookeeper", ()))[0]
+    assert "kazoo, which is not installed" in check_quorum_device(ZooKeeperHolder("zookeeper", ()))[0]
     with pytest.raises(ConfigProblem, match="pip install kazoo"):
         worker_factory(asyncio.new_event_loop(), cluster(ENSEMBLE), "n1", bytes(32), None, None, print, print, None)  # type: ignore[arg-type]
 

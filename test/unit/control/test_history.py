@@ -69,15 +69,17 @@ def test_any_host_shows_the_lines_of_all_also_without_its_coordinator(tmp_path, 
             assert not (await one.ask(op="journal", **wrong))["ok"]
 
         monkeypatch.setattr(journals, "POLL_S", 0.02)
-        followed = journals.of_cluster(Session(one.smf.control), 1, True, entries.EntryFilter(codes=("NOTE",)))
+        followed = journals.read_cluster_journal(
+            Session(one.smf.control), 1, True, entries.EntryFilter(codes=("NOTE",))
+        )
         assert "Backup of n1" in (await asyncio.to_thread(next, followed))["text"]
         for text in ("later", "last"):
             await three.ask(op="note", text=text)
             assert text in (await asyncio.to_thread(next, followed))["text"]
 
         await three.kill()
-        monkeypatch.setattr(elsewhere, "possible", lambda control: True)
-        monkeypatch.setattr(elsewhere, "WITHIN_S", 20)
+        monkeypatch.setattr(elsewhere, "can_query_peers", lambda control: True)
+        monkeypatch.setattr(elsewhere, "TIMEOUT_S", 20)
         monkeypatch.setattr(peers, "load_peer_client", lambda path: three.run.daemon.peers)
         monkeypatch.setattr(entries, "JOURNAL", os.path.join(three.paths.var, "journal"))
         assert (await sundog(three, "log", "--grep", "backup"))[1].count("Backup") == 3
@@ -145,7 +147,9 @@ def test_the_log_goes_on_after_the_clocks_are_set_back(tmp_path, sundog, monkeyp
         one, two, _ = cluster.machines
         await two.ask(op="note", text="before")
         monkeypatch.setattr(journals, "POLL_S", 0.02)
-        followed = journals.of_cluster(Session(one.smf.control), 1, True, entries.EntryFilter(codes=("NOTE",)))
+        followed = journals.read_cluster_journal(
+            Session(one.smf.control), 1, True, entries.EntryFilter(codes=("NOTE",))
+        )
         before = await asyncio.to_thread(next, followed)
         monkeypatch.setattr(journal, "datetime", SetBack)
         monkeypatch.setattr(

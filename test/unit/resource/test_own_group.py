@@ -71,7 +71,7 @@ def test_a_volume_of_the_groups_own_target_holds_up_no_move(monkeypatch: pytest.
     )
     pool = zpool.Params(PoolName("tank"))
     by_hand = "tank/c is served as logical unit 6c (to release it: stmfadm delete-lu -k 6c)"
-    assert zpool.holders(here, pool) == [by_hand] and system.served_volumes(here) == by_hand
+    assert zpool.holders(here, pool) == [by_hand] and system.check_exported_volumes(here) == by_hand
     assert len(zpool.holders(here, pool, everybody=True)) == 3
 
 

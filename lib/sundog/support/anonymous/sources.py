@@ -10,7 +10,7 @@ from sundog.config.fields import Address, Field, PoolName, Word, ZoneName
 from sundog.monitor.parts.host import ImportedPoolName
 from sundog.monitor.parts.words import ServerHost, Url
 
-Found = Iterator[tuple[str, str]]
+FoundNames = Iterator[tuple[str, str]]
 
 #: The kind of the values of these keys in cluster.yaml, also among the options of a fence agent.
 _CONFIGURATION_KEYS = {
@@ -41,23 +41,23 @@ _LONGEST_ENTRY = 8192
 _OTHER_ENTRIES = (r'"code": ?"([A-Z-]+)".{0,400}"text": ?"(.*)', rf"\b({'|'.join(_BY_CODE)}|ASKED|DENIED):? +(.*)")
 
 
-def in_configuration(value: Any, key: str = "") -> Found:
+def find_in_configuration(value: Any, key: str = "") -> FoundNames:
     """Search a Cluster, or the part of it that is stored under `key`."""
     if isinstance(value, str):
         yield from _in_value(value, key)
     elif is_dataclass(value):
-        yield from in_configuration({field.name: getattr(value, field.name) for field in fields(value)})
+        yield from find_in_configuration({field.name: getattr(value, field.name) for field in fields(value)})
     elif hasattr(value, "_asdict"):
-        yield from in_configuration(value._asdict())
+        yield from find_in_configuration(value._asdict())
     elif isinstance(value, Mapping):
         for name, item in value.items():
-            yield from in_configuration(item, name)
+            yield from find_in_configuration(item, name)
     elif isinstance(value, tuple):
         for item in value:
-            yield from in_configuration(item, key)
+            yield from find_in_configuration(item, key)
 
 
-def _in_value(value: str, key: str) -> Found:
+def _in_value(value: str, key: str) -> FoundNames:
     if isinstance(value, Field):
         yield from ((kind, name) for kind, name in value.beneath if kind == "pool")
     if isinstance(value, (PoolName, ImportedPoolName)):
@@ -76,12 +76,12 @@ def _in_value(value: str, key: str) -> Found:
         yield _CONFIGURATION_KEYS[key], value
 
 
-def _host(name: str) -> Found:
+def _host(name: str) -> FoundNames:
     if Address.objection(name):
         yield "host", name
 
 
-def in_text(text: str) -> Found:
+def find_in_text(text: str) -> FoundNames:
     """Search one part of the bundle, line by line: JSON, or a log."""
     yield from (("home", user) for user in re.findall(r"/home/([^/\s'\",:]+)", text))
     for line in text.split("\n"):
@@ -93,7 +93,7 @@ def in_text(text: str) -> Found:
         yield from names
 
 
-def _in_json(value: Any) -> Found:
+def _in_json(value: Any) -> FoundNames:
     if isinstance(value, list):
         for item in value:
             yield from _in_json(item)
@@ -110,7 +110,7 @@ def _in_json(value: Any) -> Found:
             yield from _in_sentence(item, str(value.get("code")))
 
 
-def _in_sentence(sentence: str, code: str) -> Found:
+def _in_sentence(sentence: str, code: str) -> FoundNames:
     for pattern in filter(None, (_BY_CODE.get(code), *_IN_ANY_TEXT)):
         match = re.search(pattern, sentence[:_LONGEST_ENTRY])
         groups = match.groupdict() if match else {}
@@ -120,7 +120,7 @@ def _in_sentence(sentence: str, code: str) -> Found:
             yield "text", groups["text"]
 
 
-def _people(by: str) -> Found:
+def _people(by: str) -> FoundNames:
     """Yield the user names in `by`, which is "ann", "ann as root", or for the console "ann from 10.0.0.5 (oidc, Ann
     Lee)".
     """

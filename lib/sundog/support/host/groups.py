@@ -12,7 +12,7 @@ from sundog.kinds import CARRIED
 from sundog.solaris.host import Host
 
 
-def refused(cluster: Cluster, name: str, host: Host) -> list[str]:
+def find_unstartable_groups(cluster: Cluster, name: str, host: Host) -> list[str]:
     """Return a message, with reasons, for each group that this host, `name`, could not run. Raises CommandFailed."""
     from sundog.resource.parts.instances import running_groups
     from sundog.resource.parts.preflight import cache_commands, run_preflight
@@ -20,7 +20,7 @@ def refused(cluster: Cluster, name: str, host: Host) -> list[str]:
     local_groups = running_groups(host.run)
     cached_host = Host(cache_commands(host.run))
     candidates = [
-        replace(group, resources=tuple(filter(laid_out, group.resources)))
+        replace(group, resources=tuple(filter(has_installed_files, group.resources)))
         for group in cluster.groups.values()
         if name in group.nodes and group.name not in local_groups
     ]
@@ -35,7 +35,7 @@ def refused(cluster: Cluster, name: str, host: Host) -> list[str]:
     ]
 
 
-def laid_out(resource: Resource) -> bool:
+def has_installed_files(resource: Resource) -> bool:
     """Return whether this host has the resource's files.
 
     They arrive when its coordinator starts with this configuration.

@@ -6,11 +6,11 @@ from typing import Optional
 from sundog.config.model import Cluster, DiskHolder, LanLink, PassiveHolder, SerialLink, WitnessHolder
 from sundog.config.sections.paths import Link, address_on
 
-PARTITION = "check the disk's path with 'format', and run this as root"
-PORT = "'ls -lL /dev/cua /dev/term' shows the ports and their owners; run this as root"
+PARTITION_REMEDY = "check the disk's path with 'format', and run this as root"
+SERIAL_PORT_REMEDY = "'ls -lL /dev/cua /dev/term' shows the ports and their owners; run this as root"
 
 
-def objections(cluster: Cluster) -> list[str]:
+def find_missing_prerequisites(cluster: Cluster) -> list[str]:
     """Return the prerequisites that this host is missing to be a node of `cluster`."""
     from sundog.errors import ConfigProblem
     from sundog.link.key import load_key, require_trusted_owner
@@ -26,16 +26,16 @@ def objections(cluster: Cluster) -> list[str]:
     name = cluster.name if cluster.single else os.uname().nodename.split(".")[0]
     if name not in cluster.nodes:
         problems.append(f"its name {name} is not among the nodes; name it as 'hostname' prints it, without the domain")
-    problems += [text for holder in cluster.holders.values() for text in holder_objections(holder, name)]
+    problems += [text for holder in cluster.holders.values() for text in check_quorum_device(holder, name)]
     if name in cluster.nodes:
-        problems += [text for link in cluster.links.values() for text in link_objections(cluster, name, link)]
-        problems += type_objections(cluster, name)
+        problems += [text for link in cluster.links.values() for text in check_link(cluster, name, link)]
+        problems += check_resources_and_monitors(cluster, name)
     if cluster.protection.watchdog:
         problems += missing_prerequisites(cluster.protection.watchdog)
-    return problems + fence_objections(cluster, name) + message_objections(cluster)
+    return problems + check_fence_devices(cluster, name) + check_alerts_and_remote_clusters(cluster)
 
 
-def message_objections(cluster: Cluster) -> list[str]:
+def check_alerts_and_remote_clusters(cluster: Cluster) -> list[str]:
     """Return the missing packages, passwords and keys that alerts and remote clusters need on every node."""
     from sundog import alert
     from sundog.errors import ConfigProblem
@@ -54,7 +54,7 @@ def message_objections(cluster: Cluster) -> list[str]:
     return problems
 
 
-def type_objections(cluster: Cluster, name: str) -> list[str]:
+def check_resources_and_monitors(cluster: Cluster, name: str) -> list[str]:
     """Return the missing prerequisites of the resources and monitors that may run on this node."""
     from sundog import monitor
     from sundog.resource import RESOURCES, hook
@@ -77,18 +77,18 @@ def type_objections(cluster: Cluster, name: str) -> list[str]:
     return list(dict.fromkeys(map(str, problems)))
 
 
-def link_objections(cluster: Cluster, name: str, link: Link) -> list[str]:
+def check_link(cluster: Cluster, name: str, link: Link) -> list[str]:
     """Return the problems that keep this host from using a heartbeat link as node `name`."""
     if isinstance(link, LanLink):
         address = address_on(cluster.nodes[name], link)
-        return [] if address is None else address_objections(link.name, address)
+        return [] if address is None else check_address(link.name, address)
     if isinstance(link, SerialLink):
-        return device_objections(f"link {link.name}", link.devices.get(name), PORT)
+        return check_device(f"link {link.name}", link.devices.get(name), SERIAL_PORT_REMEDY)
     beating = cluster.heartbeat_disks.get(link.name)
-    return partition_objections(f"link {link.name}", beating.on(name)) if beating else []
+    return check_partition(f"link {link.name}", beating.on(name)) if beating else []
 
 
-def device_objections(label: str, device: Optional[str], remedy: str) -> list[str]:
+def check_device(label: str, device: Optional[str], remedy: str) -> list[str]:
     """Return the problem with a device, if any. If `device` is None, there is nothing to check."""
     if device is None or os.access(device, os.R_OK | os.W_OK):
         return []
@@ -96,7 +96,7 @@ def device_objections(label: str, device: Optional[str], remedy: str) -> list[st
     return [f"{label}: {device} {problem}; {remedy}"]
 
 
-def partition_objections(what: str, device: str) -> list[str]:
+def check_partition(what: str, device: str) -> list[str]:
     """Return the problems with a quorum or heartbeat partition.
 
     An empty `device` means that this host is not a node, which is reported separately.
@@ -113,10 +113,10 @@ def partition_objections(what: str, device: str) -> list[str]:
             f"{what}: all of the disk of {device} belongs to the ZFS pool {pool}, which leaves no slice for it; "
             "choose a partition of another disk"
         ]
-    return device_objections(what, device or None, PARTITION)
+    return check_device(what, device or None, PARTITION_REMEDY)
 
 
-def address_objections(link: str, address: str) -> list[str]:
+def check_address(link: str, address: str) -> list[str]:
     """Return a problem unless this host has the address, which is tested by binding to it."""
     import socket
 
@@ -131,15 +131,15 @@ def address_objections(link: str, address: str) -> list[str]:
     return []
 
 
-def holder_objections(holder: PassiveHolder, node: str = "") -> list[str]:
+def check_quorum_device(holder: PassiveHolder, node: str = "") -> list[str]:
     """Return the problems that keep this host, `node`, from using a quorum device."""
     from sundog.errors import ConfigProblem
 
     if isinstance(holder, DiskHolder):
-        return partition_objections(f"quorum disk {holder.name}", holder.on(node))
+        return check_partition(f"quorum disk {holder.name}", holder.on(node))
     if isinstance(holder, WitnessHolder):
-        return [unreached("witness " + holder.name, holder.address, holder.port)] * (
-            not reached(holder.address, holder.port)
+        return [describe_unreachable("witness " + holder.name, holder.address, holder.port)] * (
+            not can_connect(holder.address, holder.port)
         )
     from sundog.link.ensemble import load_auth_data, load_tls_context
     from sundog.link.zookeeper import require_kazoo
@@ -153,13 +153,13 @@ def holder_objections(holder: PassiveHolder, node: str = "") -> list[str]:
         problems.append(str(error))
     servers = [server.rpartition(":") for server in holder.servers]
     return problems + [
-        unreached("ZooKeeper server", host.strip("[]"), int(port))
+        describe_unreachable("ZooKeeper server", host.strip("[]"), int(port))
         for host, _, port in servers
-        if not reached(host.strip("[]"), int(port))
+        if not can_connect(host.strip("[]"), int(port))
     ]
 
 
-def reached(address: str, port: int) -> bool:
+def can_connect(address: str, port: int) -> bool:
     import socket
 
     try:
@@ -169,11 +169,11 @@ def reached(address: str, port: int) -> bool:
     return True
 
 
-def unreached(what: str, address: str, port: int) -> str:
+def describe_unreachable(what: str, address: str, port: int) -> str:
     return f"{what}: cannot connect to {address} port {port} from this host; check that it is running and reachable"
 
 
-def fence_objections(cluster: Cluster, name: str) -> list[str]:
+def check_fence_devices(cluster: Cluster, name: str) -> list[str]:
     """Return the missing password files, ipmitool and agents that the fence devices need. No device is contacted."""
     from sundog.fence.parts.device import FenceFailed
     from sundog.fence.parts.sequence import create_device
@@ -185,10 +185,10 @@ def fence_objections(cluster: Cluster, name: str) -> list[str]:
                 create_device(level, node, name).ready()
             except FenceFailed as error:
                 problems.append(f"fence device of {node}: {error}")
-    return list(dict.fromkeys(problems)) + controller_objections(cluster, name)
+    return list(dict.fromkeys(problems)) + check_controller_address(cluster, name)
 
 
-def controller_objections(cluster: Cluster, name: str) -> list[str]:
+def check_controller_address(cluster: Cluster, name: str) -> list[str]:
     """Return a problem if another node's fence device has the address of this host's own controller.
 
     A test of the devices cannot detect that mistake, because all hosts are powered on.

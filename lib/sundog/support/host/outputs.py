@@ -19,17 +19,17 @@ from sundog.solaris.storage import users, zfs, zpool
 from sundog.solaris.zone import services as zone_services
 from sundog.solaris.zone import zones
 
-LOOK_S = 30.0
+CHECK_TIMEOUT_S = 30.0
 #: An instance that exists on no host.
 ABSENT = "svc:/system/sundog/absent:default"
 GLOBAL_FIELDS = 7
 
 
-class NotSeen(SundogError):
+class HostCheckInconclusive(SundogError):
     """The check cannot reach a result without changing the host."""
 
 
-def addresses(host: Host) -> str:
+def check_addresses(host: Host) -> str:
     """Check the loopback addresses, because the IPv6 one contains the field separator.
 
     The interface may have more addresses, for example on a server behind a load balancer.
@@ -47,42 +47,42 @@ def addresses(host: Host) -> str:
     return ""
 
 
-def interfaces(host: Host) -> str:
+def check_interfaces(host: Host) -> str:
     state = ipadm.list_interfaces(host.run).get("lo0", "not listed")
     return "" if state == "ok" else f"lo0 is {state}"
 
 
-def placed_addresses(host: Host) -> str:
+def check_address_zones(host: Host) -> str:
     reported = ipadm.address_zones(host.run)
     return "" if any(name.startswith("lo0/") for name in reported) else "it does not show the zone of lo0's addresses"
 
 
-def address_options(host: Host) -> str:
-    return unsaid(host, [ipadm.IPADM, "create-addr"], ("-t", "-T", "-d", "-a"))
+def check_address_options(host: Host) -> str:
+    return check_usage(host, [ipadm.IPADM, "create-addr"], ("-t", "-T", "-d", "-a"))
 
 
-def groups(host: Host) -> str:
+def check_ipmp_groups(host: Host) -> str:
     ipadm.ipmp_group_by_interface(host.run)
     return ""
 
 
-def instance_names(host: Host) -> str:
+def check_instance_names(host: Host) -> str:
     """svcs -R checks an FMRI by the rule for new instances (scf_parse_svc_fmri), and the instance need not exist."""
     fmri = fmris.resource_fmri("floating-ip", "my_web-1", "ip_v4-1", fmris.COMMA)
-    result = host.run([smf.SVCS, "-H", "-R", fmri], timeout_s=LOOK_S)
+    result = host.run([smf.SVCS, "-H", "-R", fmri], timeout_s=CHECK_TIMEOUT_S)
     if result.timed_out:
         raise CommandFailed(result)
     return f"it refuses the name {fmri}: {result.last_line}" if not result.ok and "is invalid" in result.err else ""
 
 
-def services(host: Host) -> str:
+def check_service_states(host: Host) -> str:
     """Check that svcs lists the restarter, which is online on every running host, and ignores an absent instance."""
     reported = smf.read_states(host.run, smf.RESTARTER, ABSENT)
     state = " ".join(reported.get(smf.RESTARTER, ("not listed",)))
     return "" if state == "online -" else f"{smf.RESTARTER} is {state}"
 
 
-def properties(host: Host) -> str:
+def check_properties(host: Host) -> str:
     state = smf.read_property(host.run, smf.RESTARTER, "restarter/state", current=True)
     listed = smf.read_property_of_instances(host.run, "restarter/state", "svc:/system/svc/*").get(smf.RESTARTER)
     if (state, listed) != ("online", "online"):
@@ -90,19 +90,19 @@ def properties(host: Host) -> str:
     return ""
 
 
-def absent_properties(host: Host) -> str:
+def check_absent_properties(host: Host) -> str:
     value = smf.read_property(host.run, smf.RESTARTER, "sundog/absent")
     return "" if value == "" and not smf.is_enabled(host.run, ABSENT) else "it reports a value for an absent property"
 
 
-def services_of_zones(host: Host) -> str:
+def check_zone_services(host: Host) -> str:
     result = zone_services.list_in_all_zones(host.run, smf.RESTARTER)
     if result.rc == zone_services.USAGE_ERROR:
         return "" if os.access(zone_services.ZLOGIN, os.X_OK) else "svcs has no -Z, and there is no zlogin"
     return "" if "global" in result.out.split() else "it does not list the global zone"
 
 
-def process_contracts(host: Host) -> str:
+def check_process_contracts(host: Host) -> str:
     """Check that ctstat lists a contract with members. svc.startd has started some process on every host."""
     reported = list_contracts(host.run)
     return (
@@ -112,26 +112,26 @@ def process_contracts(host: Host) -> str:
     )
 
 
-def zone_list(host: Host) -> str:
-    row = global_zone(host)
+def check_zone_list(host: Host) -> str:
+    row = global_zone_fields(host)
     if len(row) < GLOBAL_FIELDS or row[2] != "running" or row[3] != "/":
         return f"the global zone is listed as {':'.join(row) or 'nothing'}"
     return ""
 
 
-def global_zone(host: Host) -> Sequence[str]:
+def global_zone_fields(host: Host) -> Sequence[str]:
     """Return the fields of the global zone in `zoneadm list -cp`. Raises CommandFailed."""
-    result = host.run([zones.ZONEADM, "list", "-cp"], timeout_s=LOOK_S)
+    result = host.run([zones.ZONEADM, "list", "-cp"], timeout_s=CHECK_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
     return next((row for row in map(split_fields, result.out.splitlines()) if row[1:2] == ["global"]), [])
 
 
-def zone_commands(host: Host) -> str:
-    return unsaid(host, [zones.ZONEADM, "help"], ("attach", "detach", "boot", "halt", "shutdown", "mark"))
+def check_zone_commands(host: Host) -> str:
+    return check_usage(host, [zones.ZONEADM, "help"], ("attach", "detach", "boot", "halt", "shutdown", "mark"))
 
 
-def pools(host: Host) -> str:
+def check_pools(host: Host) -> str:
     zpool.list_suspended(host.run)
     malformed = [
         name
@@ -141,23 +141,25 @@ def pools(host: Host) -> str:
     return f"pool {malformed[0]} has no GUID or no health" if malformed else ""
 
 
-def pool_options(host: Host) -> str:
-    return unsaid(host, [zpool.ZPOOL, "import", "-?"], ("-o", "-d", "-f"))
+def check_pool_options(host: Host) -> str:
+    return check_usage(host, [zpool.ZPOOL, "import", "-?"], ("-o", "-d", "-f"))
 
 
-def file_systems(host: Host) -> str:
+def check_file_systems(host: Host) -> str:
     first_pool = list(zpool.list_imported(host.run))[:1]
     for pool in first_pool:
         reported = zfs.list_file_systems(host.run, pool)
         if not reported or reported[0].name != pool or pool not in zfs.pool_usage_percent(host.run):
             return f"pool {pool} is not listed correctly"
-        result = host.run([zfs.ZFS, "list", "-H", "-d", "0", "-o", zfs.SHARE_PROPERTIES, pool], timeout_s=LOOK_S)
+        result = host.run(
+            [zfs.ZFS, "list", "-H", "-d", "0", "-o", zfs.SHARE_PROPERTIES, pool], timeout_s=CHECK_TIMEOUT_S
+        )
         if not result.ok:
             raise CommandFailed(result)
     return "" if zfs.dataset_of_path(host.run, "/proc") == "" else "/proc is reported as a ZFS file system"
 
 
-def processes(host: Host) -> str:
+def check_processes(host: Host) -> str:
     """Check that ps lists this process, and that fuser finds a user of the root file system."""
     pid = os.getpid()
     if pid not in users.command_names(host.run, [pid]):
@@ -165,10 +167,10 @@ def processes(host: Host) -> str:
     return "" if users.find_processes(host.run, ["/"]) else f"{users.FUSER} lists no process that uses /"
 
 
-def unsaid(host: Host, command: Sequence[str], words: Sequence[str]) -> str:
+def check_usage(host: Host, command: Sequence[str], words: Sequence[str]) -> str:
     """Report which of `words` are missing from a command's usage message. The arguments never make the command act."""
-    output = host.run(command, timeout_s=LOOK_S).said
+    output = host.run(command, timeout_s=CHECK_TIMEOUT_S).said
     missing = [word for word in words if word not in output]
     if len(missing) == len(words):
-        raise NotSeen(f"'{' '.join(command)}' prints no usage message")
+        raise HostCheckInconclusive(f"'{' '.join(command)}' prints no usage message")
     return f"'{' '.join(command)}' does not name {', '.join(missing)}" if missing else ""

@@ -21,81 +21,81 @@ from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage import zpool as zpools
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.brands import get_brand
-from sundog.support.host.outputs import LOOK_S, global_zone
+from sundog.support.host.outputs import CHECK_TIMEOUT_S, global_zone_fields
 
 ZONENAME = "/usr/bin/zonename"
 DUMPADM = "/usr/sbin/dumpadm"
 UADMIN = "/sbin/uadmin"
 #: uname -v of Solaris 11.4; of OmniOS and of OpenIndiana and Tribblix.
-KNOWN = ("11.4", "omnios-", "illumos-")
-VOTES = "/var/sundog"
+SUPPORTED_VERSIONS = ("11.4", "omnios-", "illumos-")
+VOTES_DIRECTORY = "/var/sundog"
 #: Directories for state that must not survive a boot: the node's identity, its deadline, and the mark of a reset in
 #: progress (failfast/server.py).
-PASSING = ("/var/run", "/etc/svc/volatile")
-RIGHTS = "/etc/security/prof_attr"
+VOLATILE_DIRECTORIES = ("/var/run", "/etc/svc/volatile")
+PROF_ATTR = "/etc/security/prof_attr"
 PROFILE = "Sundog Operation"
-NEEDED = (
+BASE_SERVICES = (
     "svc:/system/filesystem/local:default",
     "svc:/milestone/network:default",
     "svc:/system/manifest-import:default",
 )
-OWN = (
+SUNDOG_SERVICES = (
     "svc:/system/sundog/failfast:default",
     "svc:/system/sundog/coordinator:default",
     "svc:/system/sundog/monitor:default",
 )
-UPGRADE = "svc:/system/sundog/upgrade:default"
+UPGRADE_SERVICE = "svc:/system/sundog/upgrade:default"
 #: Commands that Sundog runs only on occasion, so that no other check would miss them.
-OTHERS = (smf.SVCADM, smf.SVCCFG, instances.METHOD, ipadm.ARP, zpool.DD, "/usr/sbin/route", "/usr/bin/env")
+OTHER_COMMANDS = (smf.SVCADM, smf.SVCCFG, instances.METHOD, ipadm.ARP, zpool.DD, "/usr/sbin/route", "/usr/bin/env")
 #: The libc functions, besides uadmin, that keep the self-fencing processes responsive on an overloaded host.
-CALLS = ("mlockall", "posix_spawnattr_setschedpolicy")
-FINE_S = 0.001
+LIBC_CALLS = ("mlockall", "posix_spawnattr_setschedpolicy")
+MAX_CLOCK_RESOLUTION_S = 0.001
 
 
-def system(host: Host) -> str:
-    output = _line(host, release.UNAME, "-s", "-r")
+def check_system(host: Host) -> str:
+    output = _command_output(host, release.UNAME, "-s", "-r")
     return "" if output == "SunOS 5.11" else f"this host runs {output}"
 
 
-def version(host: Host) -> str:
+def check_version(host: Host) -> str:
     output = release.read_release(host.run)
-    return "" if output.startswith(KNOWN) else f"its version is {output}"
+    return "" if output.startswith(SUPPORTED_VERSIONS) else f"its version is {output}"
 
 
-def processor(host: Host) -> str:
-    output = _line(host, release.UNAME, "-p")
+def check_processor(host: Host) -> str:
+    output = _command_output(host, release.UNAME, "-p")
     return "" if output == "i386" else f"its processor is of kind {output}"
 
 
-def zone(host: Host) -> str:
-    name = _line(host, ZONENAME)
+def check_global_zone(host: Host) -> str:
+    name = _command_output(host, ZONENAME)
     return "" if name == "global" else f"this is the zone {name}"
 
 
-def writable(host: Host) -> str:
+def check_writable(host: Host) -> str:
     """Check the ninth field of Solaris 11.4: the profile that write-protects the host's own files (zoneadm(8))."""
-    profile = "".join(global_zone(host)[8:9])
+    profile = "".join(global_zone_fields(host)[8:9])
     return "" if profile in ("", "none", "-") else f"its files are protected by the profile {profile}"
 
 
-def hostid(host: Host) -> str:
+def check_hostid(host: Host) -> str:
     number = host.hostid()
     return "this host has none" if int(number, 16) == 0 else ""
 
 
-def ending(host: Host) -> str:
+def check_uadmin(host: Host) -> str:
     if hasattr(ctypes.CDLL(None), "uadmin") or os.access(UADMIN, os.X_OK):
         return ""
     return f"there is neither uadmin(2) in libc nor {UADMIN}"
 
 
-def calls(host: Host) -> str:
+def check_libc_calls(host: Host) -> str:
     library = ctypes.CDLL(None)
-    missing = [name for name in CALLS if not hasattr(library, name)]
+    missing = [name for name in LIBC_CALLS if not hasattr(library, name)]
     return f"libc has no {', '.join(missing)}" if missing else ""
 
 
-def urgency(host: Host) -> str:
+def check_realtime_class(host: Host) -> str:
     try:
         os.sched_get_priority_min(os.SCHED_RR)
     except AttributeError:
@@ -105,16 +105,16 @@ def urgency(host: Host) -> str:
     return ""
 
 
-def clock(host: Host) -> str:
+def check_clock(host: Host) -> str:
     reported = time.get_clock_info("monotonic")
     return (
         ""
-        if reported.monotonic and not reported.adjustable and reported.resolution <= FINE_S
+        if reported.monotonic and not reported.adjustable and reported.resolution <= MAX_CLOCK_RESOLUTION_S
         else f"{reported.implementation} counts in steps of {reported.resolution:g} s"
     )
 
 
-def emptied_at_boot(host: Host) -> str:
+def check_volatile_directories(host: Host) -> str:
     """Check that the directories are on a tmpfs. Compare devices, because they are symbolic links on Solaris 11.4."""
     tmpfs_devices = set()
     for mount in mnttab.list_mounts(host.run):
@@ -123,11 +123,11 @@ def emptied_at_boot(host: Host) -> str:
                 tmpfs_devices.add(os.stat(mount.place).st_dev)
             except OSError:
                 continue
-    persistent = [path for path in PASSING if os.stat(path).st_dev not in tmpfs_devices]
+    persistent = [path for path in VOLATILE_DIRECTORIES if os.stat(path).st_dev not in tmpfs_devices]
     return f"{', '.join(persistent)} is not on a tmpfs" if persistent else ""
 
 
-def dump(host: Host) -> str:
+def check_crash_dump(host: Host) -> str:
     reported = _dumpadm(host)
     if reported.get("Dump device", "").startswith("none"):
         return "it has no dump device"
@@ -137,14 +137,14 @@ def dump(host: Host) -> str:
 
 
 def _dumpadm(host: Host) -> dict[str, str]:
-    result = host.run([DUMPADM], timeout_s=LOOK_S)
+    result = host.run([DUMPADM], timeout_s=CHECK_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
     rows = (line.partition(":") for line in result.out.splitlines())
     return {name.strip(): value.strip() for name, _, value in rows}
 
 
-def boots_after_panic(host: Host) -> str:
+def check_reboot_after_panic(host: Host) -> str:
     """Check that /etc/system does not set halt_on_panic (os/panic.c)."""
     for path in ["/etc/system", *sorted(glob.glob("/etc/system.d/*"))]:
         try:
@@ -157,9 +157,9 @@ def boots_after_panic(host: Host) -> str:
     return ""
 
 
-def shared_spares(host: Host) -> str:
+def check_shared_spares(host: Host) -> str:
     """Check that no two imported pools share a spare disk."""
-    result = host.run([zpools.ZPOOL, "status"], timeout_s=LOOK_S)
+    result = host.run([zpools.ZPOOL, "status"], timeout_s=CHECK_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
     owners: dict[str, str] = {}
@@ -175,7 +175,7 @@ def shared_spares(host: Host) -> str:
     return ""
 
 
-def served_volumes(host: Host) -> str:
+def check_exported_volumes(host: Host) -> str:
     """Check that no volume in a group's pool is exported other than by a resource."""
     ours = smf.read_property_of_instances(host.run, "sundog/pool", holding.POOL_INSTANCES).values()
     return "; ".join(
@@ -186,7 +186,7 @@ def served_volumes(host: Host) -> str:
     )
 
 
-def zones_without_files(host: Host) -> str:
+def check_zone_files(host: Host) -> str:
     """Check for installed zones without files, which a crash leaves behind when the zone has failed over."""
     names = [
         name
@@ -196,83 +196,89 @@ def zones_without_files(host: Host) -> str:
     return f"{', '.join(names)} counts as installed and has no files here" if names else ""
 
 
-def base_services(host: Host) -> str:
-    reported = smf.read_states(host.run, *NEEDED)
+def check_base_services(host: Host) -> str:
+    reported = smf.read_states(host.run, *BASE_SERVICES)
     return "; ".join(
-        stands(name, reported)
-        for name in NEEDED
+        describe_service_state(name, reported)
+        for name in BASE_SERVICES
         if name not in reported or reported[name].state not in (smf.ONLINE, smf.DEGRADED)
     )
 
 
-def stands(name: str, reported: Mapping[str, smf.InstanceState]) -> str:
+def describe_service_state(name: str, reported: Mapping[str, smf.InstanceState]) -> str:
     state = reported[name].state if name in reported else "absent"
     return f"{name} is {'in ' if state == smf.MAINTENANCE else ''}{state}"
 
 
-def own_services(host: Host) -> str:
+def check_sundog_services(host: Host) -> str:
     """Check that Sundog's services are present and not in maintenance. A disabled one is assumed to be intentional."""
-    reported = smf.read_states(host.run, *OWN)
+    reported = smf.read_states(host.run, *SUNDOG_SERVICES)
     return "; ".join(
-        stands(name, reported) for name in OWN if name not in reported or reported[name].state == smf.MAINTENANCE
+        describe_service_state(name, reported)
+        for name in SUNDOG_SERVICES
+        if name not in reported or reported[name].state == smf.MAINTENANCE
     )
 
 
-def upgrade_service(host: Host) -> str:
+def check_upgrade_service(host: Host) -> str:
     """Check the upgrade service. If it is disabled, the daemons of the old release keep running after an upgrade."""
-    reported = smf.read_states(host.run, UPGRADE)
-    is_working = UPGRADE in reported and reported[UPGRADE].state not in ("disabled", smf.MAINTENANCE)
-    return "" if is_working else stands(UPGRADE, reported)
+    reported = smf.read_states(host.run, UPGRADE_SERVICE)
+    is_working = UPGRADE_SERVICE in reported and reported[UPGRADE_SERVICE].state not in ("disabled", smf.MAINTENANCE)
+    return "" if is_working else describe_service_state(UPGRADE_SERVICE, reported)
 
 
-def time_for_zones(host: Host) -> str:
+def check_zone_stop_timeout(host: Host) -> str:
     timeout_s = zones_stop_timeout_s(host)
     return f"{ZONES_SERVICE} gives them {timeout_s} s" if 0 < timeout_s < DEFAULT_ZONES_STOP_TIMEOUT_S else ""
 
 
-def rights(host: Host) -> str:
+def check_rights_profile(host: Host) -> str:
     """Check for Sundog's rights profile.
 
     Solaris reads package fragments; illumos reads what svc:/system/rbac merged.
     """
-    directory = f"{RIGHTS}.d"
+    directory = f"{PROF_ATTR}.d"
     fragments = [os.path.join(directory, name) for name in os.listdir(directory)] if os.path.isdir(directory) else []
-    merged = not release.read_release(host.run).startswith(KNOWN[0])
-    for path in [RIGHTS] if merged else [RIGHTS, *fragments]:
+    merged = not release.read_release(host.run).startswith(SUPPORTED_VERSIONS[0])
+    for path in [PROF_ATTR] if merged else [PROF_ATTR, *fragments]:
         with open(path, encoding="utf-8", errors="replace") as file:
             if any(line.startswith(f"{PROFILE}:") for line in file):
                 return ""
     return f"there is no profile '{PROFILE}'"
 
 
-def network_profile(host: Host) -> str:
+def check_network_profile(host: Host) -> str:
     return "; ".join(problem.what for problem in netprofile.profile_problems(host))
 
 
-def votes_of_environment(host: Host) -> str:
-    dataset = _votes(host)
-    return f"{VOTES} is part of the boot environment {dataset}" if "/ROOT/" in dataset else ""
+def check_votes_location(host: Host) -> str:
+    dataset = _votes_dataset(host)
+    return f"{VOTES_DIRECTORY} is part of the boot environment {dataset}" if "/ROOT/" in dataset else ""
 
 
-def votes_written(host: Host) -> str:
+def check_votes_sync(host: Host) -> str:
     """Check that synchronous writes are not disabled. An older ZFS has no `sync` property, and always honours them."""
-    dataset = _votes(host)
-    result = host.run([zfs.ZFS, "get", "-H", "-o", "value", "sync", dataset], timeout_s=LOOK_S) if dataset else None
+    dataset = _votes_dataset(host)
+    result = (
+        host.run([zfs.ZFS, "get", "-H", "-o", "value", "sync", dataset], timeout_s=CHECK_TIMEOUT_S) if dataset else None
+    )
     return f"sync of {dataset} is disabled" if result is not None and result.out.strip() == "disabled" else ""
 
 
-def _votes(host: Host) -> str:
+def _votes_dataset(host: Host) -> str:
     """Return the dataset that stores the votes, or that will store them."""
-    return zfs.dataset_of_path(host.run, VOTES if os.path.isdir(VOTES) else os.path.dirname(VOTES))
+    return zfs.dataset_of_path(
+        host.run, VOTES_DIRECTORY if os.path.isdir(VOTES_DIRECTORY) else os.path.dirname(VOTES_DIRECTORY)
+    )
 
 
-def commands(host: Host) -> str:
-    missing = [path for path in OTHERS if not os.access(path, os.X_OK)]
+def check_commands(host: Host) -> str:
+    missing = [path for path in OTHER_COMMANDS if not os.access(path, os.X_OK)]
     return f"this host has no {', '.join(missing)}" if missing else ""
 
 
-def _line(host: Host, *argv: str) -> str:
-    result = host.run(argv, timeout_s=LOOK_S)
+def _command_output(host: Host, *argv: str) -> str:
+    result = host.run(argv, timeout_s=CHECK_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
     return result.out.strip()

@@ -15,31 +15,33 @@ from sundog.support.host import outputs, system
 AS_ASSUMED = "as assumed"
 DIFFERS = "differs"
 UNKNOWN = "unknown"
-INSTALL = "find its package with 'pkg search' and that path, then use 'pkg install', or 'pkg fix' if it is installed"
-TELL = "Sundog cannot parse this output: report a bug with the output of 'sundog check --here --json'"
+INSTALL_REMEDY = (
+    "find its package with 'pkg search' and that path, then use 'pkg install', or 'pkg fix' if it is installed"
+)
+REPORT_BUG_REMEDY = "Sundog cannot parse this output: report a bug with the output of 'sundog check --here --json'"
 
 
-class Row(NamedTuple):
+class HostRequirement(NamedTuple):
     """One requirement for a host."""
 
     name: str
     made_for: str
     how: str  # the command with which an operator can see the same
-    look: Callable[[Host], str]  # returns the deviation, or "" if the requirement is met
-    remedy: str = TELL
+    check: Callable[[Host], str]  # returns the deviation, or "" if the requirement is met
+    remedy: str = REPORT_BUG_REMEDY
     must: bool = True  # without it, this host cannot be a node, or cannot run such resources
     types: tuple[str, ...] = ()  # the resource types that need it; empty if every host does
 
 
-class Found(NamedTuple):
+class RequirementResult(NamedTuple):
     """The result of checking one requirement."""
 
-    row: Row
+    row: HostRequirement
     state: str
     seen: str = ""
 
     @property
-    def lacks(self) -> bool:
+    def is_blocking(self) -> bool:
         return self.state == DIFFERS and self.row.must
 
     def __str__(self) -> str:
@@ -63,308 +65,314 @@ class Found(NamedTuple):
 
 IP, POOL, ZONE = (RESOURCES.having(kind) for kind in ("address", "pool", "zone"))
 
-SYSTEM = Row(
+SYSTEM = HostRequirement(
     "system",
     "SunOS 5.11: Solaris 11.4 and illumos",
     "uname -sr",
-    system.system,
+    system.check_system,
     "this host can check a configuration, but cannot run a cluster",
 )
-TABLE: tuple[Row, ...] = (
-    Row(
+REQUIREMENTS: tuple[HostRequirement, ...] = (
+    HostRequirement(
         "release",
         "Solaris 11.4, OmniOS and OpenIndiana",
         "uname -v",
-        system.version,
+        system.check_version,
         "test all operations of your groups before you rely on this release",
         must=False,
     ),
-    Row(
+    HostRequirement(
         "processor",
         "x86, for which the reset behaviour is known from the sources",
         "uname -p",
-        system.processor,
+        system.check_processor,
         "run 'uadmin 5 1' on an idle host, and verify that it resets at once and boots",
         must=False,
     ),
-    Row(
+    HostRequirement(
         "global zone",
         "a host's global zone",
         "zonename",
-        system.zone,
+        system.check_global_zone,
         "run Sundog in the global zone, which can fail this zone over as a whole",
     ),
-    Row(
+    HostRequirement(
         "files of the host",
         "a host with writable /etc and /var",
         "zoneadm list -cp",
-        system.writable,
+        system.check_writable,
         "zonecfg -z global set file-mac-profile=none, and reboot",
     ),
-    Row(
+    HostRequirement(
         "hostid",
         "a unique hostid, which ZFS uses to identify a pool's owner",
         "hostid",
-        system.hostid,
+        system.check_hostid,
         "svcadm restart svc:/system/hostid, then reboot",
         types=POOL,
     ),
-    Row(
+    HostRequirement(
         "services",
         "a fully booted host",
         "svcs -x",
-        system.base_services,
+        system.check_base_services,
         "'svcs -x' shows what a service waits for; enable a disabled one with 'svcadm enable -r'",
     ),
-    Row(
+    HostRequirement(
         "Sundog's services",
         "all three known to SMF and none in maintenance",
         "svcs '*/sundog/*'",
-        system.own_services,
+        system.check_sundog_services,
         "for a service in maintenance, read the log that 'svcs -x' names, then run 'svcadm clear'; for an absent one, "
         "run 'svcadm restart manifest-import'",
         must=False,
     ),
-    Row(
+    HostRequirement(
         "upgrade service",
         "an enabled service that restarts the daemons after an upgrade",
         "svcs sundog/upgrade",
-        system.upgrade_service,
+        system.check_upgrade_service,
         "run 'svcadm enable sundog/upgrade', or 'svcadm clear' if it is in maintenance",
         must=False,
     ),
-    Row(
+    HostRequirement(
         "commands",
         "the standard Solaris commands",
         "pkg verify",
-        system.commands,
+        system.check_commands,
         "'pkg verify' names their package, and 'pkg fix' restores them",
     ),
-    Row(
+    HostRequirement(
         "/var/run",
         "directories that are emptied at every boot",
         "df -n /var/run /etc/svc/volatile",
-        system.emptied_at_boot,
+        system.check_volatile_directories,
         "mount a tmpfs there, or the node will mistake a reboot for a restart of its daemon",
     ),
-    Row(
+    HostRequirement(
         "clock",
         "a monotonic clock with a resolution of a millisecond or better",
         "python3 -c 'import time; print(time.get_clock_info(\"monotonic\"))'",
-        system.clock,
+        system.check_clock,
         "leases depend on this clock: use the processor's clock source, or do not use this host as a node",
     ),
-    Row(
+    HostRequirement(
         "end of a host",
         "uadmin(2), which failfast uses to reset the host",
         "ls -l /sbin/uadmin",
-        system.ending,
+        system.check_uadmin,
         "without it, self-fencing cannot stop an isolated node from writing: configure a fence device",
     ),
-    Row(
+    HostRequirement(
         "calls of libc",
         "calls that lock failfast in memory and give it top priority",
         "nm -D /lib/libc.so.1",
-        system.calls,
+        system.check_libc_calls,
         "a host that swaps may self-fence too late",
         must=False,
     ),
-    Row(
+    HostRequirement(
         "real-time class",
         "a real-time class, so that other programs cannot delay the coordinator",
         "priocntl -l",
-        system.urgency,
+        system.check_realtime_class,
         "a busy host may lose its lease: raise timing.timeout",
         must=False,
     ),
-    Row(
+    HostRequirement(
         "crash dump",
         "a kernel dump that savecore saves",
         "dumpadm",
-        system.dump,
+        system.check_crash_dump,
         "otherwise a self-reset leaves no trace, or takes long: run 'dumpadm -c kernel -d DEVICE -y'",
         must=False,
     ),
-    Row(
+    HostRequirement(
         "boot after a panic",
         "a host that reboots after a panic",
         "grep halt_on_panic /etc/system /etc/system.d/*",
-        system.boots_after_panic,
+        system.check_reboot_after_panic,
         "remove that line and reboot, or the host stays down after a self-reset",
         must=False,
     ),
-    Row(
+    HostRequirement(
         "rights",
         "the rights profile of its package",
         "profiles -l",
-        system.rights,
+        system.check_rights_profile,
         "svcadm restart rbac (illumos), or pkg fix sundog; only root can operate groups until then",
         must=False,
     ),
-    Row(
+    HostRequirement(
         "place of the votes",
         "a file system that no boot environment clones",
         "zfs list /var/sundog",
-        system.votes_of_environment,
+        system.check_votes_location,
         "after booting a clone, this node has lost the data that it acknowledged since, and has no vote until the "
         "other nodes admit it again; see docs/reference/quorum.md for how to create a separate file system",
         must=False,
     ),
-    Row(
+    HostRequirement(
         "votes on disk",
         "a file system that honours synchronous writes",
         "zfs get sync /var/sundog",
-        system.votes_written,
+        system.check_votes_sync,
         "run 'zfs inherit sync DATASET', or a power cut can lose votes that this node has acknowledged",
     ),
-    Row(
+    HostRequirement(
         "svcs",
         "an svcs that prints state, next state and FMRI",
         "svcs -H -o state,nstate,fmri restarter",
-        outputs.services,
+        outputs.check_service_states,
     ),
-    Row(
+    HostRequirement(
         "instance names",
         "an SMF that accepts GROUP,RESOURCE as the name of an instance",
         "svcs -R svc:/system/sundog/resource/floating-ip:web,ip",
-        outputs.instance_names,
+        outputs.check_instance_names,
     ),
-    Row(
+    HostRequirement(
         "svcprop",
         "an svcprop that prints bare values, and with -f the instance before them",
         "svcprop -f -p restarter/state restarter",
-        outputs.properties,
+        outputs.check_properties,
     ),
-    Row(
+    HostRequirement(
         "svcprop of what is absent",
         "an svcprop that reports an absent property as absent",
         "svcprop -p sundog/absent restarter",
-        outputs.absent_properties,
+        outputs.check_absent_properties,
     ),
-    Row(
+    HostRequirement(
         "ctstat",
         "a ctstat that prints the instance and the members of a contract",
         "ctstat -v -t process",
-        outputs.process_contracts,
+        outputs.check_process_contracts,
     ),
-    Row(
+    HostRequirement(
         "ps and fuser",
         "commands that list the processes using a file system",
         "fuser -cu /",
-        outputs.processes,
+        outputs.check_processes,
         must=False,
     ),
-    Row(
+    HostRequirement(
         "network profile",
         "a host whose addresses are managed only by ipadm",
         "netadm list -p ncp; svcs network/physical",
-        system.network_profile,
+        system.check_network_profile,
         "netadm enable -p ncp DefaultFixed (Solaris 11.4); svcadm disable "
         "network/physical:nwam and enable network/physical:default (illumos)",
         types=IP,
     ),
-    Row(
+    HostRequirement(
         "ipadm show-addr",
         "an ipadm that prints name, type, state and address, with ':' escaped",
         "ipadm show-addr -p -o addrobj,type,state,addr",
-        outputs.addresses,
+        outputs.check_addresses,
         types=IP,
     ),
-    Row(
+    HostRequirement(
         "ipadm show-if",
         "an ipadm that prints the state of interfaces",
         "ipadm show-if -p -o ifname,state",
-        outputs.interfaces,
+        outputs.check_interfaces,
         types=IP,
     ),
-    Row(
+    HostRequirement(
         "ipadm create-addr",
         "an ipadm that can create temporary addresses",
         "ipadm create-addr",
-        outputs.address_options,
+        outputs.check_address_options,
         types=IP,
     ),
-    Row(
+    HostRequirement(
         "ipmpstat",
         "an ipmpstat that prints the interfaces of IPMP groups",
         "ipmpstat -g -P -o group,interfaces",
-        outputs.groups,
+        outputs.check_ipmp_groups,
         must=False,
         types=IP,
     ),
-    Row(
+    HostRequirement(
         "zpool list",
         "a zpool that prints health and GUID",
         "zpool list -H -o name,health,guid",
-        outputs.pools,
+        outputs.check_pools,
         types=POOL,
     ),
-    Row(
+    HostRequirement(
         "zpool import",
         "a zpool that can keep a pool out of the cache file",
         "zpool import -?",
-        outputs.pool_options,
+        outputs.check_pool_options,
         types=POOL,
     ),
-    Row(
+    HostRequirement(
         "zfs list",
         "a zfs that prints mount points and shares",
         "zfs list -H -o name,mounted,sharenfs,sharesmb",
-        outputs.file_systems,
+        outputs.check_file_systems,
         types=POOL,
     ),
-    Row(
+    HostRequirement(
         "spares",
         "each spare in only one pool",
         "zpool status",
-        system.shared_spares,
+        system.check_shared_spares,
         "zpool remove POOL DISK: a pool that uses it cannot be exported, and two hosts could use it at once",
         must=False,
         types=POOL,
     ),
-    Row(
+    HostRequirement(
         "volumes",
         "pools without manually exported volumes",
         "stmfadm list-lu -v",
-        system.served_volumes,
+        system.check_exported_volumes,
         "until then that group cannot stop here",
         must=False,
         types=POOL,
     ),
-    Row(
+    HostRequirement(
         "zones left behind",
         "zones with their files",
         "zoneadm list -cv",
-        system.zones_without_files,
+        system.check_zone_files,
         "zoneadm -z ZONE mark -F configured (illumos), or mark unavailable (Solaris 11.4): pkg update fails until then",
         must=False,
         types=ZONE,
     ),
-    Row("zoneadm list", "seven fields of each zone, or more", "zoneadm list -cp", outputs.zone_list, types=ZONE),
-    Row(
-        "zoneadm", "a zoneadm that can shut down, detach and attach", "zoneadm help", outputs.zone_commands, types=ZONE
+    HostRequirement(
+        "zoneadm list", "seven fields of each zone, or more", "zoneadm list -cp", outputs.check_zone_list, types=ZONE
     ),
-    Row(
+    HostRequirement(
+        "zoneadm",
+        "a zoneadm that can shut down, detach and attach",
+        "zoneadm help",
+        outputs.check_zone_commands,
+        types=ZONE,
+    ),
+    HostRequirement(
         "services of zones",
         "an svcs that lists the services of all zones, or zlogin",
         "svcs -Z -H -o zone,state restarter",
-        outputs.services_of_zones,
+        outputs.check_zone_services,
         must=False,
         types=ZONE,
     ),
-    Row(
+    HostRequirement(
         "zones of addresses",
         "an ipadm that prints the zone of each address",
         "ipadm show-addrprop -c -o addrobj,current -p zone",
-        outputs.placed_addresses,
+        outputs.check_address_zones,
         must=False,
         types=ZONE,
     ),
-    Row(
+    HostRequirement(
         "time for zones",
         "100 s for zones that the host shuts down",
         "svcprop -p stop/timeout_seconds system/zones",
-        system.time_for_zones,
+        system.check_zone_stop_timeout,
         "svccfg -s system/zones setprop stop/timeout_seconds = 100; svcadm refresh system/zones",
         must=False,
         types=ZONE,
@@ -372,28 +380,31 @@ TABLE: tuple[Row, ...] = (
 )
 
 
-def looked_at(host: Host, types: Collection[str]) -> list[Found]:
+def check_requirements(host: Host, types: Collection[str]) -> list[RequirementResult]:
     """Check each requirement that applies to a node with these resource types.
 
     On another operating system, only the first requirement is checked.
     """
-    first = one(host, SYSTEM)
+    first = check_requirement(host, SYSTEM)
     if first.state != AS_ASSUMED:
         return [first]
-    return [first, *(one(host, row) for row in TABLE if not row.types or set(row.types) & set(types))]
+    return [
+        first,
+        *(check_requirement(host, row) for row in REQUIREMENTS if not row.types or set(row.types) & set(types)),
+    ]
 
 
-def one(host: Host, row: Row) -> Found:
+def check_requirement(host: Host, row: HostRequirement) -> RequirementResult:
     """Check one requirement. Output that the adapter cannot parse is a deviation; a timeout gives an unknown result."""
     try:
-        seen = row.look(host)
+        seen = row.check(host)
     except CommandMissing as missing:
-        return Found(row._replace(remedy=INSTALL), DIFFERS, missing.what)
+        return RequirementResult(row._replace(remedy=INSTALL_REMEDY), DIFFERS, missing.what)
     except CommandFailed as failed:
         state = UNKNOWN if failed.done.timed_out else DIFFERS
-        return Found(row, state, failed.what + (f": {failed.said}" if failed.said else ""))
+        return RequirementResult(row, state, failed.what + (f": {failed.said}" if failed.said else ""))
     except SundogError as error:
-        return Found(row, UNKNOWN, str(error))
+        return RequirementResult(row, UNKNOWN, str(error))
     except OSError as error:
-        return Found(row, UNKNOWN, f"{error.filename or 'it cannot be checked'}: {error.strerror}")
-    return Found(row, DIFFERS if seen else AS_ASSUMED, seen)
+        return RequirementResult(row, UNKNOWN, f"{error.filename or 'it cannot be checked'}: {error.strerror}")
+    return RequirementResult(row, DIFFERS if seen else AS_ASSUMED, seen)
