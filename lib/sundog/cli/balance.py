@@ -13,7 +13,7 @@ from sundog.cli.parts.previews import warn_of_unverified_monitors
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.wait import GroupGoal
 from sundog.terminal import show
-from sundog.terminal.overview import set_aside
+from sundog.terminal.overview import move_blocking_maintenance_lines
 
 _RETRY_HINT = "no further switchover was started; 'sundog balance' shows the remaining ones"
 
@@ -53,7 +53,7 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
     warn_of_unverified_monitors(session, [name for move in planned["moves"] for name in moved_groups(move)])
     is_interactive = not session.json and sys.stdin.isatty()
     if not planned["moves"]:
-        notes = [f"note: {line}" for line in set_aside(session.control.status())]
+        notes = [f"note: {line}" for line in move_blocking_maintenance_lines(session.control.status())]
         summary = "\n".join(["No move would even out the load.", *notes])
     elif dry_run or not (yes or (is_interactive and click.confirm("Move them now?", err=True))):
         summary = "Nothing was moved; to run these switchovers, use 'sundog balance --yes'."

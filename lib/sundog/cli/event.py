@@ -8,7 +8,7 @@ from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.control.asker import current_user_label
 from sundog.terminal import show
-from sundog.terminal.overview import when
+from sundog.terminal.overview import format_time
 
 COLUMNS = ("WHEN", "CLUSTER", "EVENT", "STATE", "RESULT")
 RETRY_NOTICE = "delivery is retried for a day; follow it with 'sundog event list'"
@@ -47,7 +47,7 @@ def list_events(session: Session, lines: int) -> None:
     answer = session.control.ask(op="events", lines=lines)
     rows = [
         (
-            when(event["time"]),
+            format_time(event["time"]),
             f"{event['direction']} {event['link']}",
             event["event"],
             event["state"],

@@ -82,7 +82,7 @@ def command(
         session.close()
         click.echo(source.encode(), nl=False)
         if files:
-            click.echo(show.fit(f"sundog: name a directory to get {', '.join(files)} as well"), err=True)
+            click.echo(show.sanitise(f"sundog: name a directory to get {', '.join(files)} as well"), err=True)
 
 
 def apply_overlay(overlay: str, source: str, files: Mapping[str, str]) -> tuple[str, dict[str, str]]:

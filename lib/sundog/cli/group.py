@@ -27,7 +27,7 @@ from sundog.cli.parts.wait import (
 from sundog.control.asker import current_user_label
 from sundog.control.client import Refused, ReplyStream
 from sundog.terminal import show
-from sundog.terminal.show import under_way
+from sundog.terminal.show import describe_progress
 
 QUIET_S = 1.0  # after this long without a change, check whether the request can still succeed
 PROPAGATION_S = 3.0  # within this time, an accepted request shows on every node that reaches the leader
@@ -110,7 +110,7 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
     known = session.control.status()["groups"]
     shown = {name: known[name] for name in match_groups(groups, known)} if groups else known
     rows = show.group_rows({"groups": shown})
-    session.print_result(show.table(show.GROUP_HEAD, rows) if rows else "no groups are configured", shown)
+    session.print_result(show.table(show.GROUP_COLUMNS, rows) if rows else "no groups are configured", shown)
 
 
 @command.command(epilog=EXITS)
@@ -605,7 +605,7 @@ def describe_step(goal: GroupGoal, now: Optional[Entry]) -> str:
         return goal.group
     if has_lost_owner(now):
         return f"{now['owner']}, the owner of {goal.group}, is down or cut off: {now['why']}"
-    return under_way(goal.group, now) or f"{goal.group} is {now['state']}: {now['why']}"
+    return describe_progress(goal.group, now) or f"{goal.group} is {now['state']}: {now['why']}"
 
 
 def find_group(status: Mapping[str, Any], goal: GroupGoal) -> Optional[Entry]:

@@ -78,7 +78,9 @@ def command(session: Session, every: bool, timeout: float) -> int:
         )
         return EXIT_UNKNOWN
     exit_status = EXIT_STATUSES.get(status["health"], EXIT_UNKNOWN)
-    details = problems.lines(status["problems"], every, lambda problem: f"[{problem['severity']}] {problem['code']}: ")
+    details = problems.format_problems(
+        status["problems"], every, lambda problem: f"[{problem['severity']}] {problem['code']}: "
+    )
     first = f"{plugin_line(exit_status, format_summary(status))} | {performance_data(status)}"
     session.print_result(
         "\n".join([first, *map(without_separator, details)]),

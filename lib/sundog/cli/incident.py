@@ -66,7 +66,13 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
     answer = _load_incidents(session, directory, lines, planned=planned)
     incidents = answer["incidents"]
     rows = [
-        (incident["id"], show.clock(incident["began"]), incident["lasted"], incident["headline"], incident["cause"])
+        (
+            incident["id"],
+            show.format_clock_time(incident["began"]),
+            incident["lasted"],
+            incident["headline"],
+            incident["cause"],
+        )
         for incident in incidents
     ]
     session.print_result(show.table(COLUMNS, rows) if rows else "no incidents are recorded", {"ok": True, **answer})

@@ -58,7 +58,7 @@ def format_links(answer: dict[str, Any]) -> str:
             link["from"],
             link["link"],
             link["state"],
-            "-" if link["for_s"] is None else show.age(link["for_s"]),
+            "-" if link["for_s"] is None else show.format_age(link["for_s"]),
         )
         for link in answer["links"]
     ]

@@ -157,7 +157,7 @@ def command(
             printed += 1
             remedy = entry["remedy"] if advice else ""
             to_do = f"\n  {local_words('to do')}: {local_words(remedy)}" if remedy else ""
-            session.print_result(show.entry(entry) + to_do, entry)
+            session.print_result(show.format_journal_entry(entry) + to_do, entry)
         if not printed and choice and not session.json:
             click.echo("sundog: no journal entry matches", err=True)
             for hint in unknown_name_hints(session, choice, files):
@@ -172,7 +172,7 @@ def command(
 def unknown_name_hints(session: Session, choice: EntryFilter, files: Sequence[str]) -> Iterator[str]:
     """Yield a hint for each code, group or node in the filter that does not exist."""
     from sundog.codes import CODES
-    from sundog.terminal.overview import named
+    from sundog.terminal.overview import abbreviate_names
 
     yield from (f"there is no code {code!r}{suggest_name(code, CODES)}" for code in choice.codes if code not in CODES)
     requested = dict.fromkeys(
@@ -182,7 +182,7 @@ def unknown_name_hints(session: Session, choice: EntryFilter, files: Sequence[st
     for kind, name in requested:
         if known.get(kind) and name not in known[kind]:
             yield f"{prefix} {kind} {name!r}" + (
-                suggest_name(name, known[kind]) or f"; it has {named(sorted(known[kind]))}"
+                suggest_name(name, known[kind]) or f"; it has {abbreviate_names(sorted(known[kind]))}"
             )
 
 

@@ -69,7 +69,7 @@ def list_monitors(session: Session, group: str) -> None:
             monitor["resource"] or "-",
             monitor["node"] or "-",
             monitor["state"] + (", frozen" if monitor["frozen"] else ""),
-            show.age(monitor["for_s"]),
+            show.format_age(monitor["for_s"]),
             _format_duration(monitor["took_s"]),
             show.printable(monitor["said"]) or "-",
         )

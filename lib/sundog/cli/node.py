@@ -43,7 +43,7 @@ def list_nodes(session: Session) -> None:
       sundog node list --json | jq -r 'to_entries[] | select(.value.state != "up") | .key'
     """
     status = session.control.status()
-    session.print_result(show.table(show.NODE_HEAD, show.node_rows(status)), status["nodes"])
+    session.print_result(show.table(show.NODE_COLUMNS, show.node_rows(status)), status["nodes"])
 
 
 @command.command(epilog=EXITS)

@@ -10,7 +10,7 @@ from sundog.cli.parts.previews import warn_of_unverified_monitors
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import FENCE_TEST_TIMEOUT_S
 from sundog.terminal import show
-from sundog.terminal.overview import set_aside
+from sundog.terminal.overview import move_blocking_maintenance_lines
 
 
 @click.command(epilog=EXITS)
@@ -46,6 +46,6 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
         ],
     )
     summary = f"{ready} of {len(standbys)} standbys are ready" if standbys else "there is no standby"
-    notes = [f"note: {line}" for line in set_aside(status)]
+    notes = [f"note: {line}" for line in move_blocking_maintenance_lines(status)]
     session.print_result("\n".join([table, summary, *notes]), {"ok": ready == len(standbys), "preflight": rows})
     return 0 if ready == len(standbys) else FAILED

@@ -41,7 +41,7 @@ def command(
     base = history["version"]
     if listed:
         # At a terminal, a change of many groups would push the author and comment off the screen.
-        shown = partial(show.shortened, room=_CHANGE_COLUMNS) if show.page().width else str
+        shown = partial(show.truncate, room=_CHANGE_COLUMNS) if show.terminal_size().width else str
         rows = [
             (
                 f"{entry['version']}{' (active)' * (entry['version'] == base)}",

@@ -13,7 +13,7 @@ from sundog.errors import SundogError
 from sundog.solaris.log import sanitize
 from sundog.support import elsewhere
 from sundog.terminal import show
-from sundog.terminal.overview import overview
+from sundog.terminal.overview import render_overview
 
 CLEAR = "\x1b[H\x1b[2J"
 #: The leader's report on standbys is omitted if it takes longer than this.
@@ -57,7 +57,7 @@ def command(session: Session, groups: Sequence[str], watch: bool, every: bool, n
         if watch or local:
             raise click.UsageError("--from cannot be combined with --watch or --local")
         status = filter_status(elsewhere.fetch_status(node), groups)
-        session.print_result(overview(status, {}, show.page(), every, remote=True), status)
+        session.print_result(render_overview(status, {}, show.terminal_size(), every, remote=True), status)
         return 0
     if not watch:
         return show_once(session, groups, every, local or session.json)
@@ -123,7 +123,9 @@ def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: 
     if status is not None:
         session.close()
         click.echo(sanitize(f"sundog: {reason}"), err=True)
-        session.print_result(overview(filter_status(status, groups), {}, show.page(), every, remote=True), status)
+        session.print_result(
+            render_overview(filter_status(status, groups), {}, show.terminal_size(), every, remote=True), status
+        )
     return status is not None
 
 
@@ -138,4 +140,4 @@ def format_status(session: Session, status: Mapping[str, Any], every: bool) -> s
         except SundogError:  # a coordinator of an earlier version, or one that has just lost its leader
             pass
     without_standby = {name: reason for name, reason in without_standby.items() if name in status["groups"]}
-    return overview(status, without_standby, show.page(), every)
+    return render_overview(status, without_standby, show.terminal_size(), every)

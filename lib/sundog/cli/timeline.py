@@ -69,7 +69,7 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
     if not answer["moves"]:
         raise Failed(f"no move of {group} is recorded", "'sundog status' lists the groups")
     session.print_result(
-        format_timeline(group, list(map(from_plain, answer["moves"])), show.page().width or DEFAULT_WIDTH),
+        format_timeline(group, list(map(from_plain, answer["moves"])), show.terminal_size().width or DEFAULT_WIDTH),
         {"ok": True, "group": group, **answer},
     )
 
@@ -88,7 +88,7 @@ def fetch_timeline(session: Session, group: str, count: int) -> Optional[dict[st
 
 def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:
     lines = [
-        show.shortened(f"{group}, {format_start_time(moves[-1])}, {describe_route(moves[-1])}: {moves[-1].why}", width),
+        show.truncate(f"{group}, {format_start_time(moves[-1])}, {describe_route(moves[-1])}: {moves[-1].why}", width),
         *draw_bars(moves[-1], width),
     ]
     rows = [
@@ -118,7 +118,7 @@ def format_start_time(move: GroupMove) -> str:
 def format_duration(seconds: Optional[float]) -> str:
     if seconds is None:
         return "-"
-    return f"{seconds:.2f} s" if seconds < 120 else show.age(seconds)
+    return f"{seconds:.2f} s" if seconds < 120 else show.format_age(seconds)
 
 
 def draw_bars(move: GroupMove, width: int) -> list[str]:
@@ -127,7 +127,7 @@ def draw_bars(move: GroupMove, width: int) -> list[str]:
     for phase in move.phases:
         rows += [phase, *phase.steps]
     names = ["  " * (1 + isinstance(row, TimelineStep)) + show.printable(row.text) for row in rows]
-    bar_width = max(width - max(map(len, names)) - _TIME_WIDTH - 3, show.LEAST)
+    bar_width = max(width - max(map(len, names)) - _TIME_WIDTH - 3, show.MIN_LAST_COLUMN_WIDTH)
     begin = move.phases[0].begin
     scale = bar_width / max(move.phases[-1].end - begin, 0.001)
     lines = []

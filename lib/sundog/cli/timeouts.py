@@ -6,7 +6,7 @@ from sundog.cli.parts import names
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.stretch import FACTOR, find_multiplier, set_multiplier, timeouts_of
-from sundog.terminal.overview import maintenance
+from sundog.terminal.overview import maintenance_lines
 
 
 @click.group(epilog=EXITS)
@@ -79,7 +79,7 @@ def reset(session: Session, group: str) -> None:
         if "factor" in entry and entry["group"] != group
     ]
     session.print_result(
-        "\n".join([text, *(f"note: {line}" for line in maintenance({"maintenance": others}))]),
+        "\n".join([text, *(f"note: {line}" for line in maintenance_lines({"maintenance": others}))]),
         {"ok": True, "text": text},
     )
 
@@ -102,7 +102,7 @@ def show(session: Session) -> None:
     if now["wait_s"] > now["lease_s"]:
         head += ", until the last long lease has expired"
     session.print_result(
-        "\n".join([head, *(maintenance({"maintenance": rows}) or ["no timeout multiplier is set"])]),
+        "\n".join([head, *(maintenance_lines({"maintenance": rows}) or ["no timeout multiplier is set"])]),
         {**now, "stretches": rows},
     )
 

@@ -155,9 +155,9 @@ def version_text() -> str:
 
 
 def status_text(status: dict[str, Any]) -> str:
-    from sundog.terminal.overview import overview
+    from sundog.terminal.overview import render_overview
 
-    return overview(status, {}, show.Page()) + "\n"
+    return render_overview(status, {}, show.TerminalSize()) + "\n"
 
 
 def host_check_text() -> str:

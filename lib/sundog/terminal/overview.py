@@ -1,7 +1,7 @@
 """Renders the output of `sundog status`: first the problems, then the nodes and groups. It uses only the status.
 
 The coordinator reports the problems. A coordinator of an earlier version sends no `problems`, and only then does
-`wrong` derive them from the other fields.
+`derive_problems` derive them from the other fields.
 """
 
 from datetime import datetime, timezone
@@ -10,20 +10,22 @@ from typing import Any, Collection, Iterable, Mapping, Sequence
 from sundog.language import localise
 from sundog.terminal import problems, show
 from sundog.terminal.colour import coloured
-from sundog.terminal.show import Page, printable
+from sundog.terminal.show import TerminalSize, printable
 
 Status = Mapping[str, Any]
 #: For each group without a ready standby, the reason why no other node can run it.
-Alone = Mapping[str, str]
+StandbyProblems = Mapping[str, str]
 #: Terminal lines that the output cannot use: the command line and the next prompt.
-TAKEN = 3
-MOST_NAMES = 6
+RESERVED_LINES = 3
+MAX_NAMES = 6
 #: Problems for which the overview has a more detailed line from another field of the status.
 _SHOWN_IN_DETAIL = ("maintenance", "node-detached", "stale-mirror")
 _HEALTH_COLOURS = {"ok": "green", "critical": "red"}
 
 
-def overview(status: Status, without_standby: Alone, page: Page, every: bool = False, remote: bool = False) -> str:
+def render_overview(
+    status: Status, without_standby: StandbyProblems, page: TerminalSize, every: bool = False, remote: bool = False
+) -> str:
     """Render the status.
 
     With `every`, list each group even if the terminal is too short. `remote` means that the status is from another
@@ -39,72 +41,76 @@ def overview(status: Status, without_standby: Alone, page: Page, every: bool = F
     if status.get("mode") == "single":
         first = f"single host {status['node']}, configuration {status.get('config_version')}"
         without_standby = {}
-    lines = [line for text in (first, status.get("waits")) if text for line in show.wrapped(localise(text), page.width)]
+    lines = [
+        line for text in (first, status.get("waits")) if text for line in show.wrap_text(localise(text), page.width)
+    ]
     troubled: Collection[str]
     if "problems" in status:
         troubled = [name for name, group in status["groups"].items() if not group.get("serving")]
-        lines += verdict(status, page, every)
-        notes = [*dropped(status), *never_good(status), *untrusted_probes(status)]
+        lines += health_lines(status, page, every)
+        notes = [*dropped_frame_lines(status), *unverified_monitor_lines(status), *untrusted_probe_lines(status)]
     else:
         troubled = troubles = {
-            name: text for name, group in status["groups"].items() if (text := unheard(status, group) or trouble(group))
+            name: text
+            for name, group in status["groups"].items()
+            if (text := owner_down_warning(status, group) or describe_outage(group))
         }
-        lines += section("PROBLEMS", wrong(status, troubles, without_standby), page, "red")
-        notes = warnings(status)
-    lines += section("MAINTENANCE", [*maintenance(status), *detached(status)], page, "yellow")
-    moving = [show.under_way(name, group) for name, group in status["groups"].items()]
-    lines += section("UNDER WAY", [line for line in moving if line], page, "yellow")
-    lines += ["", *show.table(show.NODE_HEAD, nodes(status, page), page).split("\n")]
+        lines += render_section("PROBLEMS", derive_problems(status, troubles, without_standby), page, "red")
+        notes = warning_lines(status)
+    lines += render_section("MAINTENANCE", [*maintenance_lines(status), *detached_node_lines(status)], page, "yellow")
+    moving = [show.describe_progress(name, group) for name, group in status["groups"].items()]
+    lines += render_section("UNDER WAY", [line for line in moving if line], page, "yellow")
+    lines += ["", *show.table(show.NODE_COLUMNS, node_table_rows(status, page), page).split("\n")]
     end = [
         line
-        for text in (*versions(status), *notes, *arbiter(status))
-        for line in show.wrapped(localise(text), page.width, "  ")
+        for text in (*version_lines(status), *notes, *tie_breaker_lines(status))
+        for line in show.wrap_text(localise(text), page.width, "  ")
     ]
     end = ["", *end] if end else []
-    room = page.height - TAKEN - len(lines) - len(end) - 2
+    room = page.height - RESERVED_LINES - len(lines) - len(end) - 2
     max_lines = max(room, 1) if page.height and not every else 0
-    table = groups(status, troubled, page, max_lines)
+    table = group_table(status, troubled, page, max_lines)
     return "\n".join([*lines, "", *table, *end])
 
 
-def verdict(status: Status, page: Page, every: bool) -> list[str]:
+def health_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
     """Return the health line, and the problems that no other section shows."""
     health = status["health"]
-    moving = {name for name, group in status["groups"].items() if show.under_way(name, group)}
+    moving = {name for name, group in status["groups"].items() if show.describe_progress(name, group)}
     shown = [
         problem
         for problem in status["problems"]
         if problem["code"] not in _SHOWN_IN_DETAIL
         and not (problem["code"] == "group-in-transition" and problem["group"] in moving)
     ]
-    stale = [line for name, group in status["groups"].items() for line in show.stale_pools(name, group)]
-    known = problems.lines((problem for problem in shown if problem["severity"] != "unknown"), every)
-    unknown = problems.lines((problem for problem in shown if problem["severity"] == "unknown"), every)
+    stale = [line for name, group in status["groups"].items() for line in show.stale_pool_lines(name, group)]
+    known = problems.format_problems((problem for problem in shown if problem["severity"] != "unknown"), every)
+    unknown = problems.format_problems((problem for problem in shown if problem["severity"] == "unknown"), every)
     line = localise(f"health: {health}")
     return [
         coloured(line, _HEALTH_COLOURS.get(health, "yellow")) if page.width else line,
-        *section("PROBLEMS", [*known, *stale], page, "red"),
-        *section("UNKNOWN", unknown, page, "yellow"),
+        *render_section("PROBLEMS", [*known, *stale], page, "red"),
+        *render_section("UNKNOWN", unknown, page, "yellow"),
     ]
 
 
-def section(head: str, items: Sequence[str], page: Page, colour: str) -> list[str]:
+def render_section(head: str, items: Sequence[str], page: TerminalSize, colour: str) -> list[str]:
     """Return a heading with its indented items, or no lines if there are no items."""
-    lines = [line for text in items for line in show.wrapped(f"  {printable(localise(text))}", page.width, "    ")]
+    lines = [line for text in items for line in show.wrap_text(f"  {printable(localise(text))}", page.width, "    ")]
     return ["", coloured(localise(head), f"bold {colour}") if page.width else localise(head), *lines] if lines else []
 
 
-def maintenance(status: Status) -> list[str]:
+def maintenance_lines(status: Status) -> list[str]:
     """Return a line for each maintenance record, with its reason, author and expiry."""
     return [
         f"{entry['what']} is {entry['done']} "
-        f"{'until ' + when(entry['until']) if entry['until'] else 'until it is resumed'}"
-        f", since {when(entry['since'])}: {entry['reason']} ({entry['by']})"
+        f"{'until ' + format_time(entry['until']) if entry['until'] else 'until it is resumed'}"
+        f", since {format_time(entry['since'])}: {entry['reason']} ({entry['by']})"
         for entry in status.get("maintenance") or ()
     ]
 
 
-def detached(status: Status) -> list[str]:
+def detached_node_lines(status: Status) -> list[str]:
     return [
         f"{name} runs its groups without a coordinator, so they have no health checks and no failover: 'svcadm "
         "enable -r "
@@ -114,7 +120,7 @@ def detached(status: Status) -> list[str]:
     ]
 
 
-def versions(status: Status) -> list[str]:
+def version_lines(status: Status) -> list[str]:
     """Return one line with the Sundog version of each node."""
     hosts: dict[str, list[str]] = {}
     for name, node in status["nodes"].items():
@@ -124,23 +130,23 @@ def versions(status: Status) -> list[str]:
     return [printable(f"version {'; '.join(parts)}")] if parts else []
 
 
-def when(seconds: float) -> str:
+def format_time(seconds: float) -> str:
     """Format a Unix time in this host's time zone."""
-    return show.clock(datetime.fromtimestamp(seconds, timezone.utc).isoformat())
+    return show.format_clock_time(datetime.fromtimestamp(seconds, timezone.utc).isoformat())
 
 
-def nodes(status: Status, on: Page) -> list[show.Row]:
+def node_table_rows(status: Status, on: TerminalSize) -> list[show.Row]:
     """Return the rows of the node table. If the links would take too much width, those that are up are only counted."""
     rows = show.node_rows(status)
     if on.width and any(len(row[3]) > on.width // 3 for row in rows):
         return [
-            (*row[:3], links(status["nodes"][name].get("links") or {}), row[4])
+            (*row[:3], summarise_links(status["nodes"][name].get("links") or {}), row[4])
             for name, row in zip(status["nodes"], rows)
         ]
     return rows
 
 
-def links(states: Mapping[str, str]) -> str:
+def summarise_links(states: Mapping[str, str]) -> str:
     up = sum(state == "up" for state in states.values())
     return (
         ", ".join([f"{link} {state}" for link, state in states.items() if state != "up"] + ([f"{up} up"] if up else []))
@@ -148,29 +154,29 @@ def links(states: Mapping[str, str]) -> str:
     )
 
 
-def groups(status: Status, troubled: Collection[str], page: Page, max_lines: int) -> list[str]:
+def group_table(status: Status, troubled: Collection[str], page: TerminalSize, max_lines: int) -> list[str]:
     """Return the table of groups.
 
     If it needs more than `max_lines` lines, healthy groups are only counted; 0 means no limit.
     """
     shown = status["groups"]
     if max_lines and len(shown) > max_lines:
-        shown = {name: group for name, group in shown.items() if name in troubled or not at_rest(group)}
+        shown = {name: group for name, group in shown.items() if name in troubled or not is_settled(group)}
     # At a terminal, the details of single resources are already shown among the problems.
     rows = show.group_rows({"groups": shown}, brief=bool(page.width))
     more = len(status["groups"]) - len(shown)
     summary = f"{more} {'more ' if rows else ''}groups are online and healthy: 'sundog status --all' lists them"
     return [
-        *(show.table(show.GROUP_HEAD, rows, page, cut=True).split("\n") if rows or not more else []),
+        *(show.table(show.GROUP_COLUMNS, rows, page, cut=True).split("\n") if rows or not more else []),
         *([localise(summary)] if more else []),
     ]
 
 
-def at_rest(group: Mapping[str, Any]) -> bool:
+def is_settled(group: Mapping[str, Any]) -> bool:
     return bool(group["state"] == "online" and not group.get("doing"))
 
 
-def wrong(status: Status, troubles: Mapping[str, str], without_standby: Alone) -> list[str]:
+def derive_problems(status: Status, troubles: Mapping[str, str], without_standby: StandbyProblems) -> list[str]:
     """Derive the problems, worst first, from the status of a coordinator that does not report them."""
     of_groups = status["groups"].items()
     outside = status["nodes"].get(status["node"], {}).get("state") == "out"
@@ -184,12 +190,12 @@ def wrong(status: Status, troubles: Mapping[str, str], without_standby: Alone) -
     )
     return [
         *lost,
-        *together(troubles.items()),
-        *strays(status, troubles),
-        *layout_failures(status),
+        *merge_by_text(troubles.items()),
+        *stray_lines(status, troubles),
+        *smf_setup_failure_lines(status),
         *(
             f"{name}: {'not in the cluster' if node['state'] == 'out' else node['state']} for "
-            f"{show.age(node.get('since_s'))}"
+            f"{show.format_age(node.get('since_s'))}"
             for name, node in status["nodes"].items()
             if node["state"] != "up" and not (outside and node["state"] == "unknown")
         ),
@@ -200,25 +206,25 @@ def wrong(status: Status, troubles: Mapping[str, str], without_standby: Alone) -
             for link, state in (node.get("links") or {}).items()
             if state in ("lost", "down")
         ),
-        *not_emptied(status),
-        *sick(status),
-        *failures(status),
-        *together(
+        *incomplete_drain_lines(status),
+        *host_problem_lines(status),
+        *failure_lines(status),
+        *merge_by_text(
             (name, f"no other node can run it: {reason}")
             for name, reason in without_standby.items()
             if not status["groups"].get(name, {}).get("strays")
         ),
-        *together(
+        *merge_by_text(
             (name, f"{group['misplaced']}; see 'sundog balance'") for name, group in of_groups if group.get("misplaced")
         ),
-        *(line for name, group in of_groups for line in show.stale_pools(name, group)),
-        *fence_troubles(status),
-        *dropped(status),
-        *never_good(status),
+        *(line for name, group in of_groups for line in show.stale_pool_lines(name, group)),
+        *fence_problem_lines(status),
+        *dropped_frame_lines(status),
+        *unverified_monitor_lines(status),
     ]
 
 
-def strays(status: Status, troubles: Mapping[str, str]) -> list[str]:
+def stray_lines(status: Status, troubles: Mapping[str, str]) -> list[str]:
     """Return a line for each resource that is active without a permit, unless the group's own line mentions it."""
     return [
         f"{name}: {stray['text']}; it starts on no other node meanwhile"
@@ -228,7 +234,7 @@ def strays(status: Status, troubles: Mapping[str, str]) -> list[str]:
     ]
 
 
-def layout_failures(answer: Mapping[str, Any]) -> list[str]:
+def smf_setup_failure_lines(answer: Mapping[str, Any]) -> list[str]:
     """Describe the SMF setup failures in a status or an apply reply.
 
     Groups with the same node and cause share a line.
@@ -239,18 +245,18 @@ def layout_failures(answer: Mapping[str, Any]) -> list[str]:
             [failure["group"]] if failure["group"] else []
         )
     return [
-        f"{node} cannot set up the SMF instances of {named(names)}: {printable(cause)}"
+        f"{node} cannot set up the SMF instances of {abbreviate_names(names)}: {printable(cause)}"
         if names
         else f"{node} cannot take the configuration: {printable(cause)}"
         for (node, cause), names in groups.items()
     ]
 
 
-def never_good(status: Status) -> list[str]:
+def unverified_monitor_lines(status: Status) -> list[str]:
     """Return a warning for each unverified monitor of this node's groups. Only the owner has the check results."""
     frozen = {entry["what"] for entry in status.get("maintenance") or ()}
     lines = (
-        show.never_good(name, monitor, status["node"], entry)
+        show.unverified_monitor_warning(name, monitor, status["node"], entry)
         for name, group in status["groups"].items()
         for monitor, entry in (group.get("monitors") or {}).items()
         if f"{name}.{monitor}" not in frozen
@@ -258,25 +264,25 @@ def never_good(status: Status) -> list[str]:
     return [line for line in lines if line]
 
 
-def not_emptied(status: Status) -> list[str]:
+def incomplete_drain_lines(status: Status) -> list[str]:
     """List the groups that still run on a drained node, so that an operator does not reboot it under them."""
     drained = {entry["what"] for entry in status.get("maintenance") or () if entry["done"] == "drained"}
-    return together(
+    return merge_by_text(
         (name, f"still on {group['owner']}, which is drained")
         for name, group in status["groups"].items()
         if group["state"] == "online" and f"node {group['owner']}" in drained
     )
 
 
-def set_aside(status: Status) -> list[str]:
+def move_blocking_maintenance_lines(status: Status) -> list[str]:
     """Return the maintenance records that keep groups from moving."""
     kinds = ("the cluster", "group ", "node ")
-    return maintenance(
+    return maintenance_lines(
         {"maintenance": [entry for entry in status.get("maintenance") or () if entry["what"].startswith(kinds)]}
     )
 
 
-def unheard(status: Status, group: Mapping[str, Any]) -> str:
+def owner_down_warning(status: Status, group: Mapping[str, Any]) -> str:
     """Return a warning if the group's owner is down, else "".
 
     The ledger lists the group as online until the failover, which a timeout multiplier or fencing can delay for long.
@@ -286,38 +292,40 @@ def unheard(status: Status, group: Mapping[str, Any]) -> str:
     return f"may not be serving: {group['owner']} is down" if silent else ""
 
 
-def trouble(group: Mapping[str, Any]) -> str:
+def describe_outage(group: Mapping[str, Any]) -> str:
     """Return why the group is fully or partly out of service, or ""."""
     if group["state"] == "stop-failed":
-        return f"does not stop on {group['owner']}: {show.reason(group)}"
+        return f"does not stop on {group['owner']}: {show.format_reason(group)}"
     if group["state"] == "offline" and group.get("wanted") == "online":
-        return f"offline: {show.reason(group) or 'no reason is known'}"
-    details = list(show.odd(group).values()) if group["state"] == "online" and not group.get("doing") else []
+        return f"offline: {show.format_reason(group) or 'no reason is known'}"
+    details = (
+        list(show.abnormal_resources(group).values()) if group["state"] == "online" and not group.get("doing") else []
+    )
     details += [
         f"monitor {name} failed: {result['said']}"
         for name, result in (group.get("monitors") or {}).items()
         if result["state"] == "bad"
     ]
     # Only the owner has the check results. Other nodes learn from the ledger that a group is unhealthy.
-    return ", ".join(details) or (show.reason(group) if group.get("ill") else "")
+    return ", ".join(details) or (show.format_reason(group) if group.get("ill") else "")
 
 
-def together(entries: Iterable[tuple[str, str]]) -> list[str]:
+def merge_by_text(entries: Iterable[tuple[str, str]]) -> list[str]:
     """Merge names that have the same text into one line, such as "web, db: offline". Skip names without a text."""
     names: dict[str, list[str]] = {}
     for name, text in entries:
         if text:
             names.setdefault(text, []).append(name)
-    return [f"{named(members)}: {text}" for text, members in names.items()]
+    return [f"{abbreviate_names(members)}: {text}" for text, members in names.items()]
 
 
-def named(names: Sequence[str]) -> str:
-    if len(names) <= MOST_NAMES:
+def abbreviate_names(names: Sequence[str]) -> str:
+    if len(names) <= MAX_NAMES:
         return ", ".join(names)
-    return f"{', '.join(names[: MOST_NAMES - 1])} and {len(names) - MOST_NAMES + 1} more"
+    return f"{', '.join(names[: MAX_NAMES - 1])} and {len(names) - MAX_NAMES + 1} more"
 
 
-def failures(status: Status) -> list[str]:
+def failure_lines(status: Status) -> list[str]:
     return [
         f"{name} failed on {failure['node']}"
         + (f" {failure['count']} times" if failure.get("count", 1) > 1 else "")
@@ -328,7 +336,7 @@ def failures(status: Status) -> list[str]:
     ]
 
 
-def warnings(status: Status) -> list[str]:
+def warning_lines(status: Status) -> list[str]:
     """Return the warnings of health checks, and a line if the checks are not running."""
     lines = [
         f"{name}: {check}: {printable(result['warning'])}"
@@ -341,7 +349,7 @@ def warnings(status: Status) -> list[str]:
         for name, result in (status.get("monitors") or {}).items()
         if result.get("warning")
     ]
-    lines += untrusted_probes(status)
+    lines += untrusted_probe_lines(status)
     reasons = {
         result["said"]
         for group in status["groups"].values()
@@ -351,7 +359,7 @@ def warnings(status: Status) -> list[str]:
     return lines + [f"health checks are not running on {status['node']}: {reason}" for reason in sorted(reasons)]
 
 
-def untrusted_probes(status: Status) -> list[str]:
+def untrusted_probe_lines(status: Status) -> list[str]:
     return [
         f"{name}: {resource}: its probe succeeds even where it is stopped, so a second copy would go unnoticed"
         for name, group in status["groups"].items()
@@ -359,14 +367,14 @@ def untrusted_probes(status: Status) -> list[str]:
     ]
 
 
-def arbiter(status: Status) -> list[str]:
+def tie_breaker_lines(status: Status) -> list[str]:
     """Return the state of the tie-breaker's ping targets, as seen from this node."""
     targets = (status.get("arbiter") or {}).get("targets") or {}
     states = ", ".join(f"{name} {'answers' if target['answers'] else 'is silent'}" for name, target in targets.items())
     return [f"ping tie-breaker: {states}; {status['arbiter']['threshold']} must answer"] if targets else []
 
 
-def sick(status: Status) -> list[str]:
+def host_problem_lines(status: Status) -> list[str]:
     """Return the failed health checks of this host, and a failing hardware watchdog."""
     host = dict(status.get("host") or {})
     failfast = host.pop("failfast", None) or {}
@@ -381,7 +389,7 @@ def sick(status: Status) -> list[str]:
     return lines
 
 
-def fence_troubles(status: Status) -> list[str]:
+def fence_problem_lines(status: Status) -> list[str]:
     return [
         f"fence device {level['device']} of {node} does not work: {printable(level['error'])}"
         for node, levels in (status.get("fence") or {}).items()
@@ -390,7 +398,7 @@ def fence_troubles(status: Status) -> list[str]:
     ]
 
 
-def dropped(status: Status) -> list[str]:
+def dropped_frame_lines(status: Status) -> list[str]:
     counts = (status.get("counters") or {}).get("dropped") or {}
     reasons = (
         ("key", "with a wrong key (another cluster on this network, or another key file)"),

@@ -10,21 +10,23 @@ from sundog.terminal import show
 Problem = Mapping[str, Any]
 
 #: If more problems have the same code, as when a node with many groups is down, the rest share a line.
-MOST_OF_A_CODE = 4
+MAX_LINES_PER_CODE = 4
 
 
 def describe(problem: Problem) -> str:
     """Return the message with its age and remedy."""
     message, remedy = (localise(show.printable(problem[key])) for key in ("message", "remedy"))
-    return f"{message} ({localise(show.age(problem['since_s']))}); {remedy}"
+    return f"{message} ({localise(show.format_age(problem['since_s']))}); {remedy}"
 
 
-def lines(problems: Iterable[Problem], every: bool, prefix: Callable[[Problem], str] = lambda problem: "") -> list[str]:
+def format_problems(
+    problems: Iterable[Problem], every: bool, prefix: Callable[[Problem], str] = lambda problem: ""
+) -> list[str]:
     """Return a line for each problem. Problems are sorted worst first, so those with the same code are adjacent."""
     result = []
     for _, run in groupby(problems, key=lambda problem: problem["code"]):
         alike = list(run)
-        shown = len(alike) if every or len(alike) <= MOST_OF_A_CODE else MOST_OF_A_CODE - 1
+        shown = len(alike) if every or len(alike) <= MAX_LINES_PER_CODE else MAX_LINES_PER_CODE - 1
         result += [prefix(problem) + describe(problem) for problem in alike[:shown]]
         if alike[shown:]:
             names = join_names(list(dict.fromkeys(problem["subject"]["name"] for problem in alike[shown:])))

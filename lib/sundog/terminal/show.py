@@ -13,7 +13,7 @@ from sundog.text import printable as printable
 from sundog.text import shorten
 
 Row = Sequence[str]
-LEAST = 20  # minimum width of a table's last column
+MIN_LAST_COLUMN_WIDTH = 20  # minimum width of a table's last column
 COLOURS: Mapping[str, str] = {
     "up": "green",
     "online": "green",
@@ -28,93 +28,101 @@ COLOURS: Mapping[str, str] = {
 }
 
 #: Columns that contain Sundog's own text. The others contain names, which are never translated.
-_WORDY = frozenset(("STATE", "FOR", "WHY", "VERDICT", "WHAT", "CAUSE", "LASTED", "AWAY"))
+_TRANSLATED_COLUMNS = frozenset(("STATE", "FOR", "WHY", "VERDICT", "WHAT", "CAUSE", "LASTED", "AWAY"))
 #: Inserted before each double-width character during layout, so that a text's length equals its width.
-_HALF = "\uffff"
+_WIDE_PADDING = "\uffff"
 
 #: The escape sequences that Sundog itself emits: bold, red, green, yellow and reset.
-_DRAWN = re.compile(r"(\x1b\[(?:0|1|31|32|33)(?:;(?:1|31|32|33))*m)")
+_OWN_ESCAPES = re.compile(r"(\x1b\[(?:0|1|31|32|33)(?:;(?:1|31|32|33))*m)")
 
 
-def fit(text: str) -> str:
+def sanitise(text: str) -> str:
     """Remove all control sequences except Sundog's own colours, because `text` may quote untrusted output."""
-    return "".join(part if place % 2 else sanitize(part) for place, part in enumerate(_DRAWN.split(text)))
+    return "".join(part if place % 2 else sanitize(part) for place, part in enumerate(_OWN_ESCAPES.split(text)))
 
 
-class Page(NamedTuple):
+class TerminalSize(NamedTuple):
     """The size of the terminal. Both values are 0 for a pipe, which also gets no colours."""
 
     width: int = 0
     height: int = 0
 
 
-def page() -> Page:
+def terminal_size() -> TerminalSize:
     if not sys.stdout.isatty():
-        return Page()
+        return TerminalSize()
     import shutil
 
-    return Page(*shutil.get_terminal_size())
+    return TerminalSize(*shutil.get_terminal_size())
 
 
-def table(head: Row, rows: Sequence[Row], on: Optional[Page] = None, cut: bool = False) -> str:
+def table(head: Row, rows: Sequence[Row], on: Optional[TerminalSize] = None, cut: bool = False) -> str:
     """Format a table with aligned columns. With `cut`, the last column is truncated instead of wrapped."""
     worded = lru_cache(maxsize=None)(localise)  # hundreds of rows may have the same text
-    rows = [_laid_out([worded(cell) if name in _WORDY else cell for name, cell in zip(head, row)]) for row in rows]
-    head = [_widened(localise(name)) for name in head]
-    width = (on or page()).width
-    return (drawn(head, rows, width, cut) if width else plain(head, rows)).replace(_HALF, "")
+    rows = [
+        _prepare_row([worded(cell) if name in _TRANSLATED_COLUMNS else cell for name, cell in zip(head, row)])
+        for row in rows
+    ]
+    head = [_pad_wide_characters(localise(name)) for name in head]
+    width = (on or terminal_size()).width
+    return (coloured_table(head, rows, width, cut) if width else plain_table(head, rows)).replace(_WIDE_PADDING, "")
 
 
-def _laid_out(row: Row) -> Row:
+def _prepare_row(row: Row) -> Row:
     whole = "".join(row)
-    return row if whole.isascii() and whole.isprintable() else [_widened(printable(cell)) for cell in row]
+    return row if whole.isascii() and whole.isprintable() else [_pad_wide_characters(printable(cell)) for cell in row]
 
 
-def _widened(text: str) -> str:
+def _pad_wide_characters(text: str) -> str:
     if text.isascii():
         return text
     from unicodedata import east_asian_width
 
-    return "".join(_HALF + c if east_asian_width(c) in "WF" else c for c in text.replace(_HALF, ""))
+    return "".join(_WIDE_PADDING + c if east_asian_width(c) in "WF" else c for c in text.replace(_WIDE_PADDING, ""))
 
 
-def plain(head: Row, rows: Sequence[Row]) -> str:
-    widths = widths_of(head, rows)
+def plain_table(head: Row, rows: Sequence[Row]) -> str:
+    widths = column_widths(head, rows)
     return "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in (head, *rows))
 
 
-def widths_of(head: Row, rows: Sequence[Row]) -> list[int]:
+def column_widths(head: Row, rows: Sequence[Row]) -> list[int]:
     return [max(map(len, column)) for column in zip(head, *rows)]
 
 
-def drawn(head: Row, rows: Sequence[Row], width: int, cut: bool = False) -> str:
+def coloured_table(head: Row, rows: Sequence[Row], width: int, cut: bool = False) -> str:
     """Format a table in colour. The last column is narrowed to fit `width`, as far as possible."""
-    *before, _ = widths_of(head, rows)
-    max_width = max(width - sum(before) - 2 * len(before), LEAST)
+    *before, _ = column_widths(head, rows)
+    max_width = max(width - sum(before) - 2 * len(before), MIN_LAST_COLUMN_WIDTH)
     lines = [
         "  ".join(
             coloured(cell, "bold") + " " * (wide - len(cell)) for cell, wide in zip(head, [*before, len(head[-1])])
         )
     ]
     for *cells, last in rows:
-        first, *more = [shortened(last, max_width)] if cut else wrapped(last, max_width)
-        begin = "".join(painted(cell) + " " * (wide - len(cell) + 2) for cell, wide in zip(cells, before))
-        lines += [(begin + painted(first)).rstrip(), *(" " * (sum(before) + 2 * len(before)) + line for line in more)]
+        first, *more = [truncate(last, max_width)] if cut else wrap_text(last, max_width)
+        begin = "".join(colour_state(cell) + " " * (wide - len(cell) + 2) for cell, wide in zip(cells, before))
+        lines += [
+            (begin + colour_state(first)).rstrip(),
+            *(" " * (sum(before) + 2 * len(before)) + line for line in more),
+        ]
     return "\n".join(lines)
 
 
-def painted(cell: str) -> str:
+def colour_state(cell: str) -> str:
     word = (
-        cell if cell.isascii() else next((state for state in COLOURS if localise(state) == cell.replace(_HALF, "")), "")
+        cell
+        if cell.isascii()
+        else next((state for state in COLOURS if localise(state) == cell.replace(_WIDE_PADDING, "")), "")
     )
     return coloured(cell, COLOURS[word]) if word in COLOURS else cell
 
 
-def shortened(text: str, room: int) -> str:
+def truncate(text: str, room: int) -> str:
     return shorten(text, room, "…")
 
 
-def wrapped(text: str, width: int, indent: str = "") -> list[str]:
+def wrap_text(text: str, width: int, indent: str = "") -> list[str]:
     """Wrap `text` into at least one line. A width of 0 means no limit."""
     if not width:
         return [text]
@@ -122,13 +130,15 @@ def wrapped(text: str, width: int, indent: str = "") -> list[str]:
         return [text.rstrip()]
     import textwrap
 
-    text = _widened(text)
+    text = _pad_wide_characters(text)
     # A break between the halves of a character makes the next line one column longer.
-    lines = textwrap.wrap(text, max(width - (_HALF in text), 1), subsequent_indent=indent, break_on_hyphens=False)
-    return [line.replace(_HALF, "") for line in lines] or [""]
+    lines = textwrap.wrap(
+        text, max(width - (_WIDE_PADDING in text), 1), subsequent_indent=indent, break_on_hyphens=False
+    )
+    return [line.replace(_WIDE_PADDING, "") for line in lines] or [""]
 
 
-def age(seconds: Any) -> str:
+def format_age(seconds: Any) -> str:
     """Format a duration in a single unit: 45 s, 12 min, 3 h, 9 d."""
     if not isinstance(seconds, (int, float)):
         return "-"
@@ -138,7 +148,7 @@ def age(seconds: Any) -> str:
     return f"{int(seconds)} s"
 
 
-def clock(instant: Optional[str]) -> str:
+def format_clock_time(instant: Optional[str]) -> str:
     """Format an ISO time in this host's time zone, as 12:03:10, with the date if it is not today."""
     try:
         at = datetime.fromisoformat((instant or "").replace("Z", "+00:00")).astimezone()
@@ -158,19 +168,19 @@ def groups_by_owner(status: Mapping[str, Any]) -> dict[Optional[str], list[str]]
 
 
 def node_rows(status: Mapping[str, Any]) -> list[Row]:
-    """Return the rows of the node table, for the columns in `NODE_HEAD`."""
+    """Return the rows of the node table, for the columns in `NODE_COLUMNS`."""
     by_owner = groups_by_owner(status)
     rows: list[Row] = []
     for name, node in status["nodes"].items():
         links = ", ".join(f"{link} {state}" for link, state in node.get("links", {}).items()) or "-"
         groups = " ".join(node.get("groups", by_owner.get(name, ()))) or "-"
         mark = "*" if name == status.get("leader") else ""
-        rows.append((name + mark, node["state"], age(node.get("since_s")), links, groups))
+        rows.append((name + mark, node["state"], format_age(node.get("since_s")), links, groups))
     return rows
 
 
-NODE_HEAD = ("NODE", "STATE", "FOR", "LINKS", "GROUPS")
-GROUP_HEAD = ("GROUP", "STATE", "FOR", "NODE", "RESOURCES", "WHY")
+NODE_COLUMNS = ("NODE", "STATE", "FOR", "LINKS", "GROUPS")
+GROUP_COLUMNS = ("GROUP", "STATE", "FOR", "NODE", "RESOURCES", "WHY")
 
 
 def group_rows(status: Mapping[str, Any], brief: bool = False) -> list[Row]:
@@ -181,8 +191,8 @@ def group_rows(status: Mapping[str, Any], brief: bool = False) -> list[Row]:
         state = group["state"] if group.get("wanted") in (None, "online") or group["state"] != "offline" else "off"
         if is_unconfirmed(group):
             state = "unknown"
-        lasts = f"{'>' if group.get('earlier') else ''}{age(group.get('since_s'))}"
-        rows.append((name, state, lasts, owner or "-", resources(group, brief), reason(group) or "-"))
+        lasts = f"{'>' if group.get('earlier') else ''}{format_age(group.get('since_s'))}"
+        rows.append((name, state, lasts, owner or "-", summarise_resources(group, brief), format_reason(group) or "-"))
     return rows
 
 
@@ -191,27 +201,27 @@ def is_unconfirmed(group: Mapping[str, Any]) -> bool:
     return group["state"] == "online" and set((group.get("resources") or {}).values()) == {"unknown"}
 
 
-def reason(group: Mapping[str, Any]) -> str:
+def format_reason(group: Mapping[str, Any]) -> str:
     """Return the reason for the group's state, and the time since which it applies."""
     text = str(group.get("why") or "")
-    since = clock(group.get("why_since"))
+    since = format_clock_time(group.get("why_since"))
     return f"{text} ({since})" if text and since and not group.get("why_earlier") else text
 
 
-def resources(group: Mapping[str, Any], brief: bool = False) -> str:
+def summarise_resources(group: Mapping[str, Any], brief: bool = False) -> str:
     """Return the count of healthy online resources, such as "2/3", and unless `brief` the details of the others."""
     states: dict[str, str] = group.get("resources") or {}
     if not states or group["state"] == "offline" and set(states.values()) <= {"offline", "disabled"}:
         return "-"
     if is_unconfirmed(group):
         return f"?/{len(states)}"
-    abnormal = odd(group)
+    abnormal = abnormal_resources(group)
     count = f"{len(states) - len(abnormal)}/{len(states)}"
-    details = [] if brief else [*abnormal.values(), *asides(group, abnormal)]
+    details = [] if brief else [*abnormal.values(), *health_check_notes(group, abnormal)]
     return f"{count} ({', '.join(details)})" if details else count
 
 
-def odd(group: Mapping[str, Any]) -> dict[str, str]:
+def abnormal_resources(group: Mapping[str, Any]) -> dict[str, str]:
     """Return a description of each resource that is not online or is unhealthy."""
     states: dict[str, str] = group.get("resources") or {}
     abnormal = {name: f"{name} {state}" for name, state in states.items() if state != "online"}
@@ -221,7 +231,7 @@ def odd(group: Mapping[str, Any]) -> dict[str, str]:
     return abnormal
 
 
-def asides(group: Mapping[str, Any], abnormal: Mapping[str, str]) -> Iterator[str]:
+def health_check_notes(group: Mapping[str, Any], abnormal: Mapping[str, str]) -> Iterator[str]:
     """Yield a note for each failed monitor, and for each resource without a health check that is not in `abnormal`."""
     for name, result in (group.get("watch") or {}).items():
         if result["state"] == "off" and name in group["resources"] and name not in abnormal:
@@ -231,7 +241,7 @@ def asides(group: Mapping[str, Any], abnormal: Mapping[str, str]) -> Iterator[st
             yield f"monitor {name} failed: {printable(result['said'])}"
 
 
-def never_good(group: str, monitor: str, node: str, row: Mapping[str, Any]) -> str:
+def unverified_monitor_warning(group: str, monitor: str, node: str, row: Mapping[str, Any]) -> str:
     """Return a warning if the monitor is unverified, else "". Such a monitor takes effect at its group's next start."""
     from sundog.core.cause.legacy import is_unverified
 
@@ -244,19 +254,19 @@ def never_good(group: str, monitor: str, node: str, row: Mapping[str, Any]) -> s
     )
 
 
-def stale_pools(name: str, group: Mapping[str, Any]) -> list[str]:
+def stale_pool_lines(name: str, group: Mapping[str, Any]) -> list[str]:
     """Return a line for each pool of the group that has a stale device."""
     rule = "the group starts only where a current one is visible"
     if group["state"] == "offline":
         rule += f", or by 'sundog group online {name} --accept-loss'"
     return [
-        f"{name}: pool {pool['pool']} has had a stale device for {age(pool['since_s'])}; "
+        f"{name}: pool {pool['pool']} has had a stale device for {format_age(pool['since_s'])}; "
         + ("an operator has accepted the loss for the next start" if pool["loss_accepted"] else rule)
         for pool in group.get("stale_pools", ())
     ]
 
 
-def under_way(name: str, group: Mapping[str, Any]) -> str:
+def describe_progress(name: str, group: Mapping[str, Any]) -> str:
     """Describe the operation in progress, such as "web is stopping on n1 for 12 s: zone web1 shuts down",
     or return "".
     """
@@ -266,12 +276,14 @@ def under_way(name: str, group: Mapping[str, Any]) -> str:
     doing = group.get("doing") or (group["state"] if group["state"] in ("starting", "stopping") else "")
     if not doing:
         return ""
-    lasts = f" for {age(group['since_s'])}" if doing == group["state"] and group.get("since_s") is not None else ""
+    lasts = (
+        f" for {format_age(group['since_s'])}" if doing == group["state"] and group.get("since_s") is not None else ""
+    )
     waits = f": {printable(group['waits_for'])}" if group.get("waits_for") else ""
     return f"{name} is {doing} on {group['owner']}{lasts}{waits}"
 
 
-def entry(entry: Mapping[str, Any]) -> str:
+def format_journal_entry(entry: Mapping[str, Any]) -> str:
     """Format one journal entry as a line."""
     about = " ".join(word for word in (entry.get("group"), entry.get("node")) if word)
     about = f"[{entry['host']}] {about:<12}" if entry.get("host") else about

@@ -52,7 +52,7 @@ def test_the_status_names_a_bad_answer_beside_the_resources() -> None:
         "resources": {"db": "online"},
         "monitors": {"page": {"state": "bad", "said": "status 503"}, "mail": {"state": "good", "said": ""}},
     }
-    assert show.resources(group) == "1/1 (monitor page failed: status 503)"
+    assert show.summarise_resources(group) == "1/1 (monitor page failed: status 503)"
 
 
 def test_a_check_of_the_host_names_a_password_that_a_monitor_has_not_got_here() -> None:

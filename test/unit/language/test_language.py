@@ -61,8 +61,8 @@ def test_an_error_is_japanese_and_its_json_english(japanese, tmp_path, capsys):
 
 
 def test_wide_characters_keep_columns_and_the_terminals_width(japanese):
-    assert show.table(("GROUP", "STATE", "NODE"), [("down", "online", "n1")], show.Page()).split("\n") == [
+    assert show.table(("GROUP", "STATE", "NODE"), [("down", "online", "n1")], show.TerminalSize()).split("\n") == [
         "グループ  状態        ホスト",
         "down      オンライン  n1",
     ]
-    assert max(len(line.encode("euc_jp")) for line in show.wrapped("a" + "あ" * 50 + "bあ" * 30, 20)) <= 20
+    assert max(len(line.encode("euc_jp")) for line in show.wrap_text("a" + "あ" * 50 + "bあ" * 30, 20)) <= 20

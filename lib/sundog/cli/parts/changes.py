@@ -19,7 +19,7 @@ from sundog.control.asker import current_user_label
 from sundog.json_types import Plain
 from sundog.solaris.log import sanitize
 from sundog.terminal import show
-from sundog.terminal.overview import layout_failures
+from sundog.terminal.overview import smf_setup_failure_lines
 
 _POLL_S = 0.2
 _MAX_REASONS = 3
@@ -140,7 +140,7 @@ def confirm_change(session: Session, change: Mapping[str, Any], name: str, yes: 
         raise Failed(change["refusal"], "--no-check skips the checks on the nodes" if change["hosts"] else "")
     should_ask = not yes and is_interactive(session)
     for text in [format_change(change)] if change["interrupts"] and not session.json else node_warnings(change):
-        click.echo(show.fit(text), err=True)
+        click.echo(show.sanitise(text), err=True)
     removed = ", ".join(change["nodes_removed"])
     if not yes and not should_ask and (removed or change["interrupts"]):
         raise Failed(f"nothing was applied: {name} would {_describe_disruption(change)}", "add --yes to confirm")
@@ -206,7 +206,7 @@ def report_result(session: Session, answer: Plain) -> None:
     failed = answer.get("failed")
     if answer.get("rolled_back") or answer.get("not_rolled_back"):
         raise _rollback_error(session, answer)
-    refused = layout_failures(answer)
+    refused = smf_setup_failure_lines(answer)
     if refused:
         session.facts.update(version=answer["version"], failed=failed, layout_failures=answer["layout_failures"])
         named = {failure["group"] for failure in answer["layout_failures"]}

@@ -46,7 +46,7 @@ def confirm(session: Session, plan: ForcedQuorumPlan) -> None:
             "confirmation needs a terminal, so quorum was not forced", "read the risk with --dry-run, then use --yes"
         )
     session.close()
-    click.echo(show.fit(f"{format_plan(plan)}\n"))
+    click.echo(show.sanitise(f"{format_plan(plan)}\n"))
     lost = ", ".join(plan["lost_nodes"])
     if not click.confirm(f"Have you made sure that {lost} cannot run? Force quorum" if lost else "Force quorum"):
         raise Failed("quorum was not forced")

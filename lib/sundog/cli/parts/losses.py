@@ -38,4 +38,4 @@ def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
 
 def _age(instant: str) -> str:
     at = datetime.fromisoformat(instant.replace("Z", "+00:00"))
-    return show.age(max((datetime.now(timezone.utc) - at).total_seconds(), 0))
+    return show.format_age(max((datetime.now(timezone.utc) - at).total_seconds(), 0))

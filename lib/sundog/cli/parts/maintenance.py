@@ -12,7 +12,7 @@ from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.wait import is_in_use, is_online, with_owner
 from sundog.control.client import Refused
-from sundog.terminal.show import age, under_way
+from sundog.terminal.show import describe_progress, format_age
 
 QUIET_S = 3.0  # after this long without a move, check whether the remaining groups can move at all
 _MAX_DURATION_S = 366 * 86400
@@ -134,7 +134,7 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
                 first = [
                     text
                     for name, group in session.control.status()["groups"].items()
-                    if name in remaining and (text := under_way(name, group))
+                    if name in remaining and (text := describe_progress(name, group))
                 ]
                 raise TimedOut(
                     f"not yet online elsewhere: {', '.join(remaining)}; the drain continues"
@@ -157,7 +157,7 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
                 before = remaining
                 quiet_since = time.monotonic()
     took = time.monotonic() - begin
-    end = f"for {age(for_s)}" if for_s else f"until 'sundog node resume {node}'"
+    end = f"for {format_age(for_s)}" if for_s else f"until 'sundog node resume {node}'"
     session.print_result(
         f"{node} is empty, after {took:.1f} s, and stays so {end}",
         {"ok": True, "text": text, "node": node, "elapsed_s": round(took, 3)},

@@ -20,7 +20,7 @@ _WARNING_TIMEOUT_S = 2.0
 def format_estimate(seconds: Optional[float]) -> str:
     if seconds is None:
         return "unknown"
-    return f"{seconds:.1f} s" if seconds < 120 else show.age(seconds)
+    return f"{seconds:.1f} s" if seconds < 120 else show.format_age(seconds)
 
 
 def show_previews(session: Session, goals: Sequence[GroupGoal]) -> None:
@@ -74,7 +74,11 @@ def find_unverified_monitors(session: Session, status: Mapping[str, Any]) -> dic
                 if (
                     monitor["group"]
                     and not monitor["frozen"]
-                    and (line := show.never_good(monitor["group"], monitor["monitor"], monitor["node"], monitor))
+                    and (
+                        line := show.unverified_monitor_warning(
+                            monitor["group"], monitor["monitor"], monitor["node"], monitor
+                        )
+                    )
                 ):
                     warnings.setdefault(monitor["group"], []).append(line)
     return warnings

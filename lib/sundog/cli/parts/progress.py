@@ -4,7 +4,7 @@ import sys
 import time
 from typing import Any
 
-from sundog.terminal.show import printable, shortened
+from sundog.terminal.show import printable, truncate
 
 SHOW_AFTER_S = 1.0
 CLEAR = "\r\x1b[K"
@@ -24,7 +24,7 @@ class Progress:
             import shutil
 
             width = shutil.get_terminal_size().columns - 10
-            self._write(f"{CLEAR}{shortened(printable(text), width)} ({took_s:.0f} s)")
+            self._write(f"{CLEAR}{truncate(printable(text), width)} ({took_s:.0f} s)")
             self._shown = True
 
     def close(self) -> None:

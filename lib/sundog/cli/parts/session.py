@@ -9,7 +9,7 @@ from sundog.cli.parts.progress import Progress
 from sundog.control.client import CONTROL, Control
 from sundog.errors import SundogError
 from sundog.language import localise
-from sundog.terminal.show import fit
+from sundog.terminal.show import sanitise
 
 FAILED = 1
 BAD = 2
@@ -74,7 +74,7 @@ class Session:
             answer = {**answer, "changed": self.facts["changed"]}
         # Translate only the first line. The others are tables, which are already translated, or quote a file.
         first, end, rest = text.partition("\n")
-        click.echo(as_json(answer) if self.json else fit(localise(first) + end + rest))
+        click.echo(as_json(answer) if self.json else sanitise(localise(first) + end + rest))
 
 
 def as_json(answer: Any) -> str:

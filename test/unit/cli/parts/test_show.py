@@ -11,17 +11,19 @@ ROWS = [("n1", "up"), ("node-22", "down")]
 
 
 def test_a_pipe_gets_plain_aligned_columns() -> None:
-    assert show.plain(HEAD, ROWS).splitlines() == ["NODE     STATE", "n1       up", "node-22  down"]
+    assert show.plain_table(HEAD, ROWS).splitlines() == ["NODE     STATE", "n1       up", "node-22  down"]
 
 
 def test_a_terminal_gets_the_same_cells_as_a_pipe() -> None:
-    drawn = re.sub(r"\x1b\[[0-9;]*m", "", show.drawn(HEAD, ROWS, 80))
+    drawn = re.sub(r"\x1b\[[0-9;]*m", "", show.coloured_table(HEAD, ROWS, 80))
     assert [line.split() for line in drawn.splitlines()] == [["NODE", "STATE"], ["n1", "up"], ["node-22", "down"]]
 
 
 def test_what_a_command_printed_cannot_drive_the_terminal() -> None:
     assert "\x1b" not in show.table(HEAD, [("n1", "failed: \x1b[2Jgone\nnext")])
-    line = show.entry({"time": "T", "severity": "error", "code": "X", "group": "web", "node": "", "text": "\x1b[2J\nz"})
+    line = show.format_journal_entry(
+        {"time": "T", "severity": "error", "code": "X", "group": "web", "node": "", "text": "\x1b[2J\nz"}
+    )
     assert "\x1b" not in line
     assert "\n" not in line
 
@@ -30,17 +32,17 @@ def test_what_a_command_printed_cannot_drive_the_terminal() -> None:
     ("seconds", "text"), [(0.4, "0 s"), (119, "119 s"), (120, "2 min"), (7200, "2 h"), (172800, "2 d"), (None, "-")]
 )
 def test_an_age_has_one_unit(seconds: float, text: str) -> None:
-    assert show.age(seconds) == text
+    assert show.format_age(seconds) == text
 
 
 def test_nothing_that_a_text_quotes_is_obeyed_by_a_terminal():
-    said = show.fit("\x1b[31mred\x1b[0m \x1b[2J\x1b]0;title\x07\x1b[8mhidden\nnext")
+    said = show.sanitise("\x1b[31mred\x1b[0m \x1b[2J\x1b]0;title\x07\x1b[8mhidden\nnext")
     assert said == "\x1b[31mred\x1b[0m hidden\nnext"
 
 
 def test_states_have_colours_unless_the_user_wants_none(monkeypatch) -> None:
     monkeypatch.setenv("TERM", "xterm")
     monkeypatch.delenv("NO_COLOR", raising=False)
-    assert show.fit(show.painted("down")) == "\x1b[31mdown\x1b[0m"
+    assert show.sanitise(show.colour_state("down")) == "\x1b[31mdown\x1b[0m"
     monkeypatch.setenv("NO_COLOR", "1")
-    assert show.painted("down") == "down"
+    assert show.colour_state("down") == "down"

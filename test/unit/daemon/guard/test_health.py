@@ -14,7 +14,7 @@ from sundog.daemon.guard.health import HostHealth, HostProblem
 from sundog.daemon.guard.orders import FailfastSettings
 from sundog.daemon.guard.probes import ProbeThread, check_disk_write, check_memory, check_process_start
 from sundog.solaris.watchdog import missing_prerequisites
-from sundog.terminal.overview import sick
+from sundog.terminal.overview import host_problem_lines
 
 LIBRARY = str(Path(health_module.__file__).parents[3])
 
@@ -140,7 +140,9 @@ def test_a_root_disk_that_hangs_is_not_written_about():
     host.look("root_disk", 30.0, None)
     assert (host.ends, host.told) == (1, [])
     assert host.health.status()["root_disk"] == "root_disk: the host does not respond"
-    assert sick({"node": "n1", "host": {**host.health.status(), "failfast": {"watchdog": "failing"}}}) == [
+    assert host_problem_lines(
+        {"node": "n1", "host": {**host.health.status(), "failfast": {"watchdog": "failing"}}}
+    ) == [
         "n1 is unhealthy: root_disk: the host does not respond",
         "n1: the hardware watchdog does not accept commands",
     ]

@@ -12,8 +12,8 @@ from sundog.daemon.monitors import liveness
 from sundog.daemon.reports import board, exchange, own, space
 from sundog.health import model, observe
 from sundog.resource.parts import instances
-from sundog.terminal.overview import overview
-from sundog.terminal.show import Page
+from sundog.terminal.overview import render_overview
+from sundog.terminal.show import TerminalSize
 from unit.daemon.test_three import Task, play
 
 pytestmark = pytest.mark.slow
@@ -193,7 +193,7 @@ def test_a_problem_keeps_its_age_when_the_leader_dies_and_a_node_without_quorum_
             ],
             (last,),
         )
-        printed = overview(status, {}, Page()).splitlines()
+        printed = render_overview(status, {}, TerminalSize()).splitlines()
         assert any(line.startswith("  no quorum: ") and "2 of 3 votes" in line for line in printed), printed
         assert (status["groups"]["web"]["serving"], status["groups"]["web"]["resources"]) == (None, {"app": "unknown"})
         assert all("network" in one["remedy"] for one in status["problems"] if one["code"] == "node-down")
