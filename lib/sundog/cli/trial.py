@@ -13,23 +13,23 @@ from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_s
 from sundog.config.fields import BadValue, Cidr
 from sundog.terminal import show
 from sundog.trial import report, zone
-from sundog.trial.alone import Wanted, alone
-from sundog.trial.course import FAILED, PASSED, Log, Outcome, carry_out
-from sundog.trial.far import Far, Served
-from sundog.trial.made import FOLDER, NAME, TrialFailed
-from sundog.trial.player import CLEAN, Player
-from sundog.trial.record import Recorder
-from sundog.trial.standins import StandIns
-from sundog.trial.together import together
+from sundog.trial.alone import TrialOptions, one_host_steps
+from sundog.trial.course import FAILED, PASSED, Log, StepOutcome, run_steps
+from sundog.trial.far import RemoteTrialHost, TrialServer
+from sundog.trial.made import NAME, TRIAL_DIRECTORY, TrialFailed
+from sundog.trial.player import CLEAN_COMMAND, TrialActions
+from sundog.trial.record import CommandRecorder
+from sundog.trial.standins import Anonymiser
+from sundog.trial.together import two_host_steps
 
 
 class LocalTestHost:
     """This host, as a participant in the self-test."""
 
     def __init__(self, log: Log) -> None:
-        self.run = Recorder()
+        self.run = CommandRecorder()
         self.log = log
-        self.player = Player(self.run)
+        self.player = TrialActions(self.run)
         self.name = os.uname().nodename
 
     def do(self, name: str, **given: Any) -> Any:
@@ -43,7 +43,7 @@ class LocalTestHost:
         self.player.made.close()
 
 
-Hosts = Sequence[Union[LocalTestHost, Far]]
+Hosts = Sequence[Union[LocalTestHost, RemoteTrialHost]]
 #: Disk space to reserve for the report, which is always smaller.
 REPORT_RESERVE_BYTES = 1 << 20
 
@@ -144,13 +144,13 @@ def command(
         return clean_leftovers(session, here)
     if serve:
         with handle_signals(here.run):
-            Served(here.run, here.player).serve(0, 1)
+            TrialServer(here.run, here.player).serve(0, 1)
         return 0
     with ExitStack() as stack:
-        hosts: list[Union[LocalTestHost, Far]] = [here]
+        hosts: list[Union[LocalTestHost, RemoteTrialHost]] = [here]
         stack.callback(here.close)
         if other:
-            hosts.append(Far(other, ssh, here.run.is_over, log))
+            hosts.append(RemoteTrialHost(other, ssh, here.run.is_over, log))
             stack.callback(hosts[1].close)
         facts = [host.do("facts") for host in hosts]
         wanted = choose_settings(common_brands(facts), address, zone_brand, zone_install, no_zone)
@@ -168,15 +168,15 @@ def command(
         path = path or time.strftime("sundog-trial-%Y%m%d-%H%M%S.txt")
         with open_report(path) as file:
             with handle_signals(here.run):
-                steps = together(here, hosts[1], wanted) if other else alone(here, wanted)
-                outcomes = carry_out(steps, hosts, log, lambda outcome: print_outcome(session, outcome))
+                steps = two_host_steps(here, hosts[1], wanted) if other else one_host_steps(here, wanted)
+                outcomes = run_steps(steps, hosts, log, lambda outcome: print_outcome(session, outcome))
                 outcomes.append(clean_up(here, hosts))
                 print_outcome(session, outcomes[-1])
             ours = [address.partition("/")[0]] if address else []
             about = {str(host_facts["name"]): host_facts for host_facts in facts}
             file.write(
-                report.written(
-                    outcomes, about, StandIns(publish), ours, [*describe_skipped(facts), *host_check_lines()]
+                report.render_report(
+                    outcomes, about, Anonymiser(publish), ours, [*describe_skipped(facts), *host_check_lines()]
                 )
             )
     return print_summary(session, outcomes, path, describe_skipped(facts))
@@ -197,7 +197,7 @@ def common_brands(facts: Sequence[dict[str, Any]]) -> list[str]:
     return [name for name in facts[0]["brands"] if all(name in host_facts["brands"] for host_facts in facts)]
 
 
-def prepare_hosts(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: Wanted) -> None:
+def prepare_hosts(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: TrialOptions) -> None:
     """Check the prerequisites, and lock the hosts against another self-test. Raises Failed, TrialFailed."""
     if len(hosts) > 1:
         first, second = facts
@@ -220,7 +220,7 @@ def prepare_hosts(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: Wanted)
             if wanted.address:  # check now, before the slow installation of a zone
                 host.do("free", cidr=wanted.address)
     except OSError as error:
-        raise Failed(f"{error.filename or FOLDER}: {error.strerror}") from None
+        raise Failed(f"{error.filename or TRIAL_DIRECTORY}: {error.strerror}") from None
 
 
 @contextmanager
@@ -252,36 +252,38 @@ def host_check_lines() -> list[str]:
     ]
 
 
-def choose_settings(known: Sequence[str], address: str, brand: str, install: str, no_zone: bool) -> Wanted:
+def choose_settings(known: Sequence[str], address: str, brand: str, install: str, no_zone: bool) -> TrialOptions:
     """Choose the zone brand and the other settings of the self-test. Raises Failed."""
     if no_zone:
-        return Wanted("", "", zone.BARE, address)
+        return TrialOptions("", "", zone.POOL_ONLY_SIZE, address)
     if brand and known and brand not in known:
         raise Failed(f"this host has no brand {brand}", f"it has {', '.join(known)}")
-    if brand and brand not in zone.WAYS and not install:
+    if brand and brand not in zone.BRAND_REQUIREMENTS and not install:
         raise Failed(
             f"a zone of brand {brand} is installed from an image",
             "name the image: --zone-install '-s FILE', as 'zoneadm install' takes it; or choose another brand: "
-            + ", ".join(name for name in zone.WAYS if name in known or not known),
+            + ", ".join(name for name in zone.BRAND_REQUIREMENTS if name in known or not known),
         )
-    brand = brand or zone.quickest(known)
+    brand = brand or zone.fastest_brand(known)
     if not brand:
         raise Failed(
             "this host has no zone brand that the self-test can install without an image",
             "name a brand and its image with --zone-brand BRAND --zone-install WORDS, or use --no-zone",
         )
-    return Wanted(brand, install, zone.WAYS.get(brand, zone.OTHER).size, address)
+    return TrialOptions(brand, install, zone.BRAND_REQUIREMENTS.get(brand, zone.OTHER_BRAND).size, address)
 
 
-def format_plan(facts: Sequence[dict[str, Any]], wanted: Wanted) -> str:
+def format_plan(facts: Sequence[dict[str, Any]], wanted: TrialOptions) -> str:
     names = [str(host_facts["name"]) for host_facts in facts]
     lines = [
         f"On this host ({names[0]}) {f'and on {names[1]} ' if names[1:] else ''}the self-test creates, and later "
         "removes:",
-        f"  a pool {NAME} in a file in {FOLDER}, which grows up to {wanted.size >> 20} MB",
+        f"  a pool {NAME} in a file in {TRIAL_DIRECTORY}, which grows up to {wanted.size >> 20} MB",
     ]
     if wanted.brand:
-        takes = "an unknown time" if wanted.install else zone.WAYS.get(wanted.brand, zone.OTHER).takes
+        takes = (
+            "an unknown time" if wanted.install else zone.BRAND_REQUIREMENTS.get(wanted.brand, zone.OTHER_BRAND).takes
+        )
         lines.append(f"  a zone {NAME} of brand {wanted.brand} on it; to install it takes {takes}")
     lines.append(
         f"  the address {wanted.address}, if it is not in use"
@@ -304,7 +306,7 @@ def format_plan(facts: Sequence[dict[str, Any]], wanted: Wanted) -> str:
 
 
 @contextmanager
-def handle_signals(run: Recorder) -> Iterator[None]:
+def handle_signals(run: CommandRecorder) -> Iterator[None]:
     """Make Ctrl-C, a hangup or SIGTERM end only the running command, so that the cleanup still takes place."""
     before = {number: signal.signal(number, run.end) for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)}
     try:
@@ -314,7 +316,7 @@ def handle_signals(run: Recorder) -> Iterator[None]:
             signal.signal(number, handler)
 
 
-def clean_up(here: LocalTestHost, hosts: Hosts) -> Outcome:
+def clean_up(here: LocalTestHost, hosts: Hosts) -> StepOutcome:
     """Remove everything that the self-test created, whatever has happened. Further signals do not interrupt this."""
     here.run.finish()
     begun = time.monotonic()
@@ -324,10 +326,10 @@ def clean_up(here: LocalTestHost, hosts: Hosts) -> Outcome:
             errors += [f"{host.name}: {text}" for text in host.do("clean")]
         except TrialFailed as error:
             errors.append(str(error))
-    return Outcome(
+    return StepOutcome(
         "take away all that was made",
         FAILED if errors else PASSED,
-        f"{'; '.join(errors)}; try again: {CLEAN}" if errors else "",
+        f"{'; '.join(errors)}; try again: {CLEAN_COMMAND}" if errors else "",
         time.monotonic() - begun,
         tuple(here.log),
     )
@@ -339,7 +341,7 @@ def clean_leftovers(session: Session, here: LocalTestHost) -> int:
         here.player.made.open()
         objects = list(here.player.made.things)
     except OSError as error:
-        raise Failed(f"{FOLDER}: {error.strerror}") from None
+        raise Failed(f"{TRIAL_DIRECTORY}: {error.strerror}") from None
     here.run.finish()
     errors = here.do("clean")
     if errors:
@@ -357,14 +359,14 @@ def print_progress(session: Session, text: str) -> None:
         click.echo("\n".join(map(show.printable, text.split("\n"))))
 
 
-def print_outcome(session: Session, outcome: Outcome) -> None:
+def print_outcome(session: Session, outcome: StepOutcome) -> None:
     print_progress(
         session,
         f"{outcome.verdict:7s} {outcome.took_s:6.1f} s  {outcome.text}" + (f": {outcome.said}" if outcome.said else ""),
     )
 
 
-def print_summary(session: Session, outcomes: list[Outcome], path: str, left_out: Sequence[str] = ()) -> int:
+def print_summary(session: Session, outcomes: list[StepOutcome], path: str, left_out: Sequence[str] = ()) -> int:
     """Print the summary, and return the exit status."""
     ok = all(outcome.verdict == PASSED for outcome in outcomes)
     steps: list[dict[str, Any]] = [

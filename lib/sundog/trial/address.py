@@ -17,15 +17,15 @@ from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm, neighbours
 from sundog.solaris.net.addresses import is_same_address, to_number
 from sundog.solaris.run import CommandFailed
-from sundog.trial.made import NAME, Made, TrialFailed
+from sundog.trial.made import NAME, CreatedObjects, TrialFailed
 
 DLADM = "/usr/sbin/dladm"
 STUB, OWN, WORLD = LINKS = "sdtrial0", "sdtrial1", "sdtrial2"
 #: Networks that are reserved for documentation, and therefore unused (RFC 5737).
 NETWORKS = ("192.0.2", "198.51.100", "203.0.113")
-FREE = "give a free address in one of this host's networks: --address ADDRESS/PREFIX"
-LOOK_S = 30.0
-HEARD_S = 5.0
+FREE_ADDRESS_REMEDY = "give a free address in one of this host's networks: --address ADDRESS/PREFIX"
+COMMAND_TIMEOUT_S = 30.0
+ARP_TIMEOUT_S = 5.0
 
 
 def free_network(present: Sequence[ipadm.AddressObject]) -> str:
@@ -33,11 +33,11 @@ def free_network(present: Sequence[ipadm.AddressObject]) -> str:
     for network in NETWORKS:
         if not any(existing.address.startswith(f"{network}.") for existing in present):
             return network
-    raise TrialFailed("this host has an address in every documentation network (RFC 5737)", FREE)
+    raise TrialFailed("this host has an address in every documentation network (RFC 5737)", FREE_ADDRESS_REMEDY)
 
 
-class Address:
-    def __init__(self, host: Host, made: Made) -> None:
+class TrialAddress:
+    def __init__(self, host: Host, made: CreatedObjects) -> None:
         self.host = host
         self.made = made
 
@@ -58,31 +58,33 @@ class Address:
             self.dladm("create-vnic", "-t", "-l", STUB, link)
             ipadm.create_interface(self.host.run, link)
         ipadm.create_address(self.host.run, f"{OWN}/host", f"{network}.1/24")
-        self.await_ok(f"{OWN}/host")
+        self.wait_until_ok(f"{OWN}/host")
         self.make(f"{network}.2/24")
 
-    def await_ok(self, name: str) -> None:
-        until = time.monotonic() + LOOK_S
+    def wait_until_ok(self, name: str) -> None:
+        until = time.monotonic() + COMMAND_TIMEOUT_S
         while not any(one.state == "ok" for one in ipadm.list_addresses(self.host.run, name)):
             if time.monotonic() > until:
-                raise TrialFailed(f"address object {name} is not ok after {LOOK_S:g} s", f"ipadm show-addr {name}")
+                raise TrialFailed(
+                    f"address object {name} is not ok after {COMMAND_TIMEOUT_S:g} s", f"ipadm show-addr {name}"
+                )
             time.sleep(0.1)
 
     def dladm(self, *args: str) -> None:
-        result = self.host.run([DLADM, *args], timeout_s=LOOK_S)
+        result = self.host.run([DLADM, *args], timeout_s=COMMAND_TIMEOUT_S)
         if not result.ok:
             raise CommandFailed(result)
 
     def make(self, cidr: str) -> None:
         """Reserve the address for the self-test. Raises TrialFailed."""
-        self.refuse_taken(cidr)
+        self.require_unused(cidr)
         self.made.note("address", cidr)
 
-    def refuse_taken(self, cidr: str) -> None:
+    def require_unused(self, cidr: str) -> None:
         """Raise TrialFailed unless this host can configure the address and no other machine uses it."""
         responders = self.answers(cidr)
         if responders:
-            raise TrialFailed(f"{cidr} is not free: {' and '.join(responders)} answers for it", FREE)
+            raise TrialFailed(f"{cidr} is not free: {' and '.join(responders)} answers for it", FREE_ADDRESS_REMEDY)
 
     def answers(self, cidr: str) -> list[str]:
         """Return the MAC addresses of the other machines that answer for the address. Raises TrialFailed."""
@@ -95,11 +97,11 @@ class Address:
             )
             return self.ask(WORLD, address, source)
         if any(is_same_address(existing.address, address) for existing in present):
-            raise TrialFailed(f"this host has {address} itself", FREE)
+            raise TrialFailed(f"this host has {address} itself", FREE_ADDRESS_REMEDY)
         try:
             interface = resource.find_interface(resource.Params(Cidr(cidr)), present)
         except ConfigProblem as error:
-            raise TrialFailed(error.what, FREE) from None
+            raise TrialFailed(error.what, FREE_ADDRESS_REMEDY) from None
         source = next(
             existing.address
             for existing in present
@@ -120,9 +122,9 @@ class Address:
     def start(self) -> None:
         resource.start(self.host, self.params, Permit(1, False, "a trial"))
 
-    def heard(self) -> str:
+    def wait_for_responder(self) -> str:
         """Wait until exactly one machine answers for the address, and return its MAC address. Raises TrialFailed."""
-        until = time.monotonic() + HEARD_S
+        until = time.monotonic() + ARP_TIMEOUT_S
         while True:
             responders = self.answers(self.cidr)
             if len(responders) == 1:
@@ -153,7 +155,7 @@ class Address:
                 *glob.glob(f"{neighbours.CACHE_DIRECTORY}/*.{name}"),
             ):
                 os.unlink(path)
-            self.made.gone("address")
+            self.made.forget("address")
         if "network" not in self.made.things:
             return
         for one in ipadm.list_addresses(self.host.run):
@@ -168,10 +170,10 @@ class Address:
                 self.dladm("delete-vnic", "-t", link)
         if STUB in links:
             self.dladm("delete-etherstub", "-t", STUB)
-        self.made.gone("network")
+        self.made.forget("network")
 
     def links(self) -> list[str]:
-        result = self.host.run([DLADM, "show-link", "-p", "-o", "link"], timeout_s=LOOK_S)
+        result = self.host.run([DLADM, "show-link", "-p", "-o", "link"], timeout_s=COMMAND_TIMEOUT_S)
         if not result.ok:
             raise CommandFailed(result)
         return result.out.split()

@@ -3,13 +3,15 @@
 from functools import partial
 from typing import NamedTuple
 
-from sundog.trial.course import Host, Step, step
+from sundog.trial.course import TrialHost, TrialStep, step
 
 ZONE = "zone pool"  # a zone depends on its pool
 
 
-class Wanted(NamedTuple):
-    """The operator's choices for a self-test. If `address` is empty, a private network inside the host is used."""
+class TrialOptions(NamedTuple):
+    """The operator's choices for a self-test. If `address_steps` is empty, a private network inside the host is
+    used.
+    """
 
     brand: str  # "" for no zone
     install: str
@@ -18,11 +20,11 @@ class Wanted(NamedTuple):
     coordinators: tuple[str, ...] = ()  # the hosts whose coordinator the trial may use
 
 
-def alone(here: Host, wanted: Wanted) -> list[Step]:
+def one_host_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
     do = partial(partial, here.do)
     return [
-        *beginning(here, wanted),
-        *address(here, wanted),
+        *setup_steps(here, wanted),
+        *address_steps(here, wanted),
         *(
             [step(ZONE, "shut the zone down and detach it", do("stop", thing="zone", twice=True))]
             if wanted.brand
@@ -74,11 +76,11 @@ def alone(here: Host, wanted: Wanted) -> list[Step]:
             else []
         ),
         step("pool", "export the pool for the last time", do("stop", thing="pool")),
-        *under_coordinator(here, wanted),
+        *coordinator_steps(here, wanted),
     ]
 
 
-def under_coordinator(host: Host, wanted: Wanted, where: str = "") -> list[Step]:
+def coordinator_steps(host: TrialHost, wanted: TrialOptions, where: str = "") -> list[TrialStep]:
     """Return the steps that run the stopped resources as a group under the host's coordinator, and stop them again."""
     if host.name not in wanted.coordinators:
         return []
@@ -110,7 +112,7 @@ def under_coordinator(host: Host, wanted: Wanted, where: str = "") -> list[Step]
     ]
 
 
-def beginning(here: Host, wanted: Wanted) -> list[Step]:
+def setup_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
     """Return the steps that create the pool and the zone, and bring them online as a cluster would."""
     do = partial(partial, here.do)
     return [
@@ -150,7 +152,7 @@ def beginning(here: Host, wanted: Wanted) -> list[Step]:
     ]
 
 
-def address(here: Host, wanted: Wanted) -> list[Step]:
+def address_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
     do = partial(partial, here.do)
     place = [step("address zone", "place the address into the zone", do("place"))] if wanted.brand else []
     if wanted.address:

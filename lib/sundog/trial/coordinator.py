@@ -19,14 +19,14 @@ from sundog.folders import RUN
 from sundog.resource.parts import instances
 from sundog.solaris import smf
 from sundog.solaris.run import CommandFailed, Run
-from sundog.trial.made import FOLDER, NAME, Made, TrialFailed
-from sundog.trial.pool import PLACE
-from sundog.trial.record import Recorder
+from sundog.trial.made import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
+from sundog.trial.pool import MOUNT_POINT
+from sundog.trial.record import CommandRecorder
 from sundog.trial.zone import FILE as ZONE_FILE
 
 SUNDOG = "/usr/sbin/sundog"
 INSTALLED = f"{DIRECTORY}/{FILE}"
-DRAFT = f"{FOLDER}/{FILE}"
+DRAFT = f"{TRIAL_DIRECTORY}/{FILE}"
 STATE = "/var/sundog"
 UMBRELLA = "svc:/system/sundog:default"
 #: In the order in which they are stopped.
@@ -38,7 +38,7 @@ SERVICES = (
 )
 INSTANCES = (f"{instances.GROUP_PREFIX}{NAME}", f"svc:/system/sundog/resource/*:{NAME}*")
 #: The application appends its process ID at each start.
-STARTS = f"{PLACE}/starts"
+STARTS = f"{MOUNT_POINT}/starts"
 HEADER = "# Written by 'sundog trial'. To remove it, run 'sundog trial --clean'.\n"
 #: The entries that the trial may add to /etc/sundog. An operator's other files there are never removed.
 CONFIGURATION_FILES = (FILE, "key", FILES_SUBDIR, PREVIOUS_SUBDIR, os.path.basename(ZONE_FILE))
@@ -51,7 +51,7 @@ GROUP_TIMEOUT_S = 600.0
 POLL_S = 0.3
 
 
-def obstacle(run: Run) -> str:
+def unavailable_reason(run: Run) -> str:
     """Return why the trial cannot use this host's coordinator, or "" if it can. Raises CommandFailed."""
     for path in (INSTALLED, f"{STATE}/ledger"):
         if os.path.lexists(path):
@@ -105,13 +105,13 @@ def removable_paths() -> list[str]:
 class TrialCoordinator:
     """Each public method is one step of the trial, and raises SundogError if the host does not behave as expected."""
 
-    def __init__(self, run: Recorder, made: Made) -> None:
+    def __init__(self, run: CommandRecorder, made: CreatedObjects) -> None:
         self.run = run
         self.made = made
 
     def start(self) -> None:
         """Install a configuration without groups, and start Sundog's services on it."""
-        reason = obstacle(self.run)
+        reason = unavailable_reason(self.run)
         if reason:
             raise TrialFailed(f"the trial cannot use the coordinator of this host: {reason}")
         self.made.note("coordinator", json.dumps(removable_paths()))
@@ -180,7 +180,7 @@ class TrialCoordinator:
             self._remove_files()
         with contextlib.suppress(FileNotFoundError):
             os.unlink(DRAFT)
-        self.made.gone("coordinator")
+        self.made.forget("coordinator")
 
     def _is_replaced(self) -> bool:
         try:

@@ -5,16 +5,16 @@ from typing import Any, Callable, NamedTuple, Protocol, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris.run import CommandResult
-from sundog.trial.record import Ended
+from sundog.trial.record import TrialInterrupted
 
 PASSED = "passed"
 FAILED = "failed"
 SKIPPED = "skipped"
 #: The message for a step that Ctrl-C has interrupted.
-ENDED = "interrupted by the operator"
+INTERRUPTED = "interrupted by the operator"
 
 
-class Host(Protocol):
+class TrialHost(Protocol):
     """A host that takes part in the self-test, either local or remote."""
 
     name: str
@@ -26,7 +26,7 @@ class Host(Protocol):
 Log = list[tuple[str, CommandResult]]
 
 
-class Step(NamedTuple):
+class TrialStep(NamedTuple):
     """One step. `things` names the resource under test, followed by the resources that it depends on.
 
     If the step fails, all later steps that need that resource are skipped.
@@ -37,7 +37,7 @@ class Step(NamedTuple):
     act: Callable[[], Any]
 
 
-class Outcome(NamedTuple):
+class StepOutcome(NamedTuple):
     text: str
     verdict: str
     said: str  # the step's result or error message
@@ -46,14 +46,16 @@ class Outcome(NamedTuple):
     is_ended: bool = False  # the operator interrupted the self-test during this step
 
 
-def step(things: str, text: str, *acts: Callable[[], Any]) -> Step:
+def step(things: str, text: str, *acts: Callable[[], Any]) -> TrialStep:
     """Build a step from several actions. If the last action returns a string, that is the step's result message."""
-    return Step(things.split(), text, lambda: [act() for act in acts][-1])
+    return TrialStep(things.split(), text, lambda: [act() for act in acts][-1])
 
 
-def carry_out(steps: Sequence[Step], hosts: Sequence[Host], log: Log, tell: Callable[[Outcome], None]) -> list[Outcome]:
+def run_steps(
+    steps: Sequence[TrialStep], hosts: Sequence[TrialHost], log: Log, tell: Callable[[StepOutcome], None]
+) -> list[StepOutcome]:
     """Run the steps in order. A resource that fails is removed, so that the remaining steps can run without it."""
-    outcomes: list[Outcome] = []
+    outcomes: list[StepOutcome] = []
     failed: list[str] = []
     ended = False
     for current in steps:
@@ -61,28 +63,28 @@ def carry_out(steps: Sequence[Step], hosts: Sequence[Host], log: Log, tell: Call
         missing = [thing for thing in current.things if thing in failed]
         if ended or missing:
             message = "the trial was interrupted" if ended else f"the {missing[0]} failed earlier"
-            outcome = Outcome(current.text, SKIPPED, message, 0.0, ())
+            outcome = StepOutcome(current.text, SKIPPED, message, 0.0, ())
         else:
             verdict = PASSED
             try:
                 result = current.act()
                 message = result if isinstance(result, str) else ""
-            except Ended:
+            except TrialInterrupted:
                 verdict = FAILED
-                message = ENDED
+                message = INTERRUPTED
                 ended = True
             except (SundogError, OSError) as error:
                 verdict = FAILED
                 message = str(error)
-                failed += [current.things[0], *dropped(hosts, current.things)]
-            outcome = Outcome(current.text, verdict, message, time.monotonic() - begun, tuple(log), ended)
+                failed += [current.things[0], *remove_failed(hosts, current.things)]
+            outcome = StepOutcome(current.text, verdict, message, time.monotonic() - begun, tuple(log), ended)
             log.clear()
         outcomes.append(outcome)
         tell(outcome)
     return outcomes
 
 
-def dropped(hosts: Sequence[Host], things: Sequence[str]) -> Sequence[str]:
+def remove_failed(hosts: Sequence[TrialHost], things: Sequence[str]) -> Sequence[str]:
     """Remove the failed resource from all hosts.
 
     If that fails, return its dependencies, which then count as failed too.
@@ -90,6 +92,6 @@ def dropped(hosts: Sequence[Host], things: Sequence[str]) -> Sequence[str]:
     try:
         for host in hosts:
             host.do("drop", thing=things[0])
-    except (SundogError, OSError, Ended):
+    except (SundogError, OSError, TrialInterrupted):
         return things[1:]
     return ()

@@ -18,15 +18,15 @@ from sundog.errors import SundogError
 from sundog.solaris.run import CommandResult
 from sundog.trial.course import Log
 from sundog.trial.made import TrialFailed
-from sundog.trial.player import CLEAN, Player
-from sundog.trial.record import Ended, Recorder
+from sundog.trial.player import CLEAN_COMMAND, TrialActions
+from sundog.trial.record import CommandRecorder, TrialInterrupted
 
 COMMAND = ("/usr/sbin/sundog", "trial", "--serve")
-LOOK_S = 0.1
+POLL_S = 0.1
 END = "end"
 
 
-class Far:
+class RemoteTrialHost:
     """The client side. When `ended` reports that the operator has interrupted the test, the remote command is killed
     too.
     """
@@ -37,8 +37,8 @@ class Far:
         self.ssh = ssh
         self.ended = ended
         self.log = log
-        self.heard = b""
-        self.told_end = False
+        self.buffer = b""
+        self.has_sent_end = False
         # Ctrl-C goes to every process of the terminal. If ssh starts with SIGINT ignored, only this process handles it.
         before = signal.signal(signal.SIGINT, signal.SIG_IGN)
         try:
@@ -57,42 +57,43 @@ class Far:
 
     def do(self, name: str, **given: Any) -> Any:
         """Run an action on the remote host, and return its result. Raises Ended, TrialFailed."""
-        self.say({"do": name, "given": given})
-        answer = json.loads(self.line())
+        self.send_request({"do": name, "given": given})
+        answer = json.loads(self.read_line())
         self.log += [(self.name, CommandResult(tuple(done[0]), *done[1:])) for done in answer["commands"]]
         if answer.get("ended") or self.ended():
-            raise Ended
+            raise TrialInterrupted
         if "error" in answer:
             raise TrialFailed(f"{self.host}: {answer['error']}", answer["remedy"], answer["said"])
         return answer["answer"]
 
-    def say(self, request: dict[str, Any]) -> None:
+    def send_request(self, request: dict[str, Any]) -> None:
         assert self.process.stdin is not None
         try:
             self.process.stdin.write(json.dumps(request).encode() + b"\n")
             self.process.stdin.flush()
         except OSError:
-            raise self.lost() from None
+            raise self.connection_error() from None
 
-    def line(self) -> bytes:
+    def read_line(self) -> bytes:
         assert self.process.stdout is not None
-        while b"\n" not in self.heard:
-            if self.ended() and not self.told_end:
-                self.told_end = True
-                self.say({"do": END})
-            if not select.select([self.process.stdout], [], [], LOOK_S)[0]:
+        while b"\n" not in self.buffer:
+            if self.ended() and not self.has_sent_end:
+                self.has_sent_end = True
+                self.send_request({"do": END})
+            if not select.select([self.process.stdout], [], [], POLL_S)[0]:
                 continue
             part = os.read(self.process.stdout.fileno(), 1 << 20)
             if not part:
-                raise self.lost()
-            self.heard += part
-        line, _, self.heard = self.heard.partition(b"\n")
+                raise self.connection_error()
+            self.buffer += part
+        line, _, self.buffer = self.buffer.partition(b"\n")
         return line
 
-    def lost(self) -> TrialFailed:
+    def connection_error(self) -> TrialFailed:
         return TrialFailed(
             f"{self.host} does not answer, or the connection was lost",
-            f"'{self.ssh} {self.host} {COMMAND[0]} --version' must work and log in as root; run '{CLEAN}' on that host "
+            f"'{self.ssh} {self.host} {COMMAND[0]} --version' must work and log in as root; run '{CLEAN_COMMAND}' on "
+            "that host "
             "to remove any leftovers",
         )
 
@@ -104,10 +105,10 @@ class Far:
         self.process.wait()
 
 
-class Served:
+class TrialServer:
     """The remote side, which runs the requested actions one at a time."""
 
-    def __init__(self, run: Recorder, player: Player) -> None:
+    def __init__(self, run: CommandRecorder, player: TrialActions) -> None:
         self.run = run
         self.player = player
         self.requests: "queue.Queue[Optional[dict[str, Any]]]" = queue.Queue()
@@ -146,7 +147,7 @@ class Served:
     def answer(self, request: dict[str, Any]) -> tuple[dict[str, Any], list[CommandResult]]:
         try:
             answer = {"answer": self.player.do(request["do"], **request["given"])}
-        except Ended:
+        except TrialInterrupted:
             answer = {"ended": True}
         except SundogError as error:
             answer = {"error": error.what, "remedy": error.remedy, "said": error.said}

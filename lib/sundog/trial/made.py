@@ -10,25 +10,25 @@ from sundog.errors import SundogError
 from sundog.resource import zone
 from sundog.solaris.storage import pooldisks
 
-FOLDER = "/var/sundog/trial"
+TRIAL_DIRECTORY = "/var/sundog/trial"
 #: The name of the test pool and the test zone.
 NAME = "sundog-trial"
 #: Directories that the resource code creates on first use. They are removed afterwards if they are empty.
-EMPTIED = (pooldisks.CACHE_DIRECTORY, zone.CONFIG_COPIES_DIR)
+REMOVE_IF_EMPTY = (pooldisks.CACHE_DIRECTORY, zone.CONFIG_COPIES_DIR)
 
 
 class TrialFailed(SundogError):
     """A step did not behave as expected, or the self-test cannot run on this host."""
 
 
-class Made:
+class CreatedObjects:
     """The persistent record of created objects.
 
     `things` maps each kind of object to its identity, such as "pool" to its GUID. The identity is empty until it is
     known.
     """
 
-    def __init__(self, folder: str = FOLDER) -> None:
+    def __init__(self, folder: str = TRIAL_DIRECTORY) -> None:
         self.folder = folder
         self.path = f"{folder}/made"
         self.lock: Optional[int] = None
@@ -63,7 +63,7 @@ class Made:
         self.things[kind] = known_by
         self._write()
 
-    def gone(self, kind: str) -> None:
+    def forget(self, kind: str) -> None:
         if self.things.pop(kind, None) is not None:
             # on a full disk the entry stays, and the next cleanup finds nothing to remove
             with contextlib.suppress(OSError):
@@ -84,7 +84,7 @@ class Made:
             for name in ("made", "lock"):
                 if os.path.exists(f"{self.folder}/{name}"):
                     os.unlink(f"{self.folder}/{name}")
-            for folder in (self.folder, *EMPTIED):
+            for folder in (self.folder, *REMOVE_IF_EMPTY):
                 with contextlib.suppress(OSError):  # the directory contains other files
                     os.rmdir(folder)
         os.close(self.lock)

@@ -13,53 +13,53 @@ from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
 from sundog.solaris.zone import zones
 from sundog.trial import address, coordinator, pool, zone
-from sundog.trial.made import FOLDER, NAME, Made, TrialFailed
-from sundog.trial.record import Recorder
+from sundog.trial.made import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
+from sundog.trial.record import CommandRecorder
 from sundog.version import VERSION
 
-CLEAN = "sundog trial --clean"
+CLEAN_COMMAND = "sundog trial --clean"
 #: With less free space than this, ZFS stops writing.
-FULL = 1 << 20
-Thing = Union[pool.Pool, zone.Zone, address.Address]
+MIN_FREE_BYTES = 1 << 20
+Thing = Union[pool.TrialPool, zone.TrialZone, address.TrialAddress]
 
 
-class Player:
+class TrialActions:
     """The actions of one host.
 
     The names and arguments of the `do_` methods are the protocol between two hosts. Each method takes and returns JSON
     values, and raises SundogError on failure.
     """
 
-    def __init__(self, run: Recorder, folder: str = FOLDER) -> None:
+    def __init__(self, run: CommandRecorder, folder: str = TRIAL_DIRECTORY) -> None:
         self.run = run
         self.host = Host(run)
-        self.made = Made(folder)
-        self.pool, self.zone = pool.Pool(self.host, self.made), zone.Zone(self.host, self.made)
-        self.address = address.Address(self.host, self.made)
+        self.made = CreatedObjects(folder)
+        self.pool, self.zone = pool.TrialPool(self.host, self.made), zone.TrialZone(self.host, self.made)
+        self.address = address.TrialAddress(self.host, self.made)
         self.coordinator = coordinator.TrialCoordinator(run, self.made)
         self.begun = False
-        run.hopeless = lambda: self.stuck() is not None
+        run.hopeless = lambda: self.disk_full_error() is not None
         self.things: dict[str, Thing] = {"pool": self.pool, "zone": self.zone, "address": self.address}
 
     def do(self, name: str, **given: Any) -> Any:
         try:
             return getattr(self, f"do_{name}")(**given)
         except SundogError as error:
-            raise self.stuck() or error from None
+            raise self.disk_full_error() or error from None
 
-    def stuck(self) -> Optional[TrialFailed]:
+    def disk_full_error(self) -> Optional[TrialFailed]:
         """Return an error if the disk is full.
 
         The test pool is then suspended, and commands hang or fail misleadingly.
         """
-        if "pool" not in self.made.things or self.free() >= FULL:
+        if "pool" not in self.made.things or self.free_bytes() >= MIN_FREE_BYTES:
             return None
         return TrialFailed(
             f"the file system of {self.made.folder} is full, so the trial's pool is suspended",
             "free some space on it",
         )
 
-    def free(self) -> int:
+    def free_bytes(self) -> int:
         usage = os.statvfs(self.made.folder)
         return usage.f_bavail * usage.f_frsize
 
@@ -76,7 +76,7 @@ class Player:
             "sundog": VERSION,
             "hostid": self.host.hostid(),
             "groups": running_groups(self.run),
-            "coordinator_obstacle": coordinator.obstacle(self.run),
+            "coordinator_obstacle": coordinator.unavailable_reason(self.run),
         }
 
     def do_open(self) -> None:
@@ -85,11 +85,11 @@ class Player:
         if self.made.things:
             raise TrialFailed(
                 f"an earlier trial has left objects on this host: {', '.join(self.made.things)}",
-                f"remove them with: {CLEAN}",
+                f"remove them with: {CLEAN_COMMAND}",
             )
         taken = [f"a pool {NAME}"] if NAME in zpool.list_imported(self.run) else []
         taken += [f"a zone {NAME}"] if NAME in zones.list_zones(self.run) else []
-        taken += [path for path in (pool.PLACE, *pool.DEVICE_LINKS) if os.path.lexists(path)]
+        taken += [path for path in (pool.MOUNT_POINT, *pool.DEVICE_LINKS) if os.path.lexists(path)]
         taken += [f"a link {link}" for link in self.address.links() if link in address.LINKS]
         if taken:
             raise TrialFailed(
@@ -100,7 +100,7 @@ class Player:
 
     def do_room(self, size: int, zone: bool) -> None:
         """Raise TrialFailed if fewer than `size` bytes are free."""
-        free = self.free()
+        free = self.free_bytes()
         if free < size:
             raise TrialFailed(
                 f"{self.made.folder} has {free >> 20} MB free, and the trial may need {size >> 20}",
@@ -109,7 +109,7 @@ class Player:
 
     def do_free(self, cidr: str) -> None:
         """Raise TrialFailed if the address is in use."""
-        self.address.refuse_taken(cidr)
+        self.address.require_unused(cidr)
 
     # ---- creation
 
@@ -132,12 +132,12 @@ class Player:
         """Start a resource with the cluster's own code, and check that it is online. `twice` also tests idempotence."""
         resource = self.things[thing]
         for _ in range(2 if twice else 1):
-            if isinstance(resource, address.Address):
+            if isinstance(resource, address.TrialAddress):
                 resource.start()
             else:
                 resource.start(force)
-        if twice and isinstance(resource, pool.Pool):
-            resource.recognise()
+        if twice and isinstance(resource, pool.TrialPool):
+            resource.check_identity()
         self.do_expect(thing, "online")
 
     def do_stop(self, thing: str, twice: bool = False) -> None:
@@ -151,24 +151,24 @@ class Player:
             raise TrialFailed(f"the {thing} is {actual} and should be {state}")
 
     def do_write(self, thing: str, text: str) -> None:
-        self.kept(thing).write(text)
+        self.data_store(thing).write(text)
 
     def do_read(self, thing: str, wanted: str) -> None:
         """Raise TrialFailed unless the resource contains all data that was written, including the latest."""
-        actual = self.kept(thing).read()
+        actual = self.data_store(thing).read()
         if actual != wanted:
             raise TrialFailed(
                 f"the {thing} does not contain the data that was written: found '{actual}', expected '{wanted}'"
             )
 
-    def kept(self, thing: str) -> Union[pool.Pool, zone.Zone]:
+    def data_store(self, thing: str) -> Union[pool.TrialPool, zone.TrialZone]:
         return self.zone if thing == "zone" else self.pool
 
     def do_hold(self) -> str:
-        return self.pool.hold()
+        return self.pool.check_blocking_process()
 
     def do_heard(self) -> str:
-        return f"{self.address.heard()} answers for it"
+        return f"{self.address.wait_for_responder()} answers for it"
 
     def do_quiet(self) -> None:
         """Raise TrialFailed if any machine still answers for the address."""
@@ -193,7 +193,7 @@ class Player:
     # ---- crashes
 
     def do_crash(self, thing: str) -> None:
-        self.kept(thing).crash()
+        self.data_store(thing).crash()
 
     def do_take_crashed(self) -> None:
         self.pool.take_crashed()
@@ -243,7 +243,7 @@ class Player:
 
     def remove(self, thing: Union[Thing, coordinator.TrialCoordinator]) -> None:
         """Remove one object, unless a full disk prevents it. Raises SundogError, OSError."""
-        stuck = None if thing is self.address else self.stuck()
+        stuck = None if thing is self.address else self.disk_full_error()
         if stuck is not None:  # each command would hang for minutes
             raise stuck
         thing.remove()

@@ -16,17 +16,17 @@ from sundog.resource.parts import mounts
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import pooldisks, zpool
-from sundog.trial.made import FOLDER, NAME, Made, TrialFailed
+from sundog.trial.made import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
 
-DISK = f"{FOLDER}/disk"
+DISK = f"{TRIAL_DIRECTORY}/disk"
 #: A copy of the disk in the state that a power cut would have left.
-CRASHED = f"{FOLDER}/crashed"
-PLACE = f"/{NAME}"
+CRASHED = f"{TRIAL_DIRECTORY}/crashed"
+MOUNT_POINT = f"/{NAME}"
 #: A coordinator finds a pool by searching these directories, which may contain links to files (zutil_import.c).
 DEVICE = "sdtrial0s0"
 DEVICE_LINKS = (f"{pooldisks.BLOCK_DEVICES}/{DEVICE}", f"{pooldisks.RAW_DEVICES}/{DEVICE}")
 PARAMS = resource.Params(PoolName(NAME))
-MAKE_S = 120.0
+COMMAND_TIMEOUT_S = 120.0
 #: cat exits when its input closes, so it ends with the self-test even if that is killed.
 CAT = "/usr/bin/cat"
 #: ZFS keeps two labels at each end of a disk, which point to its latest writes (vdev_label.c).
@@ -34,8 +34,8 @@ LABELS = 1 << 19
 CHUNK = 1 << 20
 
 
-class Pool:
-    def __init__(self, host: Host, made: Made) -> None:
+class TrialPool:
+    def __init__(self, host: Host, made: CreatedObjects) -> None:
         self.host = host
         self.made = made
 
@@ -49,7 +49,7 @@ class Pool:
         with open(DISK, "wb") as file:
             os.fchmod(file.fileno(), 0o600)
             file.truncate(size)
-        result = self.host.run([zpool.ZPOOL, "create", "-o", "cachefile=none", NAME, DISK], timeout_s=MAKE_S)
+        result = self.host.run([zpool.ZPOOL, "create", "-o", "cachefile=none", NAME, DISK], timeout_s=COMMAND_TIMEOUT_S)
         if not result.ok:
             raise CommandFailed(result)
         self.made.note("pool", zpool.list_imported(self.host.run)[NAME].guid)
@@ -69,7 +69,7 @@ class Pool:
             if not os.path.lexists(path):
                 os.symlink(DISK, path)
 
-    def recognise(self) -> None:
+    def check_identity(self) -> None:
         """Raise TrialFailed unless the resource type identifies the pool by its GUID."""
         if resource.known(self.host, PARAMS) != {resource.identity_key(PARAMS): self.guid}:
             raise TrialFailed(f"pool {NAME} is not known by its GUID {self.guid}")
@@ -80,22 +80,22 @@ class Pool:
     def probe(self) -> str:
         return resource.probe(self.host, PARAMS).condition.value
 
-    def hold(self) -> str:
+    def check_blocking_process(self) -> str:
         """Keep the pool busy with a process, and check that the process is reported and the export fails.
 
         Return the description of the blocking process. Raises TrialFailed.
         """
-        with subprocess.Popen([CAT], cwd=PLACE, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as user:
+        with subprocess.Popen([CAT], cwd=MOUNT_POINT, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as user:
             try:
                 blockers = resource.holders(self.host, PARAMS)
                 if not any(f"process {user.pid} " in blocker for blocker in blockers):
                     raise TrialFailed(
-                        f"process {user.pid} uses {PLACE}, but is not among the blocking processes found:"
+                        f"process {user.pid} uses {MOUNT_POINT}, but is not among the blocking processes found:"
                         + (", ".join(blockers) or "none"),
                         "check the output of 'fuser -cu'",
                     )
                 try:
-                    zpool.export_pool(self.host.run, NAME, timeout_s=MAKE_S)
+                    zpool.export_pool(self.host.run, NAME, timeout_s=COMMAND_TIMEOUT_S)
                 except zpool.PoolBusy:
                     return blockers[0]
                 raise TrialFailed(f"pool {NAME} was exported although a process was using it")
@@ -103,15 +103,15 @@ class Pool:
                 user.kill()
 
     def write(self, text: str) -> None:
-        synced(f"{PLACE}/notes", text)
+        append_synced(f"{MOUNT_POINT}/notes", text)
 
     def read(self) -> str:
-        with open(f"{PLACE}/notes", encoding="utf-8") as file:
+        with open(f"{MOUNT_POINT}/notes", encoding="utf-8") as file:
             return " ".join(file.read().split())
 
     def crash(self) -> None:
         """Copy the disk while the pool is imported, which gives the state after a power cut."""
-        copy(DISK, CRASHED)
+        copy_disk(DISK, CRASHED)
 
     def take_crashed(self) -> None:
         os.replace(CRASHED, DISK)
@@ -124,7 +124,7 @@ class Pool:
     def part(self, begin: int, crashed: bool) -> Optional[dict[str, Any]]:
         """Return the next chunk of the disk that contains data, or None after the last."""
         with open(CRASHED if crashed else DISK, "rb") as file:
-            for at, end in written(file.fileno(), begin, os.fstat(file.fileno()).st_size):
+            for at, end in data_ranges(file.fileno(), begin, os.fstat(file.fileno()).st_size):
                 while at < end:
                     data = os.pread(file.fileno(), min(CHUNK, end - at), at)
                     if data.strip(b"\0"):
@@ -152,12 +152,12 @@ class Pool:
         """Destroy the pool if it belongs to the self-test, and remove its files. Raises TrialFailed, CommandFailed."""
         imported = zpool.list_imported(self.host.run).get(NAME)
         if imported is not None:
-            result = self.host.run([zpool.ZPOOL, "status", NAME], timeout_s=MAKE_S)
-            if not any(name in result.out for name in (FOLDER, pooldisks.CACHE_DIRECTORY, DEVICE)):
+            result = self.host.run([zpool.ZPOOL, "status", NAME], timeout_s=COMMAND_TIMEOUT_S)
+            if not any(name in result.out for name in (TRIAL_DIRECTORY, pooldisks.CACHE_DIRECTORY, DEVICE)):
                 raise TrialFailed(f"pool {NAME} is on other disks than the trial's", f"zpool status {NAME}")
             if NAME in zpool.list_suspended(self.host.run):  # the file system was full, and has space again
-                self.host.run([zpool.ZPOOL, "clear", NAME], timeout_s=MAKE_S)
-            result = self.host.run([zpool.ZPOOL, "destroy", "-f", NAME], timeout_s=MAKE_S)
+                self.host.run([zpool.ZPOOL, "clear", NAME], timeout_s=COMMAND_TIMEOUT_S)
+            result = self.host.run([zpool.ZPOOL, "destroy", "-f", NAME], timeout_s=COMMAND_TIMEOUT_S)
             if "busy" in result.said:
                 raise TrialFailed(
                     f"pool {NAME} is in use{resource.format_blockers(self.host, PARAMS)}",
@@ -173,13 +173,13 @@ class Pool:
         for path in (DISK, CRASHED, *DEVICE_LINKS, *filter(os.path.isfile, notes)):
             if os.path.lexists(path):
                 os.unlink(path)
-        if os.path.isdir(PLACE):
-            mounts.clear_mountpoint(PLACE)  # left behind if the host was reset and booted without the pool
-            os.rmdir(PLACE)
-        self.made.gone("pool")
+        if os.path.isdir(MOUNT_POINT):
+            mounts.clear_mountpoint(MOUNT_POINT)  # left behind if the host was reset and booted without the pool
+            os.rmdir(MOUNT_POINT)
+        self.made.forget("pool")
 
 
-def synced(path: str, text: str) -> None:
+def append_synced(path: str, text: str) -> None:
     """Append a line and flush it to disk, as a database would."""
     with open(path, "a", encoding="utf-8") as file:
         file.write(f"{text}\n")
@@ -187,7 +187,7 @@ def synced(path: str, text: str) -> None:
         os.fsync(file.fileno())
 
 
-def copy(source: str, target: str) -> None:
+def copy_disk(source: str, target: str) -> None:
     """Copy a live pool's disk, and preserve its holes.
 
     The labels are copied first, because the data that they point to is not overwritten for several more transactions.
@@ -196,7 +196,7 @@ def copy(source: str, target: str) -> None:
         os.fchmod(new.fileno(), 0o600)
         size = os.fstat(old.fileno()).st_size
         new.truncate(size)
-        for begin, end in ((0, LABELS), (size - LABELS, size), *written(old.fileno(), LABELS, size - LABELS)):
+        for begin, end in ((0, LABELS), (size - LABELS, size), *data_ranges(old.fileno(), LABELS, size - LABELS)):
             while begin < end:
                 part = os.pread(old.fileno(), min(CHUNK, end - begin), begin)
                 if part.strip(b"\0"):
@@ -204,7 +204,7 @@ def copy(source: str, target: str) -> None:
                 begin += len(part)
 
 
-def written(file: int, begin: int, end: int) -> Iterator[tuple[int, int]]:
+def data_ranges(file: int, begin: int, end: int) -> Iterator[tuple[int, int]]:
     """Yield the ranges of a file between two offsets that are not holes."""
     while begin < end:
         try:

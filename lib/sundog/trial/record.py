@@ -12,14 +12,14 @@ from sundog.solaris.run import run as run_command
 NOT_RUN = 127
 
 
-class Ended(KeyboardInterrupt):
+class TrialInterrupted(KeyboardInterrupt):
     """The operator has interrupted the self-test.
 
     This is not a SundogError, so that code which retries or ignores errors does not continue.
     """
 
 
-class Recorder:
+class CommandRecorder:
     """A `Run` that records every command.
 
     Once `ended` is set, the running command is killed and no other is started.
@@ -30,12 +30,12 @@ class Recorder:
         self.ended = self.finishing = False
         # returns True if nothing can succeed any more, which also kills the running command
         self.hopeless: Callable[[], bool] = never_cancelled
-        self.run: Run = run or partial(run_command, over=self.gives_up)
+        self.run: Run = run or partial(run_command, over=self.should_abort)
 
     def is_over(self) -> bool:
         return self.ended
 
-    def gives_up(self) -> bool:
+    def should_abort(self) -> bool:
         return self.ended or not self.finishing and self.hopeless()
 
     def end(self, *_: Any) -> None:
@@ -52,7 +52,7 @@ class Recorder:
     ) -> CommandResult:
         """Run a command and record its result. Raises Ended, CommandNotRun."""
         if self.ended:
-            raise Ended
+            raise TrialInterrupted
         try:
             result = self.run(argv, timeout_s=timeout_s, input=input, **more)
         except CommandNotRun as error:
@@ -60,7 +60,7 @@ class Recorder:
             raise
         self.kept.append(result)
         if self.ended:
-            raise Ended
+            raise TrialInterrupted
         return result
 
     def take(self) -> list[CommandResult]:

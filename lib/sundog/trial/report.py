@@ -10,16 +10,16 @@ from typing import Any, Mapping, Sequence
 from sundog.solaris.columns import split_fields
 from sundog.solaris.run import CommandResult
 from sundog.text import shorten
-from sundog.trial.course import FAILED, PASSED, SKIPPED, Outcome
+from sundog.trial.course import FAILED, PASSED, SKIPPED, StepOutcome
 from sundog.trial.made import NAME
-from sundog.trial.standins import StandIns
+from sundog.trial.standins import Anonymiser
 
 #: The name prefixes of the self-test's own objects.
-OURS = (NAME, "sdtrial")
+OWN_NAMES = (NAME, "sdtrial")
 #: Commands whose output is not filtered, because it describes only the host itself.
-WHOLE = ("uname", "tail")
-MOST_LINES = 40
-MOST_LETTERS = 300
+UNFILTERED_COMMANDS = ("uname", "tail")
+MAX_LINES = 40
+MAX_LINE_LENGTH = 300
 #: Commands that list all objects of a host, each with the kind of object, the field with its name, and the separator.
 LISTINGS = (
     ("zoneadm list", "zone", 1, ":"),
@@ -30,7 +30,7 @@ LISTINGS = (
 )
 
 
-def learn(standins: StandIns, done: CommandResult) -> None:
+def learn_foreign_names(standins: Anonymiser, done: CommandResult) -> None:
     """Register for anonymisation the names in a command's output that do not belong to the self-test."""
     command = " ".join([done.argv[0].rpartition("/")[2], *done.argv[1:]])
     if command.startswith("fuser"):
@@ -39,13 +39,13 @@ def learn(standins: StandIns, done: CommandResult) -> None:
         if command.startswith(beginning) and done.ok:
             rows = [split_fields(line) if separator == ":" else line.split(separator) for line in done.out.splitlines()]
             names = [row[at].partition("/")[0] for row in rows if len(row) > at]
-            standins.learn(kind, [name for name in names if not name.startswith(OURS)])
+            standins.learn(kind, [name for name in names if not name.startswith(OWN_NAMES)])
 
 
-def written(
-    outcomes: Sequence[Outcome],
+def render_report(
+    outcomes: Sequence[StepOutcome],
     facts: Mapping[str, Mapping[str, Any]],
-    standins: StandIns,
+    standins: Anonymiser,
     ours: Sequence[str] = (),
     more: Sequence[str] = (),
 ) -> str:
@@ -59,7 +59,7 @@ def written(
         standins.learn("domain", [name.partition(".")[2]])
     for outcome in outcomes:
         for _, done in outcome.commands:
-            learn(standins, done)
+            learn_foreign_names(standins, done)
     lines = ["Sundog trial report", ""]
     for name, about in facts.items():
         lines.append(
@@ -70,17 +70,17 @@ def written(
         "",
         summary(outcomes),
         "",
-        *(row(number, step_outcome) for number, step_outcome in enumerate(outcomes, 1)),
+        *(step_row(number, step_outcome) for number, step_outcome in enumerate(outcomes, 1)),
         *more,
     ]
     for number, step_outcome in enumerate(outcomes, 1):
         lines += ["", f"== {number} {step_outcome.text}"] if step_outcome.commands else []
         for host, done in step_outcome.commands:
-            lines += commanded(f"{host}# " if len(facts) > 1 else "# ", done, [*OURS, *ours])
+            lines += command_lines(f"{host}# " if len(facts) > 1 else "# ", done, [*OWN_NAMES, *ours])
     return standins.text("\n".join(lines) + "\n")
 
 
-def summary(outcomes: Sequence[Outcome]) -> str:
+def summary(outcomes: Sequence[StepOutcome]) -> str:
     """Return a summary line such as "14 steps: 13 passed, 1 failed; 41 s"."""
     count: dict[str, int] = {
         verdict: sum(outcome.verdict == verdict for outcome in outcomes) for verdict in (PASSED, FAILED, SKIPPED)
@@ -89,22 +89,22 @@ def summary(outcomes: Sequence[Outcome]) -> str:
     return f"{len(outcomes)} steps: {counts}; {sum(outcome.took_s for outcome in outcomes):.0f} s"
 
 
-def row(number: int, one: Outcome) -> str:
+def step_row(number: int, one: StepOutcome) -> str:
     return f"{number:2d} {one.verdict:7s} {one.took_s:6.1f} s  {one.text}" + (f": {one.said}" if one.said else "")
 
 
-def commanded(prompt: str, done: CommandResult, ours: Sequence[str]) -> list[str]:
+def command_lines(prompt: str, done: CommandResult, ours: Sequence[str]) -> list[str]:
     status = "timed out" if done.timed_out else f"status {done.rc}"
     command = " ".join(map(shlex.quote, done.argv))
-    about_us = any(word in command for word in ours) or done.argv[0].rpartition("/")[2] in WHOLE
+    about_us = any(word in command for word in ours) or done.argv[0].rpartition("/")[2] in UNFILTERED_COMMANDS
     lines = [f"{prompt}{command}    [{status}, {done.took_s:.2f} s]"]
     for text in (done.out, done.err):
         output = [line.rpartition("\r")[2].rstrip() for line in re.split(r"\r?\n", text) if line.strip()]
         # Of a listing of all the host's objects, only the lines about the self-test are kept.
         kept = output if about_us or not done.ok else [line for line in output if any(word in line for word in ours)]
-        if len(kept) > MOST_LINES:
-            kept = [*kept[: MOST_LINES // 2], f"(left out: {len(kept) - MOST_LINES})", *kept[-MOST_LINES // 2 :]]
-        lines += [f"  {shorten(line, MOST_LETTERS)}" for line in kept]
+        if len(kept) > MAX_LINES:
+            kept = [*kept[: MAX_LINES // 2], f"(left out: {len(kept) - MAX_LINES})", *kept[-MAX_LINES // 2 :]]
+        lines += [f"  {shorten(line, MAX_LINE_LENGTH)}" for line in kept]
         if len(output) > len(kept) and not about_us and done.ok:
             lines.append(f"  (left out as unrelated: {len(output) - len(kept)})")
     return lines

@@ -8,25 +8,25 @@ import socket
 from typing import Collection, Iterable, Match, Pattern
 
 #: Names that are the same on every host.
-KNOWN = frozenset(("root", "global", "rpool", "lo0", "localhost", "nobody", "daemon"))
+COMMON_NAMES = frozenset(("root", "global", "rpool", "lo0", "localhost", "nobody", "daemon"))
 #: The prefixes of addresses that are not replaced: host-internal ones, and the networks that the self-test creates.
-OPEN = ("127.", "0.0.0.0", "255.", "192.0.2.", "198.51.100.", "203.0.113.")
+GENERIC_ADDRESSES = ("127.", "0.0.0.0", "255.", "192.0.2.", "198.51.100.", "203.0.113.")
 #: Public servers, whose names reveal nothing about the site.
-PUBLIC = ("pkg.omnios.org", "pkg.openindiana.org", "pkg.oracle.com", "illumos.org", "support.oracle.com")
+PUBLIC_SERVERS = ("pkg.omnios.org", "pkg.openindiana.org", "pkg.oracle.com", "illumos.org", "support.oracle.com")
 
 _HEX = "[0-9a-fA-F]"
 _URL = re.compile(r"\b([a-z][a-z+]*)://([^\s/'\"]+)([^\s'\")]*)")
 
 
-def _both(pattern: str) -> Pattern[str]:
+def _colon_pattern(pattern: str) -> Pattern[str]:
     """Compile a pattern in which ';' matches a plain colon, or an escaped colon inside a field of `ipadm -p`."""
     plain = pattern.replace(";", ":")
     escaped = pattern.replace(";", r"\\:")
     return re.compile(rf"(?<![\w:\\]){plain}(?![\w:])|(?<![\w\\]){escaped}(?!\w|\\:)")
 
 
-_MAC = _both(rf"{_HEX}{{1,2}}(?:;{_HEX}{{1,2}}){{5}}")
-_IPV6 = _both(rf"(?:{_HEX}{{0,4}};){{2,7}}(?:{_HEX}{{1,4}}|\d+\.\d+\.\d+\.\d+)?")
+_MAC = _colon_pattern(rf"{_HEX}{{1,2}}(?:;{_HEX}{{1,2}}){{5}}")
+_IPV6 = _colon_pattern(rf"(?:{_HEX}{{0,4}};){{2,7}}(?:{_HEX}{{1,4}}|\d+\.\d+\.\d+\.\d+)?")
 #: This does not match a release number such as 11.4.42.111.0, which has a fifth part.
 _IPV4 = re.compile(r"(?<![\w.])\d{1,3}(?:\.\d{1,3}){3}(?!\w|\.\d)")
 _UUID = re.compile(rf"\b{_HEX}{{8}}(?:-{_HEX}{{4}}){{3}}-{_HEX}{{12}}\b")
@@ -35,7 +35,7 @@ _HOSTID = re.compile(rf"\b(hostid[=: ]+(?:0x)?)({_HEX}+)")
 _HOME = re.compile(r"(/home/)([^/\s'\",:]+)")
 
 
-class StandIns:
+class Anonymiser:
     def __init__(self, published: Collection[str] = ()) -> None:
         """`published` lists the names that the operator has asked not to replace."""
         self.published = frozenset(published)
@@ -45,10 +45,10 @@ class StandIns:
     def learn(self, kind: str, names: Iterable[str]) -> None:
         """Register names of one kind, so that they are replaced from now on."""
         for name in names:
-            if name and name not in KNOWN and name not in self.published:
-                self.of(kind, name)
+            if name and name not in COMMON_NAMES and name not in self.published:
+                self.placeholder(kind, name)
 
-    def of(self, kind: str, name: str) -> str:
+    def placeholder(self, kind: str, name: str) -> str:
         if name in self.published:
             return name
         if name not in self.names:
@@ -60,10 +60,10 @@ class StandIns:
         """Return the text with all sensitive names and addresses replaced."""
         text = _URL.sub(self._url, text)
         for kind, pattern in (("uuid", _UUID), ("mac", _MAC), ("disk", _WWN)):
-            text = pattern.sub(lambda found, kind=kind: self.of(kind, found[0]), text)  # type: ignore[misc]
+            text = pattern.sub(lambda found, kind=kind: self.placeholder(kind, found[0]), text)  # type: ignore[misc]
         text = _IPV6.sub(self._address, _IPV4.sub(self._address, text))
-        text = _HOSTID.sub(lambda found: found[1] + self.of("hostid", found[2]), text)
-        text = _HOME.sub(lambda found: found[1] + self.of("user", found[2]), text)
+        text = _HOSTID.sub(lambda found: found[1] + self.placeholder("hostid", found[2]), text)
+        text = _HOME.sub(lambda found: found[1] + self.placeholder("user", found[2]), text)
         learned = [
             name
             for name, other in self.names.items()
@@ -81,10 +81,14 @@ class StandIns:
             socket.inet_pton(family, plain)
         except OSError:  # a time of day, or a row of empty fields
             return match[0]
-        return match[0] if plain.startswith(OPEN) or plain in ("::", "::1") else self.of("address", plain)
+        return (
+            match[0]
+            if plain.startswith(GENERIC_ADDRESSES) or plain in ("::", "::1")
+            else self.placeholder("address", plain)
+        )
 
     def _url(self, match: Match[str]) -> str:
         """Anonymise a URL. Its path and its user information are dropped, because both may contain credentials."""
-        if match[2] in PUBLIC:
+        if match[2] in PUBLIC_SERVERS:
             return match[0]
-        return f"{match[1]}://{self.of('server', match[2])}{'/…' if len(match[3]) > 1 else match[3]}"
+        return f"{match[1]}://{self.placeholder('server', match[2])}{'/…' if len(match[3]) > 1 else match[3]}"

@@ -6,15 +6,15 @@ The pool's disk is a file, which is copied to the host that takes the pool over.
 from functools import partial
 from typing import Any, Callable
 
-from sundog.trial.alone import ZONE, Wanted, address, beginning, under_coordinator
-from sundog.trial.course import Host, Step, step
+from sundog.trial.alone import ZONE, TrialOptions, address_steps, coordinator_steps, setup_steps
+from sundog.trial.course import TrialHost, TrialStep, step
 
 
-def together(here: Host, there: Host, wanted: Wanted) -> list[Step]:
+def two_host_steps(here: TrialHost, there: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
     do = partial(partial, here.do)
     remote = partial(partial, there.do)
 
-    def zone(text: str, *acts: Callable[[], Any]) -> list[Step]:
+    def zone(text: str, *acts: Callable[[], Any]) -> list[TrialStep]:
         return [step(ZONE, text, *acts)] if wanted.brand else []
 
     def fits() -> None:
@@ -22,18 +22,18 @@ def together(here: Host, there: Host, wanted: Wanted) -> list[Step]:
         there.do("fit", known=here.do("known"))
 
     return [
-        *beginning(here, wanted),
-        *(moving(here, there, wanted) if wanted.address else address(here, wanted)),
+        *setup_steps(here, wanted),
+        *(address_switchover_steps(here, there, wanted) if wanted.address else address_steps(here, wanted)),
         *zone(f"check that {there.name} can run the zone", fits),
         *zone("shut the zone down and detach it", do("stop", thing="zone", twice=True)),
-        *under_coordinator(here, wanted),
+        *coordinator_steps(here, wanted),
         step("pool", "detect a process that blocks the pool's export", do("start", thing="pool"), do("hold")),
         step(
             "pool",
             f"export the pool, and import it on {there.name}",
             do("start", thing="pool"),
             do("stop", thing="pool"),
-            partial(carry, here, there),
+            partial(transfer_disk, here, there),
             remote("start", thing="pool", twice=True),
             remote("read", thing="pool", wanted="made"),
         ),
@@ -49,7 +49,7 @@ def together(here: Host, there: Host, wanted: Wanted) -> list[Step]:
             f"refuse the pool while {there.name} has it",
             remote("write", thing="pool", text="crash"),
             remote("crash", thing="pool"),
-            partial(carry, there, here, crashed=True),
+            partial(transfer_disk, there, here, crashed=True),
             do("refuse", thing="pool"),
         ),
         step(
@@ -71,7 +71,7 @@ def together(here: Host, there: Host, wanted: Wanted) -> list[Step]:
             "pool",
             f"give the pool back to {there.name}",
             do("stop", thing="pool"),
-            partial(carry, here, there),
+            partial(transfer_disk, here, there),
             remote("start", thing="pool"),
             remote("read", thing="pool", wanted="made crash"),
         ),
@@ -82,11 +82,11 @@ def together(here: Host, there: Host, wanted: Wanted) -> list[Step]:
             remote("stop", thing="zone"),
         ),
         step("pool", "export the pool for the last time", remote("stop", thing="pool")),
-        *under_coordinator(there, wanted, f" on {there.name}"),
+        *coordinator_steps(there, wanted, f" on {there.name}"),
     ]
 
 
-def moving(here: Host, there: Host, wanted: Wanted) -> list[Step]:
+def address_switchover_steps(here: TrialHost, there: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
     """Return the steps that move an address between the two hosts, in a network that they share."""
     do = partial(partial, here.do)
     remote = partial(partial, there.do)
@@ -124,7 +124,7 @@ def moving(here: Host, there: Host, wanted: Wanted) -> list[Step]:
     ]
 
 
-def carry(source: Host, target: Host, crashed: bool = False) -> None:
+def transfer_disk(source: TrialHost, target: TrialHost, crashed: bool = False) -> None:
     """Send the pool's disk to `target`.
 
     With `crashed`, send the state after a power cut, and let `source` keep its disk.

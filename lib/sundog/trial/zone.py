@@ -19,11 +19,11 @@ from sundog.resource.parts.zonefile import ZoneFile
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.brands import get_brand
-from sundog.trial.made import FOLDER, NAME, Made, TrialFailed
-from sundog.trial.pool import PLACE, synced
+from sundog.trial.made import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
+from sundog.trial.pool import MOUNT_POINT, append_synced
 
-PATH = f"{PLACE}/zone"
-FILE = f"{FOLDER}/zone.cfg"
+PATH = f"{MOUNT_POINT}/zone"
+FILE = f"{TRIAL_DIRECTORY}/zone.cfg"
 PARAMS = resource.Params(ZoneName(NAME), ZoneFile(FILE))
 NOTES = f"{PATH}/root/root/{NAME}"
 INSTALL_S = 3600.0
@@ -32,7 +32,7 @@ ONLINE_S = 300.0
 LOGS = (f"/var/tmp/{NAME}.*_log.*", f"/var/log/zones/zoneadm.*.{NAME}.*")
 
 
-class Way(NamedTuple):
+class BrandRequirements(NamedTuple):
     """The time and space that the installation of a zone of one brand needs."""
 
     takes: str
@@ -40,15 +40,15 @@ class Way(NamedTuple):
 
 
 #: The fastest brand comes first. Brands that need an image or a virtual machine require --zone-install.
-WAYS = {
-    "sparse": Way("a minute or two, and needs the package repository", 2 << 30),
-    "solaris": Way("5 to 20 minutes, and needs the package repository", 8 << 30),
-    "lipkg": Way("some minutes, and needs the package repository", 8 << 30),
-    "ipkg": Way("some minutes, and needs the package repository", 8 << 30),
-    "pkgsrc": Way("some minutes, and needs the Internet", 8 << 30),
+BRAND_REQUIREMENTS = {
+    "sparse": BrandRequirements("a minute or two, and needs the package repository", 2 << 30),
+    "solaris": BrandRequirements("5 to 20 minutes, and needs the package repository", 8 << 30),
+    "lipkg": BrandRequirements("some minutes, and needs the package repository", 8 << 30),
+    "ipkg": BrandRequirements("some minutes, and needs the package repository", 8 << 30),
+    "pkgsrc": BrandRequirements("some minutes, and needs the Internet", 8 << 30),
 }
-OTHER = Way("a time that depends on --zone-install", 8 << 30)
-BARE = 256 << 20  # the size of a pool without a zone
+OTHER_BRAND = BrandRequirements("a time that depends on --zone-install", 8 << 30)
+POOL_ONLY_SIZE = 256 << 20  # the size of a pool without a zone
 
 
 def brands() -> list[str]:
@@ -59,13 +59,13 @@ def brands() -> list[str]:
         return []
 
 
-def quickest(known: Sequence[str]) -> str:
+def fastest_brand(known: Sequence[str]) -> str:
     """Return the brand in `known` that installs fastest, or "" if none is suitable."""
-    return next((name for name in WAYS if name in known), "")
+    return next((name for name in BRAND_REQUIREMENTS if name in known), "")
 
 
-class Zone:
-    def __init__(self, host: Host, made: Made) -> None:
+class TrialZone:
+    def __init__(self, host: Host, made: CreatedObjects) -> None:
         self.host = host
         self.made = made
 
@@ -113,7 +113,7 @@ class Zone:
         return [str(problem) for problem in resource.preflight(self.host, PARAMS, known)]
 
     def write(self, text: str) -> None:
-        synced(NOTES, text)
+        append_synced(NOTES, text)
 
     def read(self) -> str:
         with open(NOTES, encoding="utf-8") as file:
@@ -144,4 +144,4 @@ class Zone:
         for path in (FILE, f"{resource.CONFIG_COPIES_DIR}/{NAME}", *logs):
             if os.path.lexists(path):
                 os.unlink(path)
-        self.made.gone("zone")
+        self.made.forget("zone")

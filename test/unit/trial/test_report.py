@@ -4,8 +4,8 @@ import pytest
 
 from sundog.solaris.run import CommandResult
 from sundog.trial import course, report
-from sundog.trial.course import Outcome
-from sundog.trial.standins import StandIns
+from sundog.trial.course import StepOutcome
+from sundog.trial.standins import Anonymiser
 
 # ---- anonymisation
 
@@ -29,7 +29,7 @@ from sundog.trial.standins import StandIns
     ],
 )
 def test_addresses_and_what_else_tells_who_somebody_is_have_stand_ins(text: str, told: str) -> None:
-    assert StandIns().text(text) == told
+    assert Anonymiser().text(text) == told
 
 
 @pytest.mark.parametrize(
@@ -45,11 +45,11 @@ def test_addresses_and_what_else_tells_who_somebody_is_have_stand_ins(text: str,
     ],
 )
 def test_releases_times_and_the_trials_own_things_are_told(text: str) -> None:
-    assert StandIns().text(text) == text
+    assert Anonymiser().text(text) == text
 
 
 def test_names_are_learned_and_what_is_published_stays() -> None:
-    standins = StandIns(["10.0.0.9", "shop"])
+    standins = Anonymiser(["10.0.0.9", "shop"])
     standins.learn("zone", ["web", "shop", "global"])
     assert (
         standins.text("web, web1, shop, global at 10.0.0.9 and 10.0.0.8")
@@ -74,8 +74,8 @@ def test_the_report_has_nothing_of_the_hosts_other_things() -> None:
         ran("/usr/sbin/zpool import x", err="cannot import 'x': it is mounted in payroll on db1.shop.example", rc=1),
     ]
     outcomes = [
-        Outcome("boot the zone", course.PASSED, "", 1.5, [("db1.shop.example", one) for one in commands]),
-        Outcome("stop it", course.FAILED, "10.0.0.1 answers", 0.5, []),
+        StepOutcome("boot the zone", course.PASSED, "", 1.5, [("db1.shop.example", one) for one in commands]),
+        StepOutcome("stop it", course.FAILED, "10.0.0.1 answers", 0.5, []),
     ]
     facts = {
         "db1.shop.example": {
@@ -86,7 +86,7 @@ def test_the_report_has_nothing_of_the_hosts_other_things() -> None:
             "brands": ["solaris"],
         }
     }
-    text = report.written(outcomes, facts, StandIns())
+    text = report.render_report(outcomes, facts, Anonymiser())
     assert not [word for word in ("payroll", "salaries", "db1", "shop.example", "10.0.0.1") if word in text]
     assert "4:sundog-trial:running:/sundog-trial/zone::solaris:shared" in text
     assert "(left out as unrelated: 2)" in text and "it is mounted in zone-1 on host-1" in text
@@ -96,5 +96,5 @@ def test_the_report_has_nothing_of_the_hosts_other_things() -> None:
 
 def test_of_a_long_output_the_middle_is_left_out() -> None:
     done = ran("/usr/sbin/zoneadm -z sundog-trial install", "line\n" * 100 + "0%\r100%\n")
-    lines = report.commanded("# ", done, ["sundog-trial"])
-    assert len(lines) == report.MOST_LINES + 2 and lines[-1] == "  100%"
+    lines = report.command_lines("# ", done, ["sundog-trial"])
+    assert len(lines) == report.MAX_LINES + 2 and lines[-1] == "  100%"

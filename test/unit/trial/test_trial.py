@@ -17,12 +17,12 @@ from sundog.errors import SundogError
 from sundog.solaris.run import CommandMissing
 from sundog.trial import course, made, pool, zone
 from sundog.trial.address import free_network
-from sundog.trial.alone import Wanted
-from sundog.trial.course import Outcome, carry_out, step
-from sundog.trial.far import Far, Served
-from sundog.trial.made import Made, TrialFailed
-from sundog.trial.player import Player
-from sundog.trial.record import Ended, Recorder
+from sundog.trial.alone import TrialOptions
+from sundog.trial.course import StepOutcome, run_steps, step
+from sundog.trial.far import RemoteTrialHost, TrialServer
+from sundog.trial.made import CreatedObjects, TrialFailed
+from sundog.trial.player import TrialActions
+from sundog.trial.record import CommandRecorder, TrialInterrupted
 from unit.scripted import Script
 
 # ---- running
@@ -52,7 +52,7 @@ def test_what_fails_is_taken_away_and_the_rest_goes_on_without_it() -> None:
         step("zone pool", "write", raising(OSError())),
         step("pool", "export", lambda: None, lambda: "fine"),
     ]
-    found = carry_out(steps, [host], [], lambda outcome: None)
+    found = run_steps(steps, [host], [], lambda outcome: None)
     assert [(one.verdict, one.said) for one in found] == [
         ("failed", "no"),
         ("skipped", "the zone failed earlier"),
@@ -62,18 +62,18 @@ def test_what_fails_is_taken_away_and_the_rest_goes_on_without_it() -> None:
 
 
 def test_after_control_c_nothing_more_is_begun_and_what_runs_is_killed() -> None:
-    recorder = Recorder()
+    recorder = CommandRecorder()
     steps = [
         step("pool", "wait", lambda: recorder(["/bin/sleep", "20"], timeout_s=30)),
         step("pool", "more", lambda: recorder(["/bin/true"], timeout_s=30)),
     ]
     begun = time.monotonic()
     threading.Timer(0.1, recorder.end).start()
-    found = carry_out(steps, [], [], lambda outcome: None)
+    found = run_steps(steps, [], [], lambda outcome: None)
     assert time.monotonic() - begun < 5
     assert [one.verdict for one in found] == ["failed", "skipped"]
     assert [done.argv for done in recorder.take()] == [("/bin/sleep", "20")] and recorder.take() == []
-    with pytest.raises(Ended):
+    with pytest.raises(TrialInterrupted):
         recorder(["/bin/true"], timeout_s=1)
     recorder.finish()
     recorder.end()
@@ -81,7 +81,7 @@ def test_after_control_c_nothing_more_is_begun_and_what_runs_is_killed() -> None
 
 
 def test_a_command_that_the_host_has_not_is_in_the_report() -> None:
-    recorder = Recorder()
+    recorder = CommandRecorder()
     with pytest.raises(CommandMissing):
         recorder(["/usr/sbin/there-is-none"], timeout_s=1)
     assert "there-is-none cannot be run" in recorder.take()[0].err
@@ -92,34 +92,34 @@ def test_a_command_that_the_host_has_not_is_in_the_report() -> None:
 
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
-    monkeypatch.setattr(made, "EMPTIED", ())
+    monkeypatch.setattr(made, "REMOVE_IF_EMPTY", ())
     return str(tmp_path / "trial")
 
 
 def test_notes_outlive_a_trial_that_was_killed_and_go_with_the_last_thing(folder: str) -> None:
-    first = Made(folder)
+    first = CreatedObjects(folder)
     first.open()
     first.note("pool", "123")
     first.close()
-    again = Made(folder)
+    again = CreatedObjects(folder)
     again.open()
     assert again.things == {"pool": "123"}
-    again.gone("pool")
+    again.forget("pool")
     again.close()
     assert not os.path.exists(folder)
 
 
 def test_a_full_disk_is_no_other_trial(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "write", raising(OSError(errno.ENOSPC, "No space left on device")))
-    one = Made(folder)
+    one = CreatedObjects(folder)
     one.open()
     one.close()
     assert not os.path.exists(folder)
 
 
-def player(folder: str, *noted: str, **answers: Any) -> "tuple[Player, Script]":
+def player(folder: str, *noted: str, **answers: Any) -> "tuple[TrialActions, Script]":
     script = Script({name.replace("_", " "): answer for name, answer in answers.items()})
-    one = Player(Recorder(script), folder)
+    one = TrialActions(CommandRecorder(script), folder)
     one.made.open()
     for kind in noted:
         one.made.note(kind)
@@ -176,7 +176,7 @@ def test_what_a_boot_without_the_pool_has_written_in_its_place_is_taken_away(
     place = tmp_path / "sundog-trial"
     (place / "zone/log").mkdir(parents=True)
     (place / "zone/log/zone.log").write_text("ERROR: No zonepath dataset\n")
-    monkeypatch.setattr(pool, "PLACE", str(place))
+    monkeypatch.setattr(pool, "MOUNT_POINT", str(place))
     one, _ = player(folder, "pool", zpool_list=(0, "no pools available\n", ""))
     assert one.do("clean") == [] and not place.exists()
 
@@ -239,7 +239,7 @@ def test_on_a_full_disk_nothing_is_asked_of_the_pool_and_the_disk_is_named(
     folder: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     one, script = player(folder, "pool", "zone")
-    monkeypatch.setattr(one, "free", lambda: 0)
+    monkeypatch.setattr(one, "free_bytes", lambda: 0)
     assert ["trial is full, so the trial's pool is suspended; free some space" in text for text in one.do("clean")] == [
         True
     ]
@@ -250,11 +250,11 @@ def test_on_a_full_disk_nothing_is_asked_of_the_pool_and_the_disk_is_named(
 
 
 def test_what_waits_for_a_full_disk_is_not_waited_for(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    recorder = Recorder()
-    one = Player(recorder, folder)
+    recorder = CommandRecorder()
+    one = TrialActions(recorder, folder)
     one.made.open()
     one.made.note("pool")
-    monkeypatch.setattr(one, "free", lambda: 0)
+    monkeypatch.setattr(one, "free_bytes", lambda: 0)
     assert recorder(["/bin/sleep", "20"], timeout_s=30).took_s < 10
     recorder.finish()
     assert recorder(["/bin/true"], timeout_s=30).ok
@@ -300,7 +300,7 @@ def test_a_copy_of_the_disk_is_whole_and_has_its_holes(tmp_path: Path) -> None:
         for place in (0, 3 << 20, (64 << 20) - 5):
             file.seek(place)
             file.write(b"label")
-    pool.copy(str(source), str(target))
+    pool.copy_disk(str(source), str(target))
     assert source.read_bytes() == target.read_bytes()
     assert target.stat().st_blocks * 512 < 8 << 20
 
@@ -317,10 +317,10 @@ def test_the_network_is_one_that_the_host_does_not_know() -> None:
 class Line:
     """Both ends of a connection to a host that serves a trial."""
 
-    def __init__(self, one: Player) -> None:
+    def __init__(self, one: TrialActions) -> None:
         theirs, self.to = os.pipe()
         self.answers, back = os.pipe()
-        self.thread = threading.Thread(target=Served(one.run, one).serve, args=(theirs, back))
+        self.thread = threading.Thread(target=TrialServer(one.run, one).serve, args=(theirs, back))
         self.thread.start()
 
     def ask(self, *requests: Any) -> None:
@@ -366,7 +366,7 @@ def test_what_an_earlier_trial_has_left_there_stays_until_somebody_cleans_up(fol
 
 def test_a_host_that_cannot_be_reached_is_named() -> None:
     with pytest.raises(TrialFailed, match="n2 does not answer.*'/bin/false n2 /usr/sbin/sundog --version' must work"):
-        Far("n2", "/bin/false", lambda: False, [])
+        RemoteTrialHost("n2", "/bin/false", lambda: False, [])
 
 
 # ---- the command
@@ -402,13 +402,13 @@ class Ready:
 def test_an_address_that_somebody_has_is_refused_before_anything_is_made() -> None:
     host = Ready(taken=True)
     with pytest.raises(TrialFailed, match="10.0.0.9/24 is not free"):
-        command.prepare_hosts([host], [{}], Wanted("solaris", "", 1, "10.0.0.9/24"))  # type: ignore[list-item]
+        command.prepare_hosts([host], [{}], TrialOptions("solaris", "", 1, "10.0.0.9/24"))  # type: ignore[list-item]
     assert host.asked == ["open", "room", "free"]
 
 
 def test_that_a_host_runs_groups_is_said_before_a_trial_begins() -> None:
     facts = [{"name": "n1", "groups": []}, {"name": "n2", "groups": ["db", "web"]}]
-    assert command.format_plan(facts, Wanted("", "", 1, "")).endswith(
+    assert command.format_plan(facts, TrialOptions("", "", 1, "")).endswith(
         "\nCareful: n2 is in a cluster, and runs db, web."
     )
 
@@ -420,7 +420,9 @@ def test_a_full_disk_is_no_place_for_a_report() -> None:
 
 def test_who_has_ended_a_trial_is_not_asked_to_send_it_in(capsys: pytest.CaptureFixture[str]) -> None:
     session = Session("", False)
-    assert command.print_summary(session, [Outcome("boot", course.FAILED, course.ENDED, 1, [], True)], "/x") == 1
+    assert (
+        command.print_summary(session, [StepOutcome("boot", course.FAILED, course.INTERRUPTED, 1, [], True)], "/x") == 1
+    )
     assert capsys.readouterr().out.endswith("the report is in /x\n")
 
 

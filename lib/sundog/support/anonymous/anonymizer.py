@@ -6,9 +6,9 @@ from typing import Match, Optional
 
 from sundog.support.anonymous.vocabulary import is_common
 from sundog.support.hidden import REMOVED
-from sundog.trial.standins import KNOWN, PUBLIC, StandIns
+from sundog.trial.standins import COMMON_NAMES, PUBLIC_SERVERS, Anonymiser
 
-#: `StandIns` replaces names of these kinds on its own.
+#: `Anonymiser` replaces names of these kinds on its own.
 _SITE_KINDS = ("host", "group", "domain", "pool", "zone", "user")
 _OWN_ACCOUNTS = ("sundog", "sundogui")
 #: In JSON a name may follow an escaped line break.
@@ -29,7 +29,7 @@ _TOKEN = re.compile(rf"\\(?:u[0-9a-f]{{4}}|[ntr\\])|({_LETTERS_AND_DIGITS})(-\d+
 
 class Anonymizer:
     def __init__(self) -> None:
-        self._standins = StandIns()
+        self._standins = Anonymiser()
         self._mail_addresses: set[str] = set()
         self._learned: dict[str, str] = {}  # text -> kind
         self._phrases: Optional[dict[str, str]] = None  # the same, as the text looks after _replace_shapes
@@ -38,15 +38,16 @@ class Anonymizer:
     def learn(self, kind: str, text: str) -> None:
         """Register `text` for replacement wherever it occurs. Make all calls before the first `anonymize`."""
         if kind == "home":
-            # StandIns would learn this user halfway through the bundle, and texts with the name would no longer match.
-            self._standins.of("user", text)
+            # Anonymiser would learn this user halfway through the bundle, and texts with the name would no longer
+            # match.
+            self._standins.placeholder("user", text)
         elif kind == "user" and (text.isdigit() or text in _OWN_ACCOUNTS):
             return
         elif kind in _SITE_KINDS:
             self._standins.learn(kind, [text])
         elif kind == "mail":
             self._mail_addresses.add(text)
-        elif not text.isdigit() and text not in KNOWN and text not in _OWN_ACCOUNTS:
+        elif not text.isdigit() and text not in COMMON_NAMES and text not in _OWN_ACCOUNTS:
             # A reason such as "test" reveals nothing, and would replace that word in every message.
             is_plain_word = text.isalnum() and text == text.lower() and is_common(text)
             if kind != "text" or not is_plain_word:
@@ -66,7 +67,7 @@ class Anonymizer:
                 end = token.end(1)
                 kind = "word"
             if kind:
-                pieces += text[done : token.start()], self._standins.of(kind, text[token.start() : end])
+                pieces += text[done : token.start()], self._standins.placeholder(kind, text[token.start() : end])
                 done = end
         return "".join(pieces) + text[done:]
 
@@ -97,14 +98,16 @@ class Anonymizer:
 
     def _replace_shapes(self, text: str) -> str:
         """Replace certificates, addresses and URLs, and the names of hosts, groups, pools and zones."""
-        placeholder = self._standins.of
+        placeholder = self._standins.placeholder
         text = re.sub(r"(?<!\\)(?:\\u[0-9a-f]{4})+", _unescape_letters, text)
         text = re.sub(_PEM, REMOVED, text)
         text = re.sub(_FINGERPRINT, lambda match: placeholder("certificate", match[0]), text)
         text = re.sub(_DISTINGUISHED_NAME, lambda match: match[1] + placeholder("name", match[2]), text)
         configured = sorted(self._mail_addresses, key=len, reverse=True)
         text = re.sub("|".join([_MAIL, *map(re.escape, configured)]), lambda match: placeholder("mail", match[0]), text)
-        text = re.sub(_DOMAIN, lambda match: match[0] if match[0] in PUBLIC else placeholder("server", match[0]), text)
+        text = re.sub(
+            _DOMAIN, lambda match: match[0] if match[0] in PUBLIC_SERVERS else placeholder("server", match[0]), text
+        )
         return self._standins.text(text)
 
 
