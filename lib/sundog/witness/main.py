@@ -23,21 +23,21 @@ from sundog.solaris.output import run_with_output
 from sundog.witness.server import WitnessServer
 
 OK = 0
-AGAIN = 1
+RETRY = 1
 MISCONFIGURED = 96
 CONFIG = "/etc/sundog/witness.yaml"
-NOT_HERE = "name an address of this host: 'ipadm show-addr' or 'ip address' lists them"
+NO_SUCH_ADDRESS_REMEDY = "name an address of this host: 'ipadm show-addr' or 'ip address' lists them"
 REMEDIES = {
     errno.EADDRINUSE: "stop the program that listens there, or choose another port",
     errno.EACCES: "choose a port of 1024 or higher",
 }
 
 
-def say(text: str) -> None:
+def log_line(text: str) -> None:
     log(f"sundogd: {text}")
 
 
-def parser() -> argparse.ArgumentParser:
+def build_parser() -> argparse.ArgumentParser:
     result = argparse.ArgumentParser(
         prog="sundogd --witness",
         formatter_class=argparse.RawDescriptionHelpFormatter,
@@ -57,17 +57,17 @@ def parser() -> argparse.ArgumentParser:
 
 async def serve(settings: WitnessConfig, path: str) -> int:
     """Run the witness until SIGTERM or SIGINT, and return the exit status."""
-    server = WitnessServer(settings, say)
-    error = refused(settings)
+    server = WitnessServer(settings, log_line)
+    error = try_bind(settings)
     if error is not None:
         # A ConfigProblem would stop SMF's retries, but the address may come up later.
-        raise SundogError(str(unheard(settings, path, error)))
+        raise SundogError(str(bind_problem(settings, path, error)))
     stopping = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, stopping.set)
     await server.open()
     served = server.clusters.values()
-    say(
+    log_line(
         f"witness of {', '.join(cluster.name for cluster in served)} on {settings.address} port {settings.port}; "
         "store IDs: " + ", ".join(f"{cluster.name} {cluster.store.life}" for cluster in served)
     )
@@ -76,7 +76,7 @@ async def serve(settings: WitnessConfig, path: str) -> int:
     return OK
 
 
-def refused(settings: WitnessConfig) -> Optional[OSError]:
+def try_bind(settings: WitnessConfig) -> Optional[OSError]:
     """Try to bind the address and port of `settings`. Return the error, or None on success."""
     with socket.socket(socket.AF_INET6 if ":" in settings.address else socket.AF_INET) as sock:
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -87,14 +87,14 @@ def refused(settings: WitnessConfig) -> Optional[OSError]:
     return None
 
 
-def unheard(settings: WitnessConfig, path: str, error: OSError) -> Problem:
-    """Return an error of `refused` as a problem at its position in the file `path`."""
+def bind_problem(settings: WitnessConfig, path: str, error: OSError) -> Problem:
+    """Return an error of `try_bind` as a problem at its position in the file `path`."""
     return Problem(
         ERROR,
         path,
         settings.listen_at,
         f"listen: {settings.address} port {settings.port} cannot be listened on: {error.strerror}",
-        REMEDIES.get(error.errno or 0, NOT_HERE),
+        REMEDIES.get(error.errno or 0, NO_SUCH_ADDRESS_REMEDY),
     )
 
 
@@ -102,7 +102,7 @@ def check(path: str, as_json: bool) -> int:
     """Print all problems with the file, its address and its keys, and return the exit status."""
     import json
 
-    all_problems = problems(path)
+    all_problems = find_problems(path)
     if as_json:
         sys.stdout.write(
             json.dumps({"ok": not all_problems, "problems": [problem.plain() for problem in all_problems]}) + "\n"
@@ -112,15 +112,17 @@ def check(path: str, as_json: bool) -> int:
     return MISCONFIGURED if all_problems else OK
 
 
-def problems(path: str) -> list[Problem]:
+def find_problems(path: str) -> list[Problem]:
     """Return the problems in the file or, if it is valid, those with the address and keys that it names."""
     try:
         settings = load(path)
     except ConfigError as error:
         return list(error.problems)
-    bind_error = refused(settings)
+    bind_error = try_bind(settings)
     # The port may be in use because the witness is already running.
-    result = [] if bind_error is None or bind_error.errno == errno.EADDRINUSE else [unheard(settings, path, bind_error)]
+    result = (
+        [] if bind_error is None or bind_error.errno == errno.EADDRINUSE else [bind_problem(settings, path, bind_error)]
+    )
     for cluster, key_file in settings.key_files.items():
         try:
             load_key(key_file)
@@ -131,15 +133,15 @@ def problems(path: str) -> list[Problem]:
 
 
 def main(arguments: list[str]) -> int:
-    options = parser().parse_args(arguments)
+    options = build_parser().parse_args(arguments)
     if options.check:
         return run_with_output("sundogd", lambda: check(options.config, options.json))
     raise_descriptor_limit()
     try:
         return asyncio.run(serve(load(options.config), options.config))
     except ConfigProblem as error:
-        say(str(error))
+        log_line(str(error))
         return MISCONFIGURED
     except (SundogError, OSError) as error:
-        say(str(error))
-        return AGAIN
+        log_line(str(error))
+        return RETRY

@@ -18,16 +18,16 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.folders import make_directory
 from sundog.link.witness_messages import STORE_ID_LENGTH, WitnessState
 
-PLACE = 64 * 1024
-MOST_WRITERS = 256
+SLOT_BYTES = 64 * 1024
+MAX_WRITERS = 256
 _MAGIC = b"SUNDOGB1"
-_FAMILY = 7  # bytes of the magic that all versions share
-_HEAD = struct.Struct(">8sQI32s")  # magic, number, length, SHA-256 of number and block
+_MAGIC_PREFIX_BYTES = 7  # bytes of the magic that all versions share
+_HEADER = struct.Struct(">8sQI32s")  # magic, number, length, SHA-256 of number and block
 _NAME = re.compile(r"[A-Za-z][A-Za-z0-9_-]{0,31}")
 
 
 #: The temporary file that a crash leaves while the store ID is being created. No node has seen that ID.
-_ABANDONED = re.compile(r"life\.(?:\d+\.)?new")
+_ABANDONED_ID_FILE = re.compile(r"life\.(?:\d+\.)?new")
 
 
 class StoreFailed(SundogError):
@@ -41,9 +41,9 @@ class WitnessStore:
     """
 
     def __init__(self, folder: str) -> None:
-        self.folder = folder
+        self.directory = folder
         self._blocks: dict[str, bytes] = {}
-        self._sides: dict[str, int] = {}  # for each writer, the slot that is written next
+        self._next_slots: dict[str, int] = {}  # for each writer, the slot that is written next
         self._files: dict[str, int] = {}
         self._number = 0
         try:
@@ -51,7 +51,7 @@ class WitnessStore:
             make_directory(folder, 0o700)
             if is_new:
                 sync_directory(os.path.dirname(folder))
-            self.life = self._life()
+            self.life = self._load_store_id()
             for entry in sorted(os.listdir(folder)):
                 if entry.endswith(".block"):
                     self._load(entry[: -len(".block")])
@@ -64,93 +64,96 @@ class WitnessStore:
             self.close()
             raise
 
-    def _life(self) -> str:
-        path = os.path.join(self.folder, "life")
+    def _load_store_id(self) -> str:
+        path = os.path.join(self.directory, "life")
         if not os.path.exists(path):
-            if not all(_ABANDONED.fullmatch(entry) for entry in os.listdir(self.folder)):
-                raise self._damaged("there are blocks, but no store ID (file 'life')")
+            if not all(_ABANDONED_ID_FILE.fullmatch(entry) for entry in os.listdir(self.directory)):
+                raise self._damage_error("there are blocks, but no store ID (file 'life')")
             write_atomically(path, os.urandom(STORE_ID_LENGTH // 2).hex().encode(), 0o600)
         with open(path, encoding="ascii", errors="replace") as file:
             store_id = file.read(STORE_ID_LENGTH + 1)
         if not re.fullmatch(f"[0-9a-f]{{{STORE_ID_LENGTH}}}", store_id):
-            raise self._damaged("its store ID (file 'life') is not readable")
+            raise self._damage_error("its store ID (file 'life') is not readable")
         return store_id
 
     def _load(self, writer: str) -> None:
         file = self._open(writer)
-        slots = [_whole(os.pread(file, PLACE, slot * PLACE), f"{self.folder}/{writer}.block") for slot in (0, 1)]
+        slots = [
+            _parse_slot(os.pread(file, SLOT_BYTES, slot * SLOT_BYTES), f"{self.directory}/{writer}.block")
+            for slot in (0, 1)
+        ]
         valid = [(record[0], record[1], slot) for slot, record in enumerate(slots) if record is not None]
         if not valid:
             if os.fstat(file).st_size > 0:
-                raise self._damaged(f"both copies of {writer}'s block are damaged")
+                raise self._damage_error(f"both copies of {writer}'s block are damaged")
             return
         number, block, slot = max(valid)
         self._blocks[writer] = block
-        self._sides[writer] = 1 - slot
+        self._next_slots[writer] = 1 - slot
         self._number = max(self._number, number)
 
-    def _damaged(self, problem: str) -> ConfigProblem:
+    def _damage_error(self, problem: str) -> ConfigProblem:
         return ConfigProblem(
-            f"{self.folder}: {problem}",
-            f"if the cluster has quorum without this witness, remove {self.folder} and start the witness again: it "
+            f"{self.directory}: {problem}",
+            f"if the cluster has quorum without this witness, remove {self.directory} and start the witness again: it "
             "gets a new store ID",
         )
 
     def _open(self, writer: str) -> int:
         if writer not in self._files:
-            path = os.path.join(self.folder, f"{writer}.block")
+            path = os.path.join(self.directory, f"{writer}.block")
             is_new = not os.path.exists(path)
             self._files[writer] = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
             if is_new:
-                sync_directory(self.folder)
+                sync_directory(self.directory)
         return self._files[writer]
 
     def write(self, writer: str, block: bytes) -> None:
         """Store a writer's block. The block is durable when the call returns. Raises StoreFailed."""
         if not _NAME.fullmatch(writer):
             raise StoreFailed("the writer's name is not a valid node name")
-        if len(block) > PLACE - _HEAD.size:
+        if len(block) > SLOT_BYTES - _HEADER.size:
             raise StoreFailed(
-                f"a block of {len(block)} bytes is too large; the limit is {PLACE - _HEAD.size}",
+                f"a block of {len(block)} bytes is too large; the limit is {SLOT_BYTES - _HEADER.size}",
                 "make the configuration smaller: fewer groups in one cluster",
             )
-        if writer not in self._blocks and len(self._blocks) >= MOST_WRITERS:
+        if writer not in self._blocks and len(self._blocks) >= MAX_WRITERS:
             raise StoreFailed(
-                f"{MOST_WRITERS} nodes have blocks here already",
+                f"{MAX_WRITERS} nodes have blocks here already",
                 "if some belong to removed nodes and the cluster has quorum without this witness, remove "
-                f"{self.folder} and start the witness again",
+                f"{self.directory} and start the witness again",
             )
         number = self._number + 1
-        slot = self._sides.get(writer, 0)
-        raw = _HEAD.pack(_MAGIC, number, len(block), _digest(number, block)) + block
+        slot = self._next_slots.get(writer, 0)
+        raw = _HEADER.pack(_MAGIC, number, len(block), _digest(number, block)) + block
         try:
             file = self._open(writer)
-            if os.pwrite(file, raw, slot * PLACE) != len(raw):
-                raise StoreFailed(f"{self.folder}: no space left", write_failure_hint(self.folder))
+            if os.pwrite(file, raw, slot * SLOT_BYTES) != len(raw):
+                raise StoreFailed(f"{self.directory}: no space left", write_failure_hint(self.directory))
             os.fdatasync(file)
         except OSError as error:
-            raise StoreFailed(f"{self.folder}: {error.strerror}", write_failure_hint(self.folder)) from None
+            raise StoreFailed(f"{self.directory}: {error.strerror}", write_failure_hint(self.directory)) from None
         self._number = number
         self._blocks[writer] = block
-        self._sides[writer] = 1 - slot
+        self._next_slots[writer] = 1 - slot
 
-    def cleared(self) -> "WitnessStore":
+    def replace_with_empty(self) -> "WitnessStore":
         """Rename this store's directory, and return an empty store with a new store ID in its place.
 
         Raises StoreFailed.
         """
-        backup = f"{self.folder}.before-restore"  # no cluster has a dot in its name
+        backup = f"{self.directory}.before-restore"  # no cluster has a dot in its name
         self.close()
         try:
             shutil.rmtree(backup, ignore_errors=True)
-            os.rename(self.folder, backup)
+            os.rename(self.directory, backup)
         except OSError as error:
             raise StoreFailed(
-                f"{self.folder}: {error.strerror}", write_failure_hint(os.path.dirname(self.folder))
+                f"{self.directory}: {error.strerror}", write_failure_hint(os.path.dirname(self.directory))
             ) from None
-        return WitnessStore(self.folder)
+        return WitnessStore(self.directory)
 
-    def kept(self) -> WitnessState:
+    def contents(self) -> WitnessState:
         return WitnessState(self.life, self._number, dict(self._blocks))
 
     def close(self) -> None:
@@ -164,15 +167,15 @@ def _digest(number: int, block: bytes) -> bytes:
     return hashlib.sha256(number.to_bytes(8, "big") + block).digest()
 
 
-def _whole(raw: bytes, name: str) -> Optional[tuple[int, bytes]]:
+def _parse_slot(raw: bytes, name: str) -> Optional[tuple[int, bytes]]:
     """Return the write number and block in a slot, or None if the slot is torn or empty.
 
     Raises ConfigProblem if another version wrote the slot.
     """
-    if len(raw) < _HEAD.size:
+    if len(raw) < _HEADER.size:
         return None
-    magic, number, length, digest = _HEAD.unpack_from(raw)
-    if magic[:_FAMILY] == _MAGIC[:_FAMILY] and magic != _MAGIC:
+    magic, number, length, digest = _HEADER.unpack_from(raw)
+    if magic[:_MAGIC_PREFIX_BYTES] == _MAGIC[:_MAGIC_PREFIX_BYTES] and magic != _MAGIC:
         raise ConfigProblem(f"{name}: written by another version of Sundog", "install that version again")
-    block = raw[_HEAD.size : _HEAD.size + length]
+    block = raw[_HEADER.size : _HEADER.size + length]
     return (number, block) if magic == _MAGIC and _digest(number, block) == digest else None

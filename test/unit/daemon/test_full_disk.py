@@ -18,7 +18,7 @@ from sundog.journal.writer import JournalWriter
 LIBRARY = str(Path(server.__file__).parents[2])
 SAYING = [
     "from sundog.daemon.main import log_line as say",
-    "from sundog.witness.main import say",
+    "from sundog.witness.main import log_line as say",
     "from sundog.method import log_line as say",
     "from sundog.failfast.server import log_line as say",
 ]

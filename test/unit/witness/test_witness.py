@@ -24,7 +24,7 @@ from sundog.link.codec import pack
 from sundog.link.holder import QuorumDeviceFailed, QuorumDeviceRefused
 from sundog.link.tcp import proof
 from sundog.link.witness import WitnessClient
-from sundog.witness.main import parser
+from sundog.witness.main import build_parser
 from sundog.witness.server import WitnessServer
 from unit.ports import free_port
 from unit.witness.witness_site import KEY, Site
@@ -287,7 +287,7 @@ def test_damaged_files_of_one_cluster_leave_the_others_served(site: Site) -> Non
 def test_a_folder_that_cannot_be_opened_leaves_the_others_served_and_is_tried_again(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("sundog.witness.server._AGAIN_S", 0.05)
+    monkeypatch.setattr("sundog.witness.server._REOPEN_INTERVAL_S", 0.05)
     site.stop()
     site.serve("bank", bytes(32))
     (site.store / "bank").write_text("in the way")
@@ -366,5 +366,5 @@ def test_a_directory_that_is_none_is_tried_again_by_whoever_runs_the_witness(tmp
 
 
 def test_the_help_says_what_the_exit_statuses_mean() -> None:
-    text = parser().format_help()
+    text = build_parser().format_help()
     assert "exit status: 0 " in text and "96 the file or a key is invalid" in text and "--check" in text

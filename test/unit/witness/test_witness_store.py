@@ -6,7 +6,7 @@ import pytest
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.witness_messages import STORE_ID_LENGTH
-from sundog.witness.store import PLACE, StoreFailed, WitnessStore
+from sundog.witness.store import SLOT_BYTES, StoreFailed, WitnessStore
 
 
 def test_a_folder_that_cannot_be_written_is_told_with_what_to_look_at(
@@ -33,9 +33,9 @@ def test_a_write_that_was_torn_leaves_the_one_before(tmp_path: Path, torn: int) 
     store.close()
     path = tmp_path / "shop" / "n1.block"
     raw = bytearray(path.read_bytes())
-    raw[PLACE + torn :] = bytes(len(raw) - PLACE - torn)
+    raw[SLOT_BYTES + torn :] = bytes(len(raw) - SLOT_BYTES - torn)
     path.write_bytes(bytes(raw))
-    assert WitnessStore(str(tmp_path / "shop")).kept().blocks == {"n1": b"first" * 200}
+    assert WitnessStore(str(tmp_path / "shop")).contents().blocks == {"n1": b"first" * 200}
 
 
 def test_damaged_files_do_not_vote(tmp_path: Path) -> None:
