@@ -13,7 +13,7 @@ from sunlab.linux import mount
 _OWN_MOUNT = Path("/run/sunlab-cgroup")
 
 
-def top() -> Path:
+def hierarchy_root() -> Path:
     """Return the mount point of the version 2 hierarchy. Mount the hierarchy first if necessary."""
     for line in Path("/proc/mounts").read_text().splitlines():
         _, mount_point, kind = line.split(" ")[:3]
@@ -24,7 +24,7 @@ def top() -> Path:
     return _OWN_MOUNT
 
 
-def make(group: Path) -> Path:
+def create(group: Path) -> Path:
     group.mkdir(parents=True, exist_ok=True)
     return group
 
@@ -47,7 +47,7 @@ def freeze(group: Path, frozen: bool, within_s: float = 1.0) -> None:
         time.sleep(0.001)
 
 
-def frozen(group: Path) -> bool:
+def is_frozen(group: Path) -> bool:
     """Return whether a freeze of the group has been requested."""
     return (group / "cgroup.freeze").read_text().strip() == "1"
 

@@ -14,11 +14,11 @@ from typing import Callable, Optional
 
 from sunlab.demo import TEXT, add_options
 from sunlab.disks.fault import FORM
-from sunlab.lab import Lab, LabError, labs, take_down
-from sunlab.network import CommandFailed
+from sunlab.lab import Lab, LabError, list_labs, take_down
+from sunlab.network import HostCommandFailed
 from sunlab.spec import SpecError
 
-EXAMPLE = """example:
+EXAMPLE_HELP = """example:
   sunlab up lab.yaml
   sunlab exec n1 -- svcs -x
   sunlab cut n1 --network private ; sunlab heal
@@ -26,7 +26,7 @@ EXAMPLE = """example:
   sunlab down
 If several labs are running, select one with --lab NAME or SUNLAB=NAME."""
 
-SCENARIO = """example scenario (format: docs/developer/lab.md); the steps are up, kill, boot,
+SCENARIO_HELP = """example scenario (format: docs/developer/lab.md); the steps are up, kill, boot,
 freeze, thaw, wait-booted, cut, heal, disk, exec, expect, sleep
   lab: lab.yaml
   steps:
@@ -39,11 +39,11 @@ freeze, thaw, wait-booted, cut, heal, disk, exec, expect, sleep
     - expect: {on: n2, run: "svcs -Ho state web", output: "^online$", within: 20}"""
 
 
-def the_lab(options: argparse.Namespace) -> Lab:
+def selected_lab(options: argparse.Namespace) -> Lab:
     """Return the lab that --lab or SUNLAB names, or else the only running lab. Raises LabError."""
     name = options.lab or os.environ.get("SUNLAB")
     if name is None:
-        names = labs()
+        names = list_labs()
         if len(names) != 1:
             raise LabError(
                 "there is no lab; to create one, run `sunlab up FILE`"
@@ -81,13 +81,13 @@ def up(options: argparse.Namespace) -> int:
 
 def down(options: argparse.Namespace) -> int:
     name = options.name or options.lab or os.environ.get("SUNLAB")
-    if name or labs():
-        take_down(name or the_lab(options).spec.lab)
+    if name or list_labs():
+        take_down(name or selected_lab(options).spec.lab)
     return 0
 
 
 def status(options: argparse.Namespace) -> int:
-    lab_status = the_lab(options).status()
+    lab_status = selected_lab(options).status()
     if options.json:
         print(json.dumps(lab_status))
         return 0
@@ -102,7 +102,7 @@ def execute(options: argparse.Namespace) -> int:
     """Replace this process with the command, so that the command gets the terminal and signals and sets the exit
     status.
     """
-    lab = the_lab(options)
+    lab = selected_lab(options)
     args = options.command[1:] if options.command[:1] == ["--"] else options.command
     argv = lab.argv(options.node, args or ["/bin/bash"])
     os.execvpe(argv[0], argv, lab.environment(options.node))
@@ -110,13 +110,13 @@ def execute(options: argparse.Namespace) -> int:
 
 def shell(options: argparse.Namespace) -> int:
     """Replace this process with an interactive shell whose prompt shows the node's name."""
-    lab = the_lab(options)
+    lab = selected_lab(options)
     argv = lab.argv(options.node, ["/bin/bash", "--noprofile", "--norc", "-i"])
     prompt = {"PS1": f"root@{options.node}:\\w# ", "SHELL": "/bin/bash", "LOGNAME": "root", "USER": "root"}
     os.execvpe(argv[0], argv, {**lab.environment(options.node), **prompt})
 
 
-def zones_of(lab: Lab) -> dict[str, list[str]]:
+def list_zones(lab: Lab) -> dict[str, list[str]]:
     """Return `NAME STATE` for each zone, by node. Nodes that are off or frozen are omitted."""
     zones = {}
     for node, node_status in lab.status()["nodes"].items():
@@ -127,8 +127,8 @@ def zones_of(lab: Lab) -> dict[str, list[str]]:
 
 
 def draw(options: argparse.Namespace) -> int:
-    lab = the_lab(options)
-    zones = zones_of(lab)
+    lab = selected_lab(options)
+    zones = list_zones(lab)
     if options.json:
         print(json.dumps({**lab.status(), "networks": dict(lab.spec.networks), "zones": zones}))
     else:
@@ -144,53 +144,53 @@ def run(options: argparse.Namespace) -> int:
     plan = scenario.load(Path(options.file))
 
     def print_outcome(outcome: "rehearse.Outcome") -> None:
-        print(f"{'FAILED' if outcome.wrong else 'ok':<7}{outcome.seconds:7.2f} s  {outcome.step.name}", flush=True)
-        if outcome.wrong:
-            print(f"{options.file}:{outcome.step.line}: {outcome.wrong}", file=sys.stderr)
+        print(f"{'FAILED' if outcome.error else 'ok':<7}{outcome.seconds:7.2f} s  {outcome.step.name}", flush=True)
+        if outcome.error:
+            print(f"{options.file}:{outcome.step.line}: {outcome.error}", file=sys.stderr)
 
-    outcomes = rehearse.carry_out(plan, keep=options.keep, tell=print_outcome)
+    outcomes = rehearse.run_scenario(plan, keep=options.keep, tell=print_outcome)
     if options.report:
-        Path(options.report).write_text(rehearse.report(plan, outcomes), encoding="utf-8")
-    return 1 if any(outcome.wrong is not None for outcome in outcomes) else 0
+        Path(options.report).write_text(rehearse.junit_report(plan, outcomes), encoding="utf-8")
+    return 1 if any(outcome.error is not None for outcome in outcomes) else 0
 
 
 def cut(options: argparse.Namespace) -> int:
-    the_lab(options).cut(options.node, options.network, options.peer, options.one_way)
+    selected_lab(options).cut(options.node, options.network, options.peer, options.one_way)
     return 0
 
 
 def heal(options: argparse.Namespace) -> int:
-    the_lab(options).heal()
+    selected_lab(options).heal()
     return 0
 
 
 def unplug(options: argparse.Namespace) -> int:
-    getattr(the_lab(options), options.name_of_command)(options.node, options.interface)
+    getattr(selected_lab(options), options.name_of_command)(options.node, options.interface)
     return 0
 
 
 def kill(options: argparse.Namespace) -> int:
-    the_lab(options).kill(options.node, options.plug)
+    selected_lab(options).kill(options.node, options.plug)
     return 0
 
 
 def disk(options: argparse.Namespace) -> int:
-    the_lab(options).disk(options.node, options.disk, " ".join(options.fault))
+    selected_lab(options).disk(options.node, options.disk, " ".join(options.fault))
     return 0
 
 
-def on_node(name: str) -> Callable[[argparse.Namespace], int]:
+def node_command(name: str) -> Callable[[argparse.Namespace], int]:
     def act(options: argparse.Namespace) -> int:
-        getattr(the_lab(options), name)(options.node)
+        getattr(selected_lab(options), name)(options.node)
         return 0
 
     return act
 
 
-def arguments() -> argparse.ArgumentParser:
+def build_parser() -> argparse.ArgumentParser:
     form = argparse.RawDescriptionHelpFormatter
     parser = argparse.ArgumentParser(
-        prog="sunlab", description=(__doc__ or "").splitlines()[0], epilog=EXAMPLE, formatter_class=form
+        prog="sunlab", description=(__doc__ or "").splitlines()[0], epilog=EXAMPLE_HELP, formatter_class=form
     )
     parser.add_argument("--lab", help="the lab to use, if several are running")
     commands = parser.add_subparsers(dest="name_of_command", required=True, metavar="COMMAND")
@@ -220,7 +220,7 @@ def arguments() -> argparse.ArgumentParser:
         "run",
         run,
         "run a scenario file in a new lab",
-        "sunlab run test/lab/scenario.yaml --report report.xml\n\n" + SCENARIO,
+        "sunlab run test/lab/scenario.yaml --report report.xml\n\n" + SCENARIO_HELP,
     )
     sub.add_argument("file")
     sub.add_argument("--report", metavar="FILE", help="write a JUnit XML report with one test case per step")
@@ -234,7 +234,7 @@ def arguments() -> argparse.ArgumentParser:
         "freeze": "pause a node, as a hypervisor pauses a virtual machine",
     }
     for name, text in texts.items():
-        command(name, on_node(name), text, f"sunlab {name} n1").add_argument("node")
+        command(name, node_command(name), text, f"sunlab {name} n1").add_argument("node")
     sub = command("cut", cut, "drop a node's network traffic", "sunlab cut n1 --network private --from n2")
     sub.add_argument("node")
     sub.add_argument("--network", help="drop traffic on this network only")
@@ -261,13 +261,13 @@ def arguments() -> argparse.ArgumentParser:
 
 
 def main(argv: Optional[list[str]] = None) -> int:
-    options = arguments().parse_args(argv)
+    options = build_parser().parse_args(argv)
     try:
         return int(options.does(options))
     except SpecError as error:
         print(error, file=sys.stderr)
         return 2
-    except (LabError, CommandFailed, RuntimeError, OSError) as error:
+    except (LabError, HostCommandFailed, RuntimeError, OSError) as error:
         print(f"sunlab: {error}", file=sys.stderr)
         return 1
 

@@ -11,16 +11,20 @@ from sunlab import linux
 from sunlab.smf import client
 from sunlab.storage.mounts import Served
 
-KERNEL = ("zfs-fuse", "sunlab-disks", "sunlab-nfs")  # These processes stand in for parts of the Solaris kernel.
-TERM_S = 5.0  # The time that halt.c gives processes after SIGTERM.
-WRITE_S = 2.0  # A hung disk delays the halt by at most this long.
+KERNEL_PROCESSES = (
+    "zfs-fuse",
+    "sunlab-disks",
+    "sunlab-nfs",
+)  # These processes stand in for parts of the Solaris kernel.
+SIGTERM_GRACE_S = 5.0  # The time that halt.c gives processes after SIGTERM.
+FLUSH_TIMEOUT_S = 2.0  # A hung disk delays the halt by at most this long.
 RESETTING = "/etc/svc/volatile/resetting"  # Created before any process is killed (halt.c, uadmin.c).
 ATTACHING = "/run/sunlab-attaching"  # Exists while a driver's attach(9E) is in progress.
-FREEZES_WITHIN = 3  # Seconds that mdboot() waits for an attach (devcfg.c, devtree_freeze).
+DEVICE_FREEZE_TIMEOUT_S = 3  # Seconds that mdboot() waits for an attach (devcfg.c, devtree_freeze).
 NOSYNC = "/run/sunlab-nosync"  # Exists if uadmin(A_DUMP, AD_NOSYNC) was called since the boot.
 
 
-def others() -> list[int]:
+def other_processes() -> list[int]:
     """Return the pids of all processes except init, this process and the stand-ins for the kernel."""
     pids = []
     for name in os.listdir("/proc"):
@@ -32,7 +36,7 @@ def others() -> list[int]:
                 continue
             comm = text[text.index("(") + 1 : text.rindex(")")]
             state = text[text.rindex(")") + 2]
-            if comm not in KERNEL and state != "Z":
+            if comm not in KERNEL_PROCESSES and state != "Z":
                 pids.append(int(name))
     return pids
 
@@ -45,20 +49,20 @@ def kill_all(asked: bool = True) -> None:
     client.call("ending", [])
     with contextlib.suppress(OSError):  # A zone does not have this directory.
         os.close(os.open(RESETTING, os.O_WRONLY | os.O_CREAT, 0o755))
-    for number, wait_s in ((signal.SIGTERM, TERM_S), (signal.SIGKILL, 1.0))[0 if asked else 1 :]:
-        for pid in others():
+    for number, wait_s in ((signal.SIGTERM, SIGTERM_GRACE_S), (signal.SIGKILL, 1.0))[0 if asked else 1 :]:
+        for pid in other_processes():
             try:
                 os.kill(pid, number)
             except ProcessLookupError:
                 pass
         deadline = time.monotonic() + wait_s
-        while others() and time.monotonic() < deadline:
+        while other_processes() and time.monotonic() < deadline:
             time.sleep(0.01)
 
 
-def flush() -> None:
+def flush_file_systems() -> None:
     """Write out all cached data by unmounting the ZFS and UFS file systems. In a zone, leave unmounting to the host."""
-    disks = ufs()
+    disks = ufs_mount_points()
     for mount_point in disks:  # sync(2) would also flush the file systems of all other nodes and labs.
         with contextlib.suppress(OSError):
             linux.syncfs(mount_point)
@@ -71,7 +75,7 @@ def flush() -> None:
     for mount_point in reversed([mount_point for _, mount_point, *_ in mounts if mount_point in mount_points + disks]):
         if os.spawnv(os.P_WAIT, "/bin/umount", ["umount", mount_point]):
             os.spawnv(os.P_WAIT, "/bin/umount", ["umount", "-l", mount_point])
-    served.await_fewer(len(mount_points), WRITE_S)
+    served.await_fewer(len(mount_points), FLUSH_TIMEOUT_S)
 
 
 def freeze_devices() -> None:
@@ -79,7 +83,7 @@ def freeze_devices() -> None:
 
     The node keeps running meanwhile.
     """
-    for _ in range(FREEZES_WITHIN):
+    for _ in range(DEVICE_FREEZE_TIMEOUT_S):
         if not os.path.exists(ATTACHING):
             return
         time.sleep(1)
@@ -90,10 +94,10 @@ def panic() -> None:
 
     ZFS is not flushed.
     """
-    mount_points = [] if os.path.exists(NOSYNC) else ufs()
+    mount_points = [] if os.path.exists(NOSYNC) else ufs_mount_points()
     # Leave the parent running: it is waiting anyway, and if it were stopped, a caller outside the node would not see it
     # exit.
-    for pid in set(others()) - {os.getppid()} if mount_points else ():
+    for pid in set(other_processes()) - {os.getppid()} if mount_points else ():
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGSTOP)
     for mount_point in mount_points:
@@ -101,7 +105,7 @@ def panic() -> None:
     linux.restart()
 
 
-def ufs() -> list[str]:
+def ufs_mount_points() -> list[str]:
     """Return the mount points of all UFS file systems."""
     with open("/proc/mounts", encoding="utf-8") as file:
         mounts = [line.split() for line in file]
@@ -110,7 +114,7 @@ def ufs() -> list[str]:
     ]
 
 
-def act(action: str) -> None:
+def reboot_or_power_off(action: str) -> None:
     """Reboot, halt or power off the node. Does not return."""
     if action == "reboot":
         linux.restart()

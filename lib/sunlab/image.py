@@ -161,7 +161,7 @@ def _install_lab(image: Path) -> None:
         shutil.copytree(HERE / "image/lib", image / "usr/lib", dirs_exist_ok=True, symlinks=True)
     for path, name in COMMANDS.items():
         if (HERE / f"commands/{name}.py").exists():
-            script(image / path, LAUNCHER.format(python=SYSTEM_PYTHON, name=name))
+            write_script(image / path, LAUNCHER.format(python=SYSTEM_PYTHON, name=name))
     _add_door_client(image)
     add_fork_model(image)
     standin.install(image)
@@ -169,7 +169,7 @@ def _install_lab(image: Path) -> None:
         real = image / f"usr/lib/sunlab/zfs-fuse/{name}"
         real.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(f"/usr/sbin/{name}", real)
-    script(image / "usr/lib/sunlab/zfs-fuse/share", LAUNCHER.format(python=SYSTEM_PYTHON, name="zfs"))
+    write_script(image / "usr/lib/sunlab/zfs-fuse/share", LAUNCHER.format(python=SYSTEM_PYTHON, name="zfs"))
     (image / "usr/lib/sunlab/procps").mkdir()
     shutil.copy2("/usr/bin/pgrep", image / "usr/lib/sunlab/procps/pgrep")
     (image / "usr/sbin/sh").symlink_to("/usr/bin/dash")
@@ -197,7 +197,7 @@ def add_platform(platform: str, layer: Path) -> None:
     (layer / "etc/sunlab-platform").write_text(f"{platform}\n")
     family = platform.rstrip("0123456789.")
     for path, name in PLATFORM_COMMANDS.get(family, {}).items():
-        script(layer / path, LAUNCHER.format(python=SYSTEM_PYTHON, name=name))
+        write_script(layer / path, LAUNCHER.format(python=SYSTEM_PYTHON, name=name))
     for brand in PLATFORMS[platform].brands:
         (layer / "usr/lib/brand" / brand).mkdir(parents=True, exist_ok=True)
     platform_files = HERE / family
@@ -214,10 +214,12 @@ def add_sgio(image: Path) -> None:
         ["gcc", "-shared", "-fPIC", "-O2", "-Wall", "-o", str(library), str(HERE / "disks/sgio.c"), "-ldl"], check=True
     )
     for name in ("sg_persist", "sg_raw"):
-        script(image / f"usr/sbin/{name}", f'#!/bin/sh\nLD_PRELOAD=/usr/lib/sunlab/sgio.so exec /usr/bin/{name} "$@"\n')
+        write_script(
+            image / f"usr/sbin/{name}", f'#!/bin/sh\nLD_PRELOAD=/usr/lib/sunlab/sgio.so exec /usr/bin/{name} "$@"\n'
+        )
 
 
-def script(path: Path, text: str) -> None:
+def write_script(path: Path, text: str) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(text)
     path.chmod(0o755)

@@ -49,7 +49,7 @@ def prepare(
     linux.mount("tmpfs", f"{root}/tmp", "tmpfs")
     linux.mount(str(contracts), f"{root}/system/contract", flags=MS_BIND)
     add_disks(root, disks)
-    add_lines(f"{root}/dev", lines)
+    add_serial_lines(f"{root}/dev", lines)
     driver(root)
     os.makedirs(f"{root}/run/old")
     linux.pivot_root(root, f"{root}/run/old")
@@ -93,7 +93,7 @@ def add_disks(root: str, disks: Mapping[str, Path]) -> None:
             linux.mount(str(image), f"{root}/dev/{kind}/{name}", flags=MS_BIND)
 
 
-def add_lines(dev: str, lines: Mapping[str, str]) -> None:
+def add_serial_lines(dev: str, lines: Mapping[str, str]) -> None:
     """Add the node's serial ports, with empty receive buffers."""
     for port, terminal in lines.items():
         end = os.open(terminal, os.O_RDWR | os.O_NOCTTY | os.O_NONBLOCK)
@@ -144,12 +144,12 @@ def start_zfs() -> None:
         time.sleep(0.005)
 
 
-def hostid_file(hostid: int) -> bytes:
+def encode_hostid(hostid: int) -> bytes:
     """Return the contents of /etc/hostid in the format that Linux's gethostid(3), and therefore zfs-fuse, reads."""
     return struct.pack("<I", hostid)
 
 
-def own_addresses(addresses: Mapping[str, str]) -> str:
+def initial_ipadm_conf(addresses: Mapping[str, str]) -> str:
     """Return the ipadm.conf of a newly installed node, with its interfaces and their addresses."""
     lines = []
     for number, address in enumerate(addresses.values()):

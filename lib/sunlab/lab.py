@@ -20,7 +20,7 @@ from sunlab import bmc, cgroups, image, init, linux, network, power, serial
 from sunlab.disks import array, drives
 from sunlab.disks.fault import fault_of
 from sunlab.nfs import nas
-from sunlab.places import BASE, Places
+from sunlab.places import BASE, LabPaths
 from sunlab.smf.client import call
 from sunlab.spec import Spec, parse, read
 from sunlab.standin.python import CLOCK_OFFSET
@@ -51,7 +51,7 @@ class Lab:
 
     def __init__(self, name: str) -> None:
         """Open an existing lab. Raises LabError if there is no lab with that name."""
-        self.places = Places(name)
+        self.places = LabPaths(name)
         if not self.places.spec.exists():
             raise LabError(f"there is no lab {name!r}; to create one, run `sunlab up FILE`")
         self.spec = Spec.load(self.places.spec.read_text(encoding="utf-8"))
@@ -69,12 +69,12 @@ class Lab:
             spec = parse(yaml.safe_dump(dict(source), sort_keys=False), "lab", Path.cwd())
         else:
             spec = read(Path(source).resolve())
-        places = Places(spec.lab)
+        places = LabPaths(spec.lab)
         if os.geteuid() != 0:
             raise LabError("a lab needs root, because it creates namespaces and mounts")
         if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL and threading.current_thread() is threading.main_thread():
             signal.signal(signal.SIGTERM, signal.default_int_handler)
-        _claim(places)
+        _claim_name(places)
         try:
             _build(spec, places)
             places.spec.write_text(spec.dump(), encoding="utf-8")
@@ -112,7 +112,7 @@ class Lab:
             procs = self.places.client_cgroup(where) / "cgroup.procs"
             return [*ENTER, str(procs), f"--net=/run/netns/{self.places.client_netns(where)}", "--", *argv]
         pid = self.pid(where)
-        if cgroups.frozen(self.places.cgroup(where)):
+        if cgroups.is_frozen(self.places.cgroup(where)):
             raise LabError(f"node {where} is frozen; to resume it, run `sunlab thaw {where}`")
         procs = self.places.cgroup(where) / "kernel/cgroup.procs"
         return [
@@ -180,14 +180,14 @@ class Lab:
         """Return the host pid of the node's init. Raises LabError if the node is off or unknown."""
         if node not in self.spec.nodes:
             raise LabError(f"lab {self.spec.lab} has no node or client {node!r}; it has {', '.join(self.spec.hosts)}")
-        pid = power.pid_of(self.places, node)
+        pid = power.init_pid(self.places, node)
         if not pid:
             raise LabError(f"node {node} is off; to power it on, run `sunlab boot {node}`")
         return pid
 
     def init_pids(self) -> dict[str, int]:
         """Return the host pid of the init of each node that is on."""
-        pids = {node: power.pid_of(self.places, node) for node in self.spec.nodes}
+        pids = {node: power.init_pid(self.places, node) for node in self.spec.nodes}
         return {node: pid for node, pid in pids.items() if pid}
 
     # ---- faults
@@ -202,7 +202,7 @@ class Lab:
             nas.switch_on(self.places, node)
             nas.wait_ready(self.places, node)
             return
-        if power.pid_of(self.places, node) or not power.await_off(self.places, node):
+        if power.init_pid(self.places, node) or not power.wait_until_off(self.places, node):
             raise LabError(f"node {node} is already on")
         if self.spec.nodes[node].bmc and not bmc.pid_of(self.places.node(node)):
             bmc.start(self.places, node)
@@ -211,17 +211,17 @@ class Lab:
     def wait_booted(self, node: str, timeout: float = 60) -> None:
         """Wait until milestone/multi-user-server is online. Raises LabError after `timeout` seconds."""
         deadline = time.monotonic() + timeout
-        while not self._booted(node):
+        while not self._is_booted(node):
             if time.monotonic() > deadline:
                 raise LabError(f"node {node} did not boot within {timeout:g} s; see {self.places.node(node)}/power.log")
             time.sleep(0.05)
 
-    def _booted(self, node: str) -> bool:
+    def _is_booted(self, node: str) -> bool:
         """Return whether the node has booted.
 
         This asks svc.startd directly, because polling with commands would take CPU time from the booting node.
         """
-        pid = power.pid_of(self.places, node)
+        pid = power.init_pid(self.places, node)
         if not pid:
             return False
         self.argv(node, ())  # Raises if the node is frozen, because it would not reply.
@@ -258,7 +258,7 @@ class Lab:
         """
         pid = self.pid(node)
         self._pause(node, True)
-        if power.pid_of(self.places, node) != pid:
+        if power.init_pid(self.places, node) != pid:
             self._pause(node, False)
             raise LabError(f"node {node} has just powered off or reset itself")
 
@@ -309,7 +309,12 @@ class Lab:
         except ValueError as error:
             raise LabError(str(error)) from error
         drives.set_fault(
-            self.places, node, disk, fault, power.pid_of(self.places, node), self.spec.nodes[node].seen(disk)
+            self.places,
+            node,
+            disk,
+            fault,
+            power.init_pid(self.places, node),
+            self.spec.nodes[node].local_disk_name(disk),
         )
 
     def set_clock(self, node: str, offset_s: float) -> None:
@@ -336,9 +341,9 @@ class Lab:
         known = [f"net{number}" for number in range(len(self.spec.nodes[node].addresses))]
         ports = [f"term/{line[node]}" for line in self.spec.serial if node in line]
         if interface in ports:
-            return serial.cable(node, interface.partition("/")[2]), None
+            return serial.cable_name(node, interface.partition("/")[2]), None
         if interface == "bmc" and self.spec.nodes[node].bmc:
-            return network.bmc(node), 0
+            return network.bmc_name(node), 0
         if interface not in known:
             raise LabError(f"node {node} has no interface {interface!r}; it has {', '.join(known + ports)}")
         return node, known.index(interface)
@@ -347,9 +352,9 @@ class Lab:
         """Return the state of the lab's nodes, NAS hosts, clients and disks, as `sunlab status --json` prints it."""
         nodes = {}
         for name, node in self.spec.nodes.items():
-            pid = power.pid_of(self.places, name)
+            pid = power.init_pid(self.places, name)
             group = self.places.cgroup(name)
-            frozen = bool(pid) and cgroups.frozen(group)
+            frozen = bool(pid) and cgroups.is_frozen(group)
             nodes[name] = {
                 "power": "on" if pid else "off",
                 "pid": pid or None,
@@ -379,7 +384,7 @@ class Lab:
         take_down(self.spec.lab)
 
 
-def _claim(places: Places) -> None:
+def _claim_name(places: LabPaths) -> None:
     """Reserve the lab's name by creating its directory. Raises LabError if the name is in use."""
     while True:
         try:
@@ -393,7 +398,7 @@ def _claim(places: Places) -> None:
             continue  # The removal of the last other lab has just deleted the parent directory.
 
 
-def _build(spec: Spec, places: Places) -> None:
+def _build(spec: Spec, places: LabPaths) -> None:
     linux.mount("tmpfs", str(places.top), "tmpfs", options="mode=755")
     for directory in (places.image, places.disks):
         directory.mkdir()
@@ -407,23 +412,23 @@ def _build(spec: Spec, places: Places) -> None:
     for disk, size in spec.disks.items():
         with open(places.disks / disk, "wb") as out:
             out.truncate(size)
-    cgroups.make(places.cgroup())
+    cgroups.create(places.cgroup())
     for client in spec.clients:
-        cgroups.make(places.client_cgroup(client))
+        cgroups.create(places.client_cgroup(client))
     network.build(spec, places)
     for server in spec.nas.values():
-        cgroups.make(places.client_cgroup(server.name))
+        cgroups.create(places.client_cgroup(server.name))
         nas.build(spec, places, server)
     for name, node in spec.nodes.items():
         directory = places.node(name)
         for part in ("upper/etc", "work", "root"):
             (directory / part).mkdir(parents=True)
-        (directory / "upper/etc/hostid").write_bytes(init.hostid_file(node.hostid))
+        (directory / "upper/etc/hostid").write_bytes(init.encode_hostid(node.hostid))
         (directory / "upper/etc/nodename").write_text(f"{name}\n")
         if spec.nas:
             (directory / "upper/etc/hosts").write_text(hosts_file(spec))
         (directory / "upper/etc/ipadm").mkdir()
-        (directory / "upper/etc/ipadm/ipadm.conf").write_text(init.own_addresses(node.addresses))
+        (directory / "upper/etc/ipadm/ipadm.conf").write_text(init.initial_ipadm_conf(node.addresses))
         image.add_platform(node.platform, directory / "upper")
         for file in spec.files:
             target = directory / "upper" / image.merged(file.target.lstrip("/"))
@@ -440,16 +445,16 @@ def hosts_file(spec: Spec) -> str:
 
 def take_down(name: str) -> None:
     """Remove a lab, even a partly built or crashed one: its processes, control groups, namespaces, mounts and files."""
-    places = Places(name)
+    places = LabPaths(name)
     group = places.cgroup()
-    serial.end(places)
+    serial.stop(places)
     for directory in places.top.glob("nodes/*"):
         bmc.end(places, directory.name)
         power.end_supply(directory)  # End the supply first, or it would boot the node again.
-    inits = [power.pid_of(places, directory.name) for directory in places.top.glob("nodes/*")]
+    inits = [power.init_pid(places, directory.name) for directory in places.top.glob("nodes/*")]
     cgroups.kill(group)
     for pid in filter(None, inits):
-        power.wait_gone(pid)  # An init exists until the last process of its node is reaped.
+        power.wait_for_exit(pid)  # An init exists until the last process of its node is reaped.
     if group.exists():
         cgroups.remove(group)
     network.remove(places)
@@ -464,6 +469,6 @@ def take_down(name: str) -> None:
         BASE.rmdir()
 
 
-def labs() -> list[str]:
+def list_labs() -> list[str]:
     """Return the names of the labs on this host."""
     return sorted(path.name for path in BASE.glob("*") if (path / "spec").is_file()) if BASE.exists() else []

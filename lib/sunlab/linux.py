@@ -30,14 +30,14 @@ _RESTART = 0x01234567
 _HALT = 0xCDEF0123
 
 
-def _checked(result: int, operation: str) -> None:
+def _raise_on_error(result: int, operation: str) -> None:
     if result != 0:
         number = ctypes.get_errno()
         raise OSError(number, f"{operation}: {os.strerror(number)}")
 
 
 def unshare(flags: int) -> None:
-    _checked(_libc.unshare(flags), "unshare")
+    _raise_on_error(_libc.unshare(flags), "unshare")
 
 
 class in_network:
@@ -49,31 +49,31 @@ class in_network:
     def __enter__(self) -> None:
         with open(self._netns, "rb") as other:
             self._own = open("/proc/thread-self/ns/net", "rb")
-            _checked(_libc.setns(other.fileno(), CLONE_NEWNET), f"setns {self._netns}")
+            _raise_on_error(_libc.setns(other.fileno(), CLONE_NEWNET), f"setns {self._netns}")
 
     def __exit__(self, *_: object) -> None:
         with self._own:
-            _checked(_libc.setns(self._own.fileno(), CLONE_NEWNET), "setns")
+            _raise_on_error(_libc.setns(self._own.fileno(), CLONE_NEWNET), "setns")
 
 
 def mount(source: str, target: str, kind: str = "", flags: int = 0, options: str = "") -> None:
-    _checked(
+    _raise_on_error(
         _libc.mount(source.encode(), target.encode(), kind.encode(), ctypes.c_ulong(flags), options.encode()),
         f"mount {source} on {target}",
     )
 
 
 def umount(target: str, flags: int = 0) -> None:
-    _checked(_libc.umount2(target.encode(), flags), f"umount {target}")
+    _raise_on_error(_libc.umount2(target.encode(), flags), f"umount {target}")
 
 
 def pivot_root(new: str, old: str) -> None:
     number = _PIVOT_ROOT[os.uname().machine]
-    _checked(_libc.syscall(number, new.encode(), old.encode()), f"pivot_root {new}")
+    _raise_on_error(_libc.syscall(number, new.encode(), old.encode()), f"pivot_root {new}")
 
 
 def sethostname(name: str) -> None:
-    _checked(_libc.sethostname(name.encode(), len(name)), "sethostname")
+    _raise_on_error(_libc.sethostname(name.encode(), len(name)), "sethostname")
 
 
 def enter_real_time_class() -> None:
@@ -90,16 +90,16 @@ def syncfs(path: str) -> None:
     """Flush the file system that contains the given path."""
     descriptor = os.open(path, os.O_RDONLY)
     try:
-        _checked(_libc.syncfs(descriptor), f"syncfs {path}")
+        _raise_on_error(_libc.syncfs(descriptor), f"syncfs {path}")
     finally:
         os.close(descriptor)
 
 
 def restart() -> None:
     """Reset this pid namespace: its init dies of SIGHUP, and all its processes die at once (reboot(2))."""
-    _checked(_libc.reboot(ctypes.c_int(_RESTART)), "reboot")
+    _raise_on_error(_libc.reboot(ctypes.c_int(_RESTART)), "reboot")
 
 
 def power_off() -> None:
     """Like `restart`, but the init dies of SIGINT."""
-    _checked(_libc.reboot(ctypes.c_int(_HALT - (1 << 32))), "reboot")
+    _raise_on_error(_libc.reboot(ctypes.c_int(_HALT - (1 << 32))), "reboot")

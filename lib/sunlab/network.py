@@ -8,125 +8,132 @@ import subprocess
 from pathlib import Path
 from typing import Iterable, Mapping, Optional, Sequence
 
-from sunlab.places import Places
+from sunlab.places import LabPaths
 from sunlab.spec import Spec
 
 TABLE = "bridge sunlab"
-NEIGHBOURS = tuple(Path(f"/proc/sys/net/{family}/neigh/default") for family in ("ipv4", "ipv6"))
-_ROOM = (2, 3, 4)  # gc_thresh1, 2 and 3 as multiples of the entries needed. Nothing expires below the first.
+NEIGHBOUR_TABLES = tuple(Path(f"/proc/sys/net/{family}/neigh/default") for family in ("ipv4", "ipv6"))
+_GC_THRESHOLD_FACTORS = (
+    2,
+    3,
+    4,
+)  # gc_thresh1, 2 and 3 as multiples of the entries needed. Nothing expires below the first.
 
 
-class CommandFailed(Exception):
+class HostCommandFailed(Exception):
     """A command on the host failed. The message gives the command and its output."""
 
 
 def run(argv: Sequence[str], text: str = "") -> str:
     result = subprocess.run(list(argv), input=text, capture_output=True, text=True, check=False)
     if result.returncode != 0:
-        raise CommandFailed(f"{' '.join(argv)}: {result.stderr.strip() or result.stdout.strip()}")
+        raise HostCommandFailed(f"{' '.join(argv)}: {result.stderr.strip() or result.stdout.strip()}")
     return result.stdout
 
 
-def bridge(spec: Spec, network: str) -> str:
+def bridge_name(spec: Spec, network: str) -> str:
     """Return the name of a network's bridge. A network with `switch` uses the bridge of the network that it names."""
     return f"br{list(spec.networks).index(spec.switches.get(network, network))}"
 
 
-def unplugged(places: Places, end: str) -> Path:
+def unplugged_marker(places: LabPaths, end: str) -> Path:
     """Return the path of the file that exists while this cable is unplugged."""
     return places.top / "unplugged" / end
 
 
-def cable(node: str, number: int) -> str:
+def cable_name(node: str, number: int) -> str:
     """Return the name of the bridge's end of the cable to a node's interface net<number>."""
     return f"{node}.{number}"
 
 
-def bmc(node: str) -> str:
+def bmc_name(node: str) -> str:
     """Return the host name that a node's BMC has in the lab's network."""
     return f"{node}.b"
 
 
-def bmcs(spec: Spec) -> dict[str, Mapping[str, str]]:
+def bmc_addresses(spec: Spec) -> dict[str, Mapping[str, str]]:
     """Return the addresses of the nodes' BMCs, by BMC name."""
-    return {bmc(name): node.bmc.addresses for name, node in spec.nodes.items() if node.bmc}
+    return {bmc_name(name): node.bmc.addresses for name, node in spec.nodes.items() if node.bmc}
 
 
-def mac(spec: Spec, name: str, number: int) -> str:
+def mac_address(spec: Spec, name: str, number: int) -> str:
     """Return an interface's MAC address, which is the same after every boot.
 
     Solaris uses the prefix 02:08:20 for VNICs.
     """
-    host = [*spec.hosts, *bmcs(spec)].index(name)
+    host = [*spec.hosts, *bmc_addresses(spec)].index(name)
     return f"02:08:20:{host >> 8:02x}:{host & 255:02x}:{number:02x}"
 
 
-def build(spec: Spec, places: Places) -> None:
+def build(spec: Spec, places: LabPaths) -> None:
     """Create the lab's namespace with a bridge for each network, and the namespaces of the clients and BMCs."""
-    make_room(sum(len(spec.hosts) - 1 for addresses in spec.hosts.values() for _ in addresses))
+    raise_neighbour_limits(sum(len(spec.hosts) - 1 for addresses in spec.hosts.values() for _ in addresses))
     run(["ip", "netns", "add", places.netns])
     lines = ["link set lo up"]
     for network in spec.networks:
         if network in spec.switches:
             continue
-        name = bridge(spec, network)
+        name = bridge_name(spec, network)
         lines += [f"link add {name} type bridge forward_delay 0 mcast_snooping 0", f"link set {name} up"]
-    batch(places.netns, lines)
+    run_ip_batch(places.netns, lines)
     run(
         ["ip", "netns", "exec", places.netns, "nft", "-f", "-"],
         f"table {TABLE} {{\n set paused {{ type ifname; }}\n"
         " chain pauses { type filter hook forward priority -1; iifname @paused drop; oifname @paused drop; }\n"
         " chain cuts { type filter hook forward priority 0; policy accept; }\n}\n",
     )
-    for client, addresses in {**spec.clients, **bmcs(spec)}.items():
+    for client, addresses in {**spec.clients, **bmc_addresses(spec)}.items():
         build_host(spec, places, client, addresses)
 
 
-def make_room(pairs: int, tables: Sequence[Path] = NEIGHBOURS) -> None:
+def raise_neighbour_limits(pairs: int, tables: Sequence[Path] = NEIGHBOUR_TABLES) -> None:
     """Raise the limits of the kernel's neighbour tables (arp(7)) if `pairs` entries would overflow them.
 
     All lab hosts share these tables. The limits are never lowered again, because other labs may now depend on them.
     """
     for table in tables:
-        for number, factor in enumerate(_ROOM, 1):
+        for number, factor in enumerate(_GC_THRESHOLD_FACTORS, 1):
             limit = table / f"gc_thresh{number}"
             if limit.exists() and int(limit.read_text()) < factor * pairs:
                 limit.write_text(f"{factor * pairs}\n")
 
 
-def build_host(spec: Spec, places: Places, name: str, addresses: Mapping[str, str]) -> None:
+def build_host(spec: Spec, places: LabPaths, name: str, addresses: Mapping[str, str]) -> None:
     """Create the namespace of a host that is not a node: a client, a BMC or a NAS."""
     run(["ip", "netns", "add", places.client_netns(name)])
     connect(spec, places, name, addresses, places.client_netns(name))
     lines = ["link set lo up"]
     for number, address in enumerate(addresses.values()):
         lines += [f"link set net{number} up", f"address add {address} dev net{number}"]
-    batch(places.client_netns(name), lines)
+    run_ip_batch(places.client_netns(name), lines)
 
 
-def batch(netns: str, lines: Iterable[str]) -> None:
+def run_ip_batch(netns: str, lines: Iterable[str]) -> None:
     run(["ip", "-n", netns, "-batch", "-"], "\n".join(lines) + "\n")
 
 
-def connect(spec: Spec, places: Places, name: str, addresses: Mapping[str, str], netns: str) -> None:
+def connect(spec: Spec, places: LabPaths, name: str, addresses: Mapping[str, str], netns: str) -> None:
     """Connect each network in `addresses` to net0, net1, … in the namespace `netns`, which is a name or a pid."""
     lines: list[str] = []
     for number, network in enumerate(addresses):
-        end = cable(name, number)
+        end = cable_name(name, number)
         lines += [
-            f"link add {end} type veth peer name net{number} netns {netns} address {mac(spec, name, number)}",
-            f"link set {end} master {bridge(spec, network)} {'down' if unplugged(places, end).exists() else 'up'}",
+            f"link add {end} type veth peer name net{number} netns {netns} address {mac_address(spec, name, number)}",
+            f"link set {end} master {bridge_name(spec, network)} "
+            f"{'down' if unplugged_marker(places, end).exists() else 'up'}",
         ]
-    batch(places.netns, lines)
+    run_ip_batch(places.netns, lines)
 
 
-def disconnect(places: Places, name: str, interfaces: int) -> None:
+def disconnect(places: LabPaths, name: str, interfaces: int) -> None:
     """Remove the remaining cables of a dead node, so that the bridges notice its absence at once."""
     for number in range(interfaces):
-        subprocess.run(["ip", "-n", places.netns, "link", "del", cable(name, number)], capture_output=True, check=False)
+        subprocess.run(
+            ["ip", "-n", places.netns, "link", "del", cable_name(name, number)], capture_output=True, check=False
+        )
 
 
-def cut(spec: Spec, places: Places, node: str, network: Optional[str], peer: Optional[str], one_way: bool) -> None:
+def cut(spec: Spec, places: LabPaths, node: str, network: Optional[str], peer: Optional[str], one_way: bool) -> None:
     """Drop every frame that `node` sends or receives.
 
     `network` limits the cut to one network, and `peer` to the traffic with one other node. With `one_way`, only the
@@ -136,34 +143,34 @@ def cut(spec: Spec, places: Places, node: str, network: Optional[str], peer: Opt
     for number, network_name in enumerate(spec.hosts[node]):
         if network is not None and network_name != network:
             continue
-        own_cable = cable(node, number)
+        own_cable = cable_name(node, number)
         peer_cable = ""
         if peer is not None:
             if network_name not in spec.hosts[peer]:
                 continue
-            peer_cable = cable(peer, list(spec.hosts[peer]).index(network_name))
+            peer_cable = cable_name(peer, list(spec.hosts[peer]).index(network_name))
         outgoing = f'iifname "{own_cable}"' + (f' oifname "{peer_cable}"' if peer_cable else "")
         incoming = f'oifname "{own_cable}"' + (f' iifname "{peer_cable}"' if peer_cable else "")
         rules += [f"add rule {TABLE} cuts {side} drop" for side in ([outgoing] if one_way else [outgoing, incoming])]
     run(["ip", "netns", "exec", places.netns, "nft", "-f", "-"], "\n".join(rules) + "\n")
 
 
-def pause(spec: Spec, places: Places, node: str, paused: bool) -> None:
+def pause(spec: Spec, places: LabPaths, node: str, paused: bool) -> None:
     """Silence a paused node, or undo that. Otherwise the kernel, which is not paused, would answer ARP for the node."""
-    ends = ", ".join(f'"{cable(node, number)}"' for number in range(len(spec.nodes[node].addresses)))
+    ends = ", ".join(f'"{cable_name(node, number)}"' for number in range(len(spec.nodes[node].addresses)))
     if not ends:
         return
     lines = [f"{verb} element {TABLE} paused {{ {ends} }}" for verb in (["add"] if paused else ["add", "delete"])]
     run(["ip", "netns", "exec", places.netns, "nft", "-f", "-"], "\n".join(lines) + "\n")
 
 
-def unplug(places: Places, node: str, number: Optional[int], out: bool) -> None:
+def unplug(places: LabPaths, node: str, number: Optional[int], out: bool) -> None:
     """Unplug a cable of a node or BMC, or plug it back in. The state persists across boots.
 
     `number` is None for a serial line.
     """
-    end = node if number is None else cable(node, number)
-    marker = unplugged(places, end)
+    end = node if number is None else cable_name(node, number)
+    marker = unplugged_marker(places, end)
     marker.parent.mkdir(exist_ok=True)
     if out:
         marker.touch()
@@ -174,12 +181,12 @@ def unplug(places: Places, node: str, number: Optional[int], out: bool) -> None:
         run(["ip", "-n", places.netns, "link", "set", end, "down" if out else "up"])
 
 
-def heal(places: Places) -> None:
+def heal(places: LabPaths) -> None:
     """Undo every cut."""
     run(["ip", "netns", "exec", places.netns, "nft", "flush", "chain", *TABLE.split(), "cuts"])
 
 
-def remove(places: Places) -> None:
+def remove(places: LabPaths) -> None:
     """Remove the lab's namespaces. Missing ones are ignored."""
     names = subprocess.run(["ip", "netns", "list"], capture_output=True, text=True, check=False).stdout.split("\n")
     for line in names:

@@ -9,7 +9,7 @@ BASE = Path("/run/sunlab")
 
 
 @dataclass(frozen=True)
-class Places:
+class LabPaths:
     lab: str
 
     @property
@@ -59,5 +59,5 @@ class Places:
         return self.cgroup(f"disks.{node}")
 
     def cgroup(self, node: str = "") -> Path:
-        group = cgroups.top() / f"sunlab.{self.lab}"
+        group = cgroups.hierarchy_root() / f"sunlab.{self.lab}"
         return group / node if node else group

@@ -14,15 +14,15 @@ from pathlib import Path
 
 from sunlab import cgroups, init, linux, network, serial
 from sunlab.disks import drives
-from sunlab.places import Places
+from sunlab.places import LabPaths
 from sunlab.spec import NodeSpec, Spec
 from sunlab.zones.registry import alive
 
 _NAMESPACES = linux.CLONE_NEWNS | linux.CLONE_NEWUTS | linux.CLONE_NEWIPC | linux.CLONE_NEWPID | linux.CLONE_NEWNET
-_GONE_WITHIN_S = 10.0
+_EXIT_TIMEOUT_S = 10.0
 
 
-def switch_on(spec: Spec, places: Places, node: str) -> None:
+def switch_on(spec: Spec, places: LabPaths, node: str) -> None:
     """Start the node's power supply as a daemon, and wait until the node's init runs.
 
     Raises RuntimeError on failure.
@@ -35,10 +35,10 @@ def switch_on(spec: Spec, places: Places, node: str) -> None:
         _daemonise(directory / "power.log", ready_fd)
         status = 1
         try:
-            supply(spec, places, spec.nodes[node], ready_fd)
+            run_supply(spec, places, spec.nodes[node], ready_fd)
             status = 0
         except Exception:  # noqa: BLE001  # the daemon's top level: log every error
-            _say(traceback.format_exc())
+            _log(traceback.format_exc())
         finally:
             os._exit(status)
     os.close(ready_fd)
@@ -72,39 +72,39 @@ def _daemonise(log: Path, keep: int) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
 
 
-def _say(text: str) -> None:
+def _log(text: str) -> None:
     """Write to the log directly. The program that forked this process may have replaced sys.stdout."""
     os.write(2, text.encode())
 
 
-def supply(spec: Spec, places: Places, node: NodeSpec, ready_fd: int) -> None:
+def run_supply(spec: Spec, places: LabPaths, node: NodeSpec, ready_fd: int) -> None:
     """Boot the node, and boot it again each time that it resets itself."""
     first = True
     (places.node(node.name) / "supply").write_text(str(os.getpid()))
     while True:
-        result = _one_boot(spec, places, node, ready_fd if first else -1)
+        result = _run_one_boot(spec, places, node, ready_fd if first else -1)
         first = False
-        _say(f"the node's init ended by {signal.Signals(result).name if result else 'itself'}\n")
+        _log(f"the node's init ended by {signal.Signals(result).name if result else 'itself'}\n")
         if result != signal.SIGHUP:
             return
 
 
-def _one_boot(spec: Spec, places: Places, node: NodeSpec, ready_fd: int) -> int:
+def _run_one_boot(spec: Spec, places: LabPaths, node: NodeSpec, ready_fd: int) -> int:
     """Boot the node and wait until its init ends. Return the signal that ended the init, or 0 if it exited."""
     directory = places.node(node.name)
     group = places.cgroup(node.name)
     cgroups.kill(group)
     cgroups.remove(group)
     network.pause(spec, places, node.name, False)  # The node may have been frozen when its previous boot ended.
-    contracts = cgroups.make(group / "contracts")
-    cgroups.make(group / "kernel")
+    contracts = cgroups.create(group / "contracts")
+    cgroups.create(group / "kernel")
     from_child, to_parent = os.pipe()
     from_parent, to_child = os.pipe()
     middle = os.fork()
     if middle == 0:
         if ready_fd >= 0:
             os.close(ready_fd)  # Otherwise the reader of the pipe would block until the node ends.
-        _middle(spec, places, node, (from_parent, to_parent), contracts)
+        _run_namespace_parent(spec, places, node, (from_parent, to_parent), contracts)
     os.close(to_parent)
     os.close(from_parent)
     pid = int(os.read(from_child, 20) or b"0")
@@ -118,7 +118,7 @@ def _one_boot(spec: Spec, places: Places, node: NodeSpec, ready_fd: int) -> int:
     os.close(from_child)
     (directory / "pid.new").write_text(str(pid))
     os.replace(directory / "pid.new", directory / "pid")
-    if not pid_of(places, node.name):
+    if not init_pid(places, node.name):
         raise RuntimeError("the node's init exited before it could run svc.startd")
     if ready_fd >= 0:
         os.write(ready_fd, b"on")
@@ -130,7 +130,9 @@ def _one_boot(spec: Spec, places: Places, node: NodeSpec, ready_fd: int) -> int:
     return os.waitstatus_to_exitcode(status)
 
 
-def _middle(spec: Spec, places: Places, node: NodeSpec, pipes: "tuple[int, int]", contracts: Path) -> None:
+def _run_namespace_parent(
+    spec: Spec, places: LabPaths, node: NodeSpec, pipes: "tuple[int, int]", contracts: Path
+) -> None:
     """Create the node's namespaces, fork the init into them, and exit with the signal that ended the init.
 
     Never returns.
@@ -140,23 +142,23 @@ def _middle(spec: Spec, places: Places, node: NodeSpec, pipes: "tuple[int, int]"
         linux.unshare(_NAMESPACES)
         child = os.fork()
         if child == 0:
-            _init(spec, places, node, from_parent, contracts)
+            _run_init(spec, places, node, from_parent, contracts)
         os.write(to_parent, str(child).encode())
         os.close(to_parent)
         _, status = os.waitpid(child, 0)
         os._exit(os.WTERMSIG(status) if os.WIFSIGNALED(status) else 0)
     except Exception:  # noqa: BLE001 - a forked child must not return into its parent's code
-        _say(traceback.format_exc())
+        _log(traceback.format_exc())
     finally:
         os._exit(1)
 
 
-def _init(spec: Spec, places: Places, node: NodeSpec, from_parent: int, contracts: Path) -> None:
+def _run_init(spec: Spec, places: LabPaths, node: NodeSpec, from_parent: int, contracts: Path) -> None:
     try:
         cgroups.enter(places.cgroup(node.name) / "kernel")
         if os.read(from_parent, 2) == b"go":
             os.close(from_parent)
-            disks = {node.seen(name): places.disks / name for name in node.disks if name not in spec.faulty}
+            disks = {node.local_disk_name(name): places.disks / name for name in node.disks if name not in spec.faulty}
             init.prepare(
                 node.name,
                 places.node(node.name),
@@ -164,15 +166,15 @@ def _init(spec: Spec, places: Places, node: NodeSpec, from_parent: int, contract
                 disks,
                 contracts,
                 lambda root: drives.start(spec, places, node, root),
-                serial.ends(places, node.name),
+                serial.node_terminals(places, node.name),
             )
     except Exception:  # noqa: BLE001 - as above
-        _say(traceback.format_exc())
+        _log(traceback.format_exc())
     finally:
         os._exit(1)
 
 
-def pid_of(places: Places, node: str) -> int:
+def init_pid(places: LabPaths, node: str) -> int:
     """Return the host pid of the node's init, or 0 if the node is off."""
     try:
         pid = int((places.node(node) / "pid").read_text())
@@ -181,7 +183,7 @@ def pid_of(places: Places, node: str) -> int:
     return pid if alive(pid) else 0
 
 
-def supply_of(directory: Path) -> int:
+def supply_pid(directory: Path) -> int:
     """Return the pid of the power supply of the node with this directory, or 0 if there is none."""
     try:
         pid = int((directory / "supply").read_text())
@@ -193,21 +195,21 @@ def supply_of(directory: Path) -> int:
 
 def end_supply(directory: Path) -> None:
     """Kill the power supply of the node with this directory. The node keeps running until it is killed too."""
-    pid = supply_of(directory)
+    pid = supply_pid(directory)
     if pid:
         os.kill(pid, signal.SIGKILL)
-        wait_gone(pid)
+        wait_for_exit(pid)
 
 
-def await_off(places: Places, node: str) -> bool:
+def wait_until_off(places: LabPaths, node: str) -> bool:
     """Wait until the power supply of a stopped node has cleaned up, so that the node can be powered on again.
 
     Return False if the node had reset itself and is on again. Raises RuntimeError after 10 s.
     """
-    pid = supply_of(places.node(node))
-    deadline = time.monotonic() + _GONE_WITHIN_S
-    while pid and not _ends(pid, 0.05):
-        if pid_of(places, node):
+    pid = supply_pid(places.node(node))
+    deadline = time.monotonic() + _EXIT_TIMEOUT_S
+    while pid and not _exits_within(pid, 0.05):
+        if init_pid(places, node):
             return False
         if time.monotonic() > deadline:
             raise RuntimeError(
@@ -216,30 +218,32 @@ def await_off(places: Places, node: str) -> bool:
     return True
 
 
-def cut(places: Places, node: str) -> None:
+def cut(places: LabPaths, node: str) -> None:
     """Cut the node's power by killing all its processes.
 
     Wait until the node neither runs nor answers on the network.
     """
-    pid = pid_of(places, node)
+    pid = init_pid(places, node)
     if pid:
         os.kill(pid, signal.SIGKILL)
     cgroups.kill(places.cgroup(node))
     if pid:
-        wait_gone(pid)
-        await_off(places, node)  # The kernel answers for the node's addresses until the supply has removed the cables.
+        wait_for_exit(pid)
+        wait_until_off(
+            places, node
+        )  # The kernel answers for the node's addresses until the supply has removed the cables.
 
 
-def wait_gone(pid: int) -> None:
+def wait_for_exit(pid: int) -> None:
     """Wait until the process has exited.
 
     An init exits only when its namespace is empty. Raises RuntimeError after 10 s.
     """
-    if not _ends(pid, _GONE_WITHIN_S):
-        raise RuntimeError(f"process {pid} did not die within {_GONE_WITHIN_S:g} s of SIGKILL")
+    if not _exits_within(pid, _EXIT_TIMEOUT_S):
+        raise RuntimeError(f"process {pid} did not die within {_EXIT_TIMEOUT_S:g} s of SIGKILL")
 
 
-def _ends(pid: int, within_s: float) -> bool:
+def _exits_within(pid: int, within_s: float) -> bool:
     try:
         handle = os.pidfd_open(pid)
     except ProcessLookupError:

@@ -16,9 +16,9 @@ from typing import Any, Mapping
 import yaml
 
 from sunlab.disks.fault import fault_of
-from sunlab.spec import Reader, Spec, SpecError, read
+from sunlab.spec import Spec, SpecError, YamlReader, read
 
-ON_NODE = ("kill", "boot", "freeze", "thaw", "wait-booted")
+NODE_STEPS = ("kill", "boot", "freeze", "thaw", "wait-booted")
 COMMANDS = ("exec", "expect")
 KEYS: dict[str, tuple[str, ...]] = {
     "exec": ("on", "run", "status", "output"),
@@ -26,23 +26,23 @@ KEYS: dict[str, tuple[str, ...]] = {
     "cut": ("node", "network", "from", "one-way"),
     "disk": ("node", "disk", "fault"),
 }
-KINDS = ("up", *ON_NODE, "cut", "heal", "disk", *COMMANDS, "sleep")
-WITHIN_S = 30.0
+KINDS = ("up", *NODE_STEPS, "cut", "heal", "disk", *COMMANDS, "sleep")
+DEFAULT_TIMEOUT_S = 30.0
 
 
 @dataclass(frozen=True)
 class Step:
     kind: str
     line: int
-    what: Mapping[str, str] = field(default_factory=dict)
+    params: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def name(self) -> str:
-        return " ".join([self.kind, *self.what.values()])
+        return " ".join([self.kind, *self.params.values()])
 
     @property
     def within_s(self) -> float:
-        return float(self.what.get("within", WITHIN_S))
+        return float(self.params.get("within", DEFAULT_TIMEOUT_S))
 
 
 @dataclass(frozen=True)
@@ -55,7 +55,7 @@ class Scenario:
 def load(path: Path) -> Scenario:
     """Read a scenario file. Raises SpecError with all errors in the file or its lab file. Raises OSError."""
     text = path.read_text(encoding="utf-8")
-    reader = Reader(str(path))
+    reader = YamlReader(str(path))
     try:
         tree = yaml.compose(text)
     except yaml.MarkedYAMLError as error:
@@ -67,87 +67,87 @@ def load(path: Path) -> Scenario:
     top = reader.mapping(tree, ("lab", "steps"))
     for key in ("lab", "steps"):
         if key not in top:
-            reader.wrong(tree, f"{key!r} is missing")
+            reader.add_error(tree, f"{key!r} is missing")
     if reader.problems:
         raise SpecError(reader.problems)
     lab = path.parent / reader.text(top["lab"])
     if not lab.is_file():
-        reader.wrong(top["lab"], f"there is no lab file {lab}; name one relative to this file")
+        reader.add_error(top["lab"], f"there is no lab file {lab}; name one relative to this file")
         raise SpecError(reader.problems)
-    steps = steps_of(reader, top["steps"], read(lab))
+    steps = parse_steps(reader, top["steps"], read(lab))
     if reader.problems:
         raise SpecError(reader.problems)
     return Scenario(path.stem, lab, tuple(steps))
 
 
-def steps_of(reader: Reader, node: Any, spec: Spec) -> list[Step]:
+def parse_steps(reader: YamlReader, node: Any, spec: Spec) -> list[Step]:
     if not isinstance(node, yaml.SequenceNode) or not node.value:
-        reader.wrong(node, "expected a list of steps here, each `- KIND: …`")
+        reader.add_error(node, "expected a list of steps here, each `- KIND: …`")
         return []
     steps = []
     for item in node.value:
         pairs = reader.mapping(item, KINDS)
         if len(item.value) != 1 and isinstance(item, yaml.MappingNode):
-            reader.wrong(item, "a step has exactly one `KIND: …`; start each step with a dash")
+            reader.add_error(item, "a step has exactly one `KIND: …`; start each step with a dash")
         for kind, value in pairs.items():
-            steps.append(Step(kind, item.start_mark.line + 1, words_of(reader, kind, value, spec)))
+            steps.append(Step(kind, item.start_mark.line + 1, parse_step_params(reader, kind, value, spec)))
     if steps and steps[0].kind != "up":
-        reader.wrong(node.value[0], "the first step must be `up:`, which builds the lab")
+        reader.add_error(node.value[0], "the first step must be `up:`, which builds the lab")
     return steps
 
 
-def words_of(reader: Reader, kind: str, node: Any, spec: Spec) -> dict[str, str]:
-    if kind in ON_NODE:
-        known(reader, node, [*spec.nodes, *(spec.nas if kind in ("kill", "boot") else ())], "node")
+def parse_step_params(reader: YamlReader, kind: str, node: Any, spec: Spec) -> dict[str, str]:
+    if kind in NODE_STEPS:
+        check_name(reader, node, [*spec.nodes, *(spec.nas if kind in ("kill", "boot") else ())], "node")
         return {"node": reader.text(node)}
     if kind == "sleep":
-        number(reader, node)
+        check_seconds(reader, node)
         return {"seconds": reader.text(node)}
     if kind not in KEYS:
         if not isinstance(node, yaml.ScalarNode) or node.value:
-            reader.wrong(node, f"{kind!r} takes no arguments; write `- {kind}:`")
+            reader.add_error(node, f"{kind!r} takes no arguments; write `- {kind}:`")
         return {}
     fields = reader.mapping(node, KEYS[kind])
     for key in {"cut": ("node",), "disk": KEYS["disk"]}.get(kind, ("on", "run")):
         if key not in fields:
-            reader.wrong(node, f"{key!r} is missing; this step takes {', '.join(KEYS[kind])}")
+            reader.add_error(node, f"{key!r} is missing; this step takes {', '.join(KEYS[kind])}")
     for key, value in fields.items():
-        check(reader, key, value, spec)
+        check_param(reader, key, value, spec)
     return {key: reader.text(value) for key, value in fields.items()}
 
 
-def check(reader: Reader, key: str, value: Any, spec: Spec) -> None:
+def check_param(reader: YamlReader, key: str, value: Any, spec: Spec) -> None:
     if key in ("node", "from"):
-        known(reader, value, [*spec.nodes, *spec.nas], "node")
+        check_name(reader, value, [*spec.nodes, *spec.nas], "node")
     elif key == "on":
-        known(reader, value, list(spec.hosts), "node or client")
+        check_name(reader, value, list(spec.hosts), "node or client")
     elif key == "network":
-        known(reader, value, spec.networks, "network")
+        check_name(reader, value, spec.networks, "network")
     elif key == "disk":
-        known(reader, value, spec.faulty, "disk with `faults: true`")
+        check_name(reader, value, spec.faulty, "disk with `faults: true`")
     elif key == "fault":
         try:
             fault_of(reader.text(value))
         except ValueError as wrong:
-            reader.wrong(value, str(wrong))
+            reader.add_error(value, str(wrong))
     elif key == "one-way" and reader.text(value) not in ("true", "false"):
-        reader.wrong(value, "one-way must be true or false")
+        reader.add_error(value, "one-way must be true or false")
     elif key == "status" and not re.fullmatch(r"\d{1,3}", reader.text(value)):
-        reader.wrong(value, "status must be an exit status, such as 0")
+        reader.add_error(value, "status must be an exit status, such as 0")
     elif key == "within":
-        number(reader, value)
+        check_seconds(reader, value)
     elif key == "output":
         try:
             re.compile(reader.text(value))
         except re.error as wrong:
-            reader.wrong(value, f"output must be a regular expression: {wrong}; escape special characters with \\")
+            reader.add_error(value, f"output must be a regular expression: {wrong}; escape special characters with \\")
 
 
-def known(reader: Reader, node: Any, names: Any, what: str) -> None:
+def check_name(reader: YamlReader, node: Any, names: Any, what: str) -> None:
     if reader.text(node) not in names:
-        reader.wrong(node, f"the lab has no {what} {reader.text(node)!r}; it has {', '.join(names)}")
+        reader.add_error(node, f"the lab has no {what} {reader.text(node)!r}; it has {', '.join(names)}")
 
 
-def number(reader: Reader, node: Any) -> None:
+def check_seconds(reader: YamlReader, node: Any) -> None:
     if not re.fullmatch(r"\d+(\.\d+)?", reader.text(node)):
-        reader.wrong(node, "a time must be a number of seconds, such as 2.5")
+        reader.add_error(node, "a time must be a number of seconds, such as 2.5")

@@ -17,14 +17,14 @@ import tty
 from pathlib import Path
 
 from sunlab import linux, network
-from sunlab.places import Places
+from sunlab.places import LabPaths
 from sunlab.spec import Spec
 
 #: The directory of the sunlab package, for the relay's PYTHONPATH.
 _LIB = Path(__file__).resolve().parent.parent
 
 
-def start(places: Places) -> None:
+def start(places: LabPaths) -> None:
     """Start the relay daemon. Raises RuntimeError if the lines cannot be created."""
     with open(places.top / "serial.log", "ab") as log:
         relay = subprocess.Popen(
@@ -42,7 +42,7 @@ def start(places: Places) -> None:
             raise RuntimeError(f"could not set up the serial lines of lab {places.lab}; see {places.top}/serial.log")
 
 
-def end(places: Places) -> None:
+def stop(places: LabPaths) -> None:
     """Kill the relay daemon, if the lab has one."""
     try:
         pid = int((places.top / "serial.pid").read_text())
@@ -53,33 +53,33 @@ def end(places: Places) -> None:
         from sunlab import power  # Imported here because that module imports this one.
 
         os.kill(pid, signal.SIGKILL)
-        power.wait_gone(pid)
+        power.wait_for_exit(pid)
 
 
-def ends(places: Places, node: str) -> dict[str, str]:
+def node_terminals(places: LabPaths, node: str) -> dict[str, str]:
     """Return the host's pseudo-terminal for each serial port of the node."""
     return {link.name.partition(".")[2]: os.readlink(link) for link in (places.top / "serial").glob(f"{node}.*")}
 
 
-def cable(node: str, port: str) -> str:
+def cable_name(node: str, port: str) -> str:
     """Return the name of the cable's end at a node's port."""
     return f"{node}.term.{port}"
 
 
-class Relay:
-    def __init__(self, places: Places, spec: Spec) -> None:
+class SerialRelay:
+    def __init__(self, places: LabPaths, spec: Spec) -> None:
         self.places = places
         # master -> its peer, and the unplugged markers of both ends
-        self.others: dict[int, tuple[int, list[Path]]] = {}
+        self.peers: dict[int, tuple[int, list[Path]]] = {}
         directory = places.top / "serial"
         directory.mkdir(exist_ok=True)
         for line in spec.serial:
-            masters = [self.make(directory / f"{node}.{port}") for node, port in line.items()]
-            markers = [network.unplugged(places, cable(node, port)) for node, port in line.items()]
-            self.others[masters[0]] = (masters[1], markers)
-            self.others[masters[1]] = (masters[0], markers)
+            masters = [self.open_terminal(directory / f"{node}.{port}") for node, port in line.items()]
+            markers = [network.unplugged_marker(places, cable_name(node, port)) for node, port in line.items()]
+            self.peers[masters[0]] = (masters[1], markers)
+            self.peers[masters[1]] = (masters[0], markers)
 
-    def make(self, link: Path) -> int:
+    def open_terminal(self, link: Path) -> int:
         master, slave = os.openpty()
         tty.setraw(slave)  # The slave stays open, or the master would hang up while its node is off.
         os.symlink(os.ttyname(slave), link)
@@ -88,11 +88,11 @@ class Relay:
 
     def serve(self) -> None:
         poll = select.epoll()
-        for master in self.others:
+        for master in self.peers:
             poll.register(master, select.EPOLLIN)
         while True:
             for master, _ in poll.poll():
-                other, markers = self.others[master]
+                other, markers = self.peers[master]
                 data = os.read(master, 4096)
                 if any(mark.exists() for mark in markers):
                     continue
@@ -104,9 +104,9 @@ class Relay:
 
 
 def main(lab: str) -> None:
-    places = Places(lab)
+    places = LabPaths(lab)
     (places.top / "serial.pid").write_text(str(os.getpid()))
-    relay = Relay(places, Spec.load(places.spec.read_text(encoding="utf-8")))
+    relay = SerialRelay(places, Spec.load(places.spec.read_text(encoding="utf-8")))
     print("ready", flush=True)
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
     linux.enter_real_time_class()

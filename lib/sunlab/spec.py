@@ -52,7 +52,7 @@ class NodeSpec:
     bmc: Optional[BmcSpec] = None
     controllers: Mapping[str, str] = field(default_factory=dict)  # name in the lab file (c0) -> name on this node (c3)
 
-    def seen(self, disk: str) -> str:
+    def local_disk_name(self, disk: str) -> str:
         """Return the name that a disk has on this node. Each host numbers its controllers independently."""
         controller = disk[: disk.index("t")]
         return self.controllers.get(controller, controller) + disk[len(controller) :]
@@ -126,7 +126,7 @@ class Spec:
         )
 
 
-class Reader:
+class YamlReader:
     """Reads values from PyYAML's nodes, which carry their position, and collects all errors instead of stopping at the
     first.
     """
@@ -134,29 +134,29 @@ class Reader:
     def __init__(self, name: str) -> None:
         self.name = name
         self.problems: list[str] = []
-        self.taken: set[tuple[Any, str]] = set()  # address and subnet
+        self.used_addresses: set[tuple[Any, str]] = set()  # address and subnet
 
-    def wrong(self, node: Any, text: str) -> None:
+    def add_error(self, node: Any, text: str) -> None:
         mark = node.start_mark
         self.problems.append(f"{self.name}:{mark.line + 1}:{mark.column + 1}: error: {text}")
 
     def mapping(self, node: Any, allowed: Optional[tuple[str, ...]] = None) -> dict[str, Any]:
         if not isinstance(node, yaml.MappingNode):
-            self.wrong(node, "expected `key: value` pairs here")
+            self.add_error(node, "expected `key: value` pairs here")
             return {}
         result: dict[str, Any] = {}
         for key, value in node.value:
             if allowed is not None and key.value not in allowed:
-                self.wrong(key, f"unknown key {key.value!r}; allowed here: {', '.join(allowed)}")
+                self.add_error(key, f"unknown key {key.value!r}; allowed here: {', '.join(allowed)}")
             elif key.value in result:
-                self.wrong(key, f"duplicate key {key.value!r}; remove one")
+                self.add_error(key, f"duplicate key {key.value!r}; remove one")
             else:
                 result[key.value] = value
         return result
 
     def text(self, node: Any) -> str:
         if not isinstance(node, yaml.ScalarNode):
-            self.wrong(node, "expected one value here")
+            self.add_error(node, "expected one value here")
             return ""
         return str(node.value)
 
@@ -164,7 +164,7 @@ class Reader:
         try:
             return int(self.text(node), base)
         except ValueError:
-            self.wrong(node, f"{what} must be a base-{base} number, such as {example}")
+            self.add_error(node, f"{what} must be a base-{base} number, such as {example}")
             return 0
 
     def subnet(self, node: Any) -> str:
@@ -173,7 +173,7 @@ class Reader:
         try:
             return str(ipaddress.ip_network(text))
         except ValueError:
-            self.wrong(node, f"{text!r} is not NETWORK/PREFIX, such as 10.0.0.0/24")
+            self.add_error(node, f"{text!r} is not NETWORK/PREFIX, such as 10.0.0.0/24")
             return ""
 
     def address(self, node: Any, subnet: str) -> str:
@@ -182,20 +182,20 @@ class Reader:
         try:
             interface = ipaddress.ip_interface(text)
         except ValueError:
-            self.wrong(node, f"{text!r} is not ADDRESS/PREFIX, such as 10.0.0.1/24")
+            self.add_error(node, f"{text!r} is not ADDRESS/PREFIX, such as 10.0.0.1/24")
             return text
         network = ipaddress.ip_network(subnet) if subnet else interface.network
         if interface.version == network.version and interface.network != network:
-            self.wrong(node, f"{text!r} is not in the network's subnet {subnet}")
-        if (interface.ip, subnet) in self.taken:
-            self.wrong(node, f"{interface.ip} is already in use; each interface on a network needs its own address")
-        self.taken.add((interface.ip, subnet))
+            self.add_error(node, f"{text!r} is not in the network's subnet {subnet}")
+        if (interface.ip, subnet) in self.used_addresses:
+            self.add_error(node, f"{interface.ip} is already in use; each interface on a network needs its own address")
+        self.used_addresses.add((interface.ip, subnet))
         return text
 
     def size(self, node: Any) -> int:
         match = SIZE.match(self.text(node))
         if not match:
-            self.wrong(node, "a size needs a number and a unit, such as 128M")
+            self.add_error(node, "a size needs a number and a unit, such as 128M")
             return 0
         return int(match.group(1)) * UNITS[match.group(2)]
 
@@ -210,7 +210,7 @@ def parse(text: str, name: str, folder: Path) -> Spec:
 
     Errors cite the file as `name`. Relative paths start at the given directory.
     """
-    reader = Reader(name)
+    reader = YamlReader(name)
     try:
         tree = yaml.compose(text)
     except yaml.MarkedYAMLError as error:
@@ -219,47 +219,48 @@ def parse(text: str, name: str, folder: Path) -> Spec:
         raise SpecError([f"{name}:{position}: error: invalid YAML: {error.problem}"]) from error
     if tree is None:
         raise SpecError([f"{name}:1:1: error: the file is empty; see docs/developer/lab.md for the format"])
-    spec = _spec(reader, tree, folder)
+    spec = _parse_spec(reader, tree, folder)
     if reader.problems:
         raise SpecError(reader.problems)
     return spec
 
 
-def _spec(reader: Reader, tree: Any, folder: Path) -> Spec:
+def _parse_spec(reader: YamlReader, tree: Any, folder: Path) -> Spec:
     top = reader.mapping(
         tree,
         ("lab", "networks", "disks", "nodes", "clients", "nas", "serial", "files", "preinstalled", "python-packages"),
     )
     for key in ("lab", "networks", "nodes"):
         if key not in top:
-            reader.wrong(tree, f"{key!r} is missing")
+            reader.add_error(tree, f"{key!r} is missing")
     name = reader.text(top["lab"]) if "lab" in top else ""
     if "lab" in top and not NAME.match(name):
-        reader.wrong(
+        reader.add_error(
             top["lab"], "a lab name must start with a letter and have at most 11 characters from a-z, 0-9 and -"
         )
-    networks, switches = _networks(reader, _section(reader, top, "networks"))
-    disks, faulty, arrays = _disks(reader, _section(reader, top, "disks"))
+    networks, switches = _parse_networks(reader, _section(reader, top, "networks"))
+    disks, faulty, arrays = _parse_disks(reader, _section(reader, top, "disks"))
     nodes = {
-        key: _node(reader, key, value, networks, disks, number)
+        key: _parse_node(reader, key, value, networks, disks, number)
         for number, (key, value) in enumerate(_section(reader, top, "nodes").items(), 1)
     }
     clients = {
-        key: _client(reader, key, value, networks, nodes) for key, value in _section(reader, top, "clients").items()
+        key: _parse_client(reader, key, value, networks, nodes)
+        for key, value in _section(reader, top, "clients").items()
     }
     for disk, (mark, array) in arrays.items():
         if array not in clients:
-            reader.wrong(mark, f"disk {disk} is on array {array!r}, which is not in `clients`")
+            reader.add_error(mark, f"disk {disk} is on array {array!r}, which is not in `clients`")
     nas = {
-        key: _nas(reader, key, value, networks, {**nodes, **clients})
+        key: _parse_nas(reader, key, value, networks, {**nodes, **clients})
         for key, value in _section(reader, top, "nas").items()
     }
-    files = tuple(_file(reader, key, value, folder) for key, value in _section(reader, top, "files").items())
-    serial = _serial(reader, top["serial"], nodes) if "serial" in top else ()
+    files = tuple(_parse_file(reader, key, value, folder) for key, value in _section(reader, top, "files").items())
+    serial = _parse_serial(reader, top["serial"], nodes) if "serial" in top else ()
     preinstalled = reader.text(top["preinstalled"]) if "preinstalled" in top else "true"
     if preinstalled not in ("true", "false"):
-        reader.wrong(top["preinstalled"], "preinstalled must be true or false")
-    python_packages = _python_packages(reader, top["python-packages"]) if "python-packages" in top else ()
+        reader.add_error(top["preinstalled"], "preinstalled must be true or false")
+    python_packages = _parse_python_packages(reader, top["python-packages"]) if "python-packages" in top else ()
     return Spec(
         name,
         networks,
@@ -277,36 +278,36 @@ def _spec(reader: Reader, tree: Any, folder: Path) -> Spec:
     )
 
 
-def _python_packages(reader: Reader, section: Any) -> tuple[str, ...]:
+def _parse_python_packages(reader: YamlReader, section: Any) -> tuple[str, ...]:
     if not isinstance(section, yaml.SequenceNode):
-        reader.wrong(section, "python-packages must be a list, such as [pyodbc]")
+        reader.add_error(section, "python-packages must be a list, such as [pyodbc]")
         return ()
     return tuple(reader.text(item) for item in section.value)
 
 
-def _serial(reader: Reader, section: Any, nodes: Mapping[str, NodeSpec]) -> tuple[dict[str, str], ...]:
+def _parse_serial(reader: YamlReader, section: Any, nodes: Mapping[str, NodeSpec]) -> tuple[dict[str, str], ...]:
     """Return the serial lines. Each port may be used only once."""
     if not isinstance(section, yaml.SequenceNode):
-        reader.wrong(section, "serial must be a list of lines, such as - {n1: a, n2: a}")
+        reader.add_error(section, "serial must be a list of lines, such as - {n1: a, n2: a}")
         return ()
     lines: list[dict[str, str]] = []
     for item in section.value:
         line = {node: reader.text(port) for node, port in reader.mapping(item).items()}
         if len(line) != 2:
-            reader.wrong(item, "a serial line must have two ends, such as {n1: a, n2: a}")
+            reader.add_error(item, "a serial line must have two ends, such as {n1: a, n2: a}")
         for node, port in line.items():
             if node not in nodes:
-                reader.wrong(item, f"there is no node {node!r}")
+                reader.add_error(item, f"there is no node {node!r}")
             if not PORT.match(port):
-                reader.wrong(item, f"a port must be a letter, as in /dev/term/a, not {port!r}")
+                reader.add_error(item, f"a port must be a letter, as in /dev/term/a, not {port!r}")
             if any(before.get(node) == port for before in lines):
-                reader.wrong(item, f"port {port} of {node} is already in use")
+                reader.add_error(item, f"port {port} of {node} is already in use")
         lines.append(line)
     return tuple(lines)
 
 
-def _disks(
-    reader: Reader, section: Mapping[str, Any]
+def _parse_disks(
+    reader: YamlReader, section: Mapping[str, Any]
 ) -> tuple[dict[str, int], tuple[str, ...], dict[str, tuple[Any, str]]]:
     """Return each disk's size, the disks that support faults, and for each array disk the YAML node and name of its
     array.
@@ -319,17 +320,17 @@ def _disks(
         if "array" in fields:
             arrays[key] = fields["array"], reader.text(fields["array"])
         if not DISK.match(key):
-            reader.wrong(value, f"{key!r} is not a disk name, such as c0t1d0s0")
+            reader.add_error(value, f"{key!r} is not a disk name, such as c0t1d0s0")
         sizes[key] = reader.size(fields.get("size", value))
         faults = reader.text(fields["faults"]) if "faults" in fields else "false"
         if faults not in ("true", "false"):
-            reader.wrong(fields["faults"], "faults must be true or false")
+            reader.add_error(fields["faults"], "faults must be true or false")
         if faults == "true" or key in arrays:
             faulty.append(key)
     return sizes, tuple(faulty), arrays
 
 
-def _networks(reader: Reader, section: Mapping[str, Any]) -> tuple[dict[str, str], dict[str, str]]:
+def _parse_networks(reader: YamlReader, section: Mapping[str, Any]) -> tuple[dict[str, str], dict[str, str]]:
     """Return each network's subnet, and for each network with `switch` the network that it names."""
     subnets: dict[str, str] = {}
     switches: dict[str, str] = {}
@@ -340,7 +341,7 @@ def _networks(reader: Reader, section: Mapping[str, Any]) -> tuple[dict[str, str
             continue
         other = reader.text(fields["switch"])
         if other not in subnets or other in switches or "subnet" in fields:
-            reader.wrong(
+            reader.add_error(
                 fields["switch"],
                 "switch must name an earlier network that has a subnet, and cannot be combined with subnet",
             )
@@ -349,40 +350,44 @@ def _networks(reader: Reader, section: Mapping[str, Any]) -> tuple[dict[str, str
     return subnets, switches
 
 
-def _section(reader: Reader, top: Mapping[str, Any], key: str) -> dict[str, Any]:
+def _section(reader: YamlReader, top: Mapping[str, Any], key: str) -> dict[str, Any]:
     return reader.mapping(top[key]) if key in top else {}
 
 
-def _node(
-    reader: Reader, name: str, node: Any, networks: Mapping[str, str], disks: Mapping[str, int], number: int
+def _parse_node(
+    reader: YamlReader, name: str, node: Any, networks: Mapping[str, str], disks: Mapping[str, int], number: int
 ) -> NodeSpec:
     if not NAME.match(name):
-        reader.wrong(node, f"a node name must have at most 11 characters from a-z, 0-9 and -, not {name!r}")
+        reader.add_error(node, f"a node name must have at most 11 characters from a-z, 0-9 and -, not {name!r}")
     fields = reader.mapping(node, ("addresses", "hostid", "disks", "platform", "bmc", "controllers"))
     chosen = tuple(reader.text(item) for item in fields["disks"].value) if "disks" in fields else tuple(disks)
     for disk in chosen:
         if disk not in disks:
-            reader.wrong(node, f"disk {disk!r} is not in `disks`")
+            reader.add_error(node, f"disk {disk!r} is not in `disks`")
     platform = reader.text(fields["platform"]) if "platform" in fields else "illumos"
     if platform not in PLATFORMS:
-        reader.wrong(fields["platform"], f"platform must be one of {', '.join(PLATFORMS)}")
+        reader.add_error(fields["platform"], f"platform must be one of {', '.join(PLATFORMS)}")
     hostid = reader.number(fields["hostid"], 16, "a hostid", "1845715f") if "hostid" in fields else 0x18450000 + number
-    addresses = _addresses(reader, fields.get("addresses"), networks)
-    bmc = _bmc(reader, fields["bmc"], networks) if "bmc" in fields else None
+    addresses = _parse_addresses(reader, fields.get("addresses"), networks)
+    bmc = _parse_bmc(reader, fields["bmc"], networks) if "bmc" in fields else None
     controllers = {key: reader.text(value) for key, value in _section(reader, fields, "controllers").items()}
     node_spec = NodeSpec(name, addresses, hostid, chosen, platform, bmc, controllers)
     if not all(map(CONTROLLER.match, (*controllers, *controllers.values()))):
-        reader.wrong(fields["controllers"], "controllers must be named c0, c1 and so on, as in {c0: c3}")
-    elif len({node_spec.seen(disk) for disk in chosen if DISK.match(disk)}) < len([d for d in chosen if DISK.match(d)]):
-        reader.wrong(fields["controllers"], "two disks would have the same name; give each controller a different name")
+        reader.add_error(fields["controllers"], "controllers must be named c0, c1 and so on, as in {c0: c3}")
+    elif len({node_spec.local_disk_name(disk) for disk in chosen if DISK.match(disk)}) < len(
+        [d for d in chosen if DISK.match(d)]
+    ):
+        reader.add_error(
+            fields["controllers"], "two disks would have the same name; give each controller a different name"
+        )
     return node_spec
 
 
-def _bmc(reader: Reader, node: Any, networks: Mapping[str, str]) -> BmcSpec:
+def _parse_bmc(reader: YamlReader, node: Any, networks: Mapping[str, str]) -> BmcSpec:
     fields = reader.mapping(node, ("address", "user", "password"))
-    addresses = _addresses(reader, fields.get("address"), networks)
+    addresses = _parse_addresses(reader, fields.get("address"), networks)
     if len(addresses) != 1:
-        reader.wrong(
+        reader.add_error(
             fields.get("address", node),
             "a bmc needs an address on exactly one network, such as {private: 192.168.7.101/24}",
         )
@@ -390,53 +395,57 @@ def _bmc(reader: Reader, node: Any, networks: Mapping[str, str]) -> BmcSpec:
     for key, default in (("user", "admin"), ("password", "sunlab")):
         credentials[key] = reader.text(fields[key]) if key in fields else default
         if not LOGIN.match(credentials[key]):
-            reader.wrong(
+            reader.add_error(
                 fields[key], f"a bmc {key} must have at most 16 characters from letters, digits and . _ @ % + = : , / -"
             )
     return BmcSpec(addresses, credentials["user"], credentials["password"])
 
 
-def _client(
-    reader: Reader, name: str, node: Any, networks: Mapping[str, str], nodes: Mapping[str, NodeSpec]
+def _parse_client(
+    reader: YamlReader, name: str, node: Any, networks: Mapping[str, str], nodes: Mapping[str, NodeSpec]
 ) -> dict[str, str]:
     if not NAME.match(name) or name in nodes:
-        reader.wrong(
+        reader.add_error(
             node, f"a client name must be unique and have at most 11 characters from a-z, 0-9 and -, not {name!r}"
         )
-    return _addresses(reader, reader.mapping(node, ("addresses",)).get("addresses"), networks)
+    return _parse_addresses(reader, reader.mapping(node, ("addresses",)).get("addresses"), networks)
 
 
-def _nas(reader: Reader, name: str, node: Any, networks: Mapping[str, str], others: Mapping[str, Any]) -> NasSpec:
+def _parse_nas(
+    reader: YamlReader, name: str, node: Any, networks: Mapping[str, str], others: Mapping[str, Any]
+) -> NasSpec:
     if not NAME.match(name) or name in others:
-        reader.wrong(
+        reader.add_error(
             node, f"a NAS name must be unique and have at most 11 characters from a-z, 0-9 and -, not {name!r}"
         )
     fields = reader.mapping(node, ("addresses", "exports"))
     if not isinstance(fields.get("exports"), yaml.SequenceNode) or not fields["exports"].value:
-        reader.wrong(fields.get("exports", node), "exports must be a list of paths, such as [/export/home]")
+        reader.add_error(fields.get("exports", node), "exports must be a list of paths, such as [/export/home]")
         return NasSpec(name, {}, ())
     exports = [(item, reader.text(item)) for item in fields["exports"].value]
     for item, path in exports:
         if not EXPORTED.match(path):
-            reader.wrong(item, f"{path!r} is not a valid export path, such as /export/home")
-    return NasSpec(name, _addresses(reader, fields.get("addresses"), networks), tuple(path for _, path in exports))
+            reader.add_error(item, f"{path!r} is not a valid export path, such as /export/home")
+    return NasSpec(
+        name, _parse_addresses(reader, fields.get("addresses"), networks), tuple(path for _, path in exports)
+    )
 
 
-def _addresses(reader: Reader, node: Any, networks: Mapping[str, str]) -> dict[str, str]:
+def _parse_addresses(reader: YamlReader, node: Any, networks: Mapping[str, str]) -> dict[str, str]:
     result = {}
     for network, value in (reader.mapping(node) if node is not None else {}).items():
         if network not in networks:
-            reader.wrong(value, f"network {network!r} is not in `networks`")
+            reader.add_error(value, f"network {network!r} is not in `networks`")
         result[network] = reader.address(value, networks.get(network) or "")
     return result
 
 
-def _file(reader: Reader, target: str, node: Any, folder: Path) -> FileSpec:
+def _parse_file(reader: YamlReader, target: str, node: Any, folder: Path) -> FileSpec:
     fields = reader.mapping(node, ("from", "mode")) if isinstance(node, yaml.MappingNode) else {"from": node}
     source = folder / reader.text(fields.get("from", node))
     if not target.startswith("/"):
-        reader.wrong(node, f"{target!r} must be an absolute path on the node")
+        reader.add_error(node, f"{target!r} must be an absolute path on the node")
     if not source.is_file():
-        reader.wrong(node, f"there is no file {source}")
+        reader.add_error(node, f"there is no file {source}")
     mode = reader.number(fields["mode"], 8, "a mode", '"0600"') if "mode" in fields else 0o644
     return FileSpec(str(source), target, mode)

@@ -268,7 +268,7 @@ class Chaos:
         for node in NODES:
             for disk in FAULTY:
                 self.lab.disk(node, disk, "ok")
-            if node in self.lab.init_pids() and cgroups.frozen(self.lab.places.cgroup(node)):
+            if node in self.lab.init_pids() and cgroups.is_frozen(self.lab.places.cgroup(node)):
                 self.lab.thaw(node)
         self.say("healed")
         began = time.monotonic()

@@ -26,7 +26,7 @@ from typing import IO, Optional
 
 from lab.chaos_site import GROUPS, NODES
 from sunlab import cgroups, linux, power
-from sunlab.places import Places
+from sunlab.places import LabPaths
 
 EVERY_S = 0.05
 THAW_S = 1.0
@@ -92,7 +92,7 @@ def held(signs: frozenset[str]) -> frozenset[str]:
 
 
 class Watch:
-    def __init__(self, places: Places, out: IO[str]) -> None:
+    def __init__(self, places: LabPaths, out: IO[str]) -> None:
         """Samples all nodes, and records changes and double activations."""
         self.places = places
         self.out = out
@@ -109,11 +109,11 @@ class Watch:
 
     def see(self, node: str) -> tuple[frozenset[str], str]:
         """Return the node's signs, and whether the node is on, frozen or off."""
-        pid = power.pid_of(self.places, node)
+        pid = power.init_pid(self.places, node)
         if not pid:
             return frozenset(), "off"
         try:
-            frozen = cgroups.frozen(self.places.cgroup(node))
+            frozen = cgroups.is_frozen(self.places.cgroup(node))
         except OSError:
             return frozenset(), "off"
         return signs_of(pid), "frozen" if frozen else "on"
@@ -174,7 +174,7 @@ def main(arguments: Optional[list[str]] = None) -> None:
     lab, out = arguments or sys.argv[1:]
     os.nice(-10)  # the observed cluster must not starve the observer
     with open(out, "w", encoding="utf-8") as file:
-        watch = Watch(Places(lab), file)
+        watch = Watch(LabPaths(lab), file)
         signal.signal(signal.SIGTERM, watch.stop)
         watch.run()
 

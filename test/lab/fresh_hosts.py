@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from lab.site import Site
-from sunlab.init import hostid_file
+from sunlab.init import encode_hostid
 from sunlab.lab import Lab
 
 
@@ -53,7 +53,7 @@ class FreshHosts(Site):
             self.installations += 1
             shutil.rmtree(self.lab.path(node, "/"))
             subprocess.run(["cp", "-a", self.lab.places.node(node) / "installed", self.lab.path(node, "/")], check=True)
-            self.lab.path(node, "/etc/hostid").write_bytes(hostid_file(0x2A000000 + self.installations))
+            self.lab.path(node, "/etc/hostid").write_bytes(encode_hostid(0x2A000000 + self.installations))
             self.lab.boot(node)
         for node in nodes:
             self.lab.wait_booted(node, 120)

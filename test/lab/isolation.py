@@ -67,7 +67,7 @@ def undo_faults(lab: Lab) -> None:
 
 def pulled_cables(lab: Lab, node: str) -> list[str]:
     """Return the node's unplugged ports, named as `Lab.plug` expects them."""
-    ends = {f"net{number}": network.cable(node, number) for number in range(len(lab.spec.nodes[node].addresses))}
-    ends.update({f"term/{line[node]}": serial.cable(node, line[node]) for line in lab.spec.serial if node in line})
-    ends["bmc"] = network.cable(network.bmc(node), 0)
-    return [port for port, end in ends.items() if network.unplugged(lab.places, end).exists()]
+    ends = {f"net{number}": network.cable_name(node, number) for number in range(len(lab.spec.nodes[node].addresses))}
+    ends.update({f"term/{line[node]}": serial.cable_name(node, line[node]) for line in lab.spec.serial if node in line})
+    ends["bmc"] = network.cable_name(network.bmc_name(node), 0)
+    return [port for port, end in ends.items() if network.unplugged_marker(lab.places, end).exists()]

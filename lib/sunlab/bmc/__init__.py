@@ -10,13 +10,13 @@ import sys
 from pathlib import Path
 
 from sunlab import cgroups, network, power
-from sunlab.places import Places
+from sunlab.places import LabPaths
 
 #: The directory that contains the package, for the PYTHONPATH of a new interpreter.
 _LIB = Path(__file__).resolve().parent.parent.parent
 
 
-def start(places: Places, node: str) -> None:
+def start(places: LabPaths, node: str) -> None:
     """Start the node's controller, and return when it answers. Raise RuntimeError if it cannot be started."""
     directory = places.node(node)
     with open(directory / "bmc.log", "ab") as log:
@@ -45,10 +45,10 @@ def pid_of(directory: Path) -> int:
     return pid if b"sunlab.bmc.board" in argv else 0
 
 
-def end(places: Places, node: str) -> None:
+def end(places: LabPaths, node: str) -> None:
     """Cut the controller's power, which also kills any action in progress. Do nothing if it is not running."""
     pid = pid_of(places.node(node))
     if pid:
         os.killpg(pid, signal.SIGKILL)
-        power.wait_gone(pid)
-    cgroups.kill(places.client_cgroup(network.bmc(node)))
+        power.wait_for_exit(pid)
+    cgroups.kill(places.client_cgroup(network.bmc_name(node)))

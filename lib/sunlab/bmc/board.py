@@ -22,7 +22,7 @@ from sunlab import cgroups, linux, network
 from sunlab.bmc import redfish, simulator
 from sunlab.bmc.chassis import Chassis, Refused
 from sunlab.lab import ENTER
-from sunlab.places import Places
+from sunlab.places import LabPaths
 from sunlab.spec import Spec
 
 _END_OF_MESSAGE = 0xA0
@@ -127,7 +127,7 @@ def obey(line: socket.socket, chassis: Chassis) -> None:
 
 
 def run(lab: str, node: str) -> None:
-    places = Places(lab)
+    places = LabPaths(lab)
     spec = Spec.load(places.spec.read_text(encoding="utf-8"))
     bmc = spec.nodes[node].bmc
     assert bmc is not None
@@ -135,9 +135,9 @@ def run(lab: str, node: str) -> None:
     directory.mkdir(exist_ok=True)
     (places.node(node) / "bmc.pid").write_text(str(os.getpid()))
     chassis = Chassis(places, node)
-    name = network.bmc(node)
+    name = network.bmc_name(node)
     listen_for_program(directory / "board", chassis)
-    group = cgroups.make(places.client_cgroup(name))
+    group = cgroups.create(places.client_cgroup(name))
     cgroups.kill(group)  # processes may remain from a controller whose board was killed
     netns = f"/run/netns/{places.client_netns(name)}"
     simulation = subprocess.Popen(

@@ -6,7 +6,7 @@ import threading
 import time
 
 from sunlab import power
-from sunlab.places import Places
+from sunlab.places import LabPaths
 
 
 class Refused(Exception):
@@ -16,13 +16,13 @@ class Refused(Exception):
 class Chassis:
     """The chassis of one node. Several threads may call it; a lock serialises on, off and reset."""
 
-    def __init__(self, places: Places, node: str) -> None:
+    def __init__(self, places: LabPaths, node: str) -> None:
         self.places = places
         self.node = node
         self._one = threading.Lock()
 
     def is_on(self) -> bool:
-        return bool(power.pid_of(self.places, self.node))
+        return bool(power.init_pid(self.places, self.node))
 
     def on(self) -> None:
         """Power the node on, unless it is on already."""

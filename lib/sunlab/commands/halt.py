@@ -21,9 +21,9 @@ def end(name: str, action: str, argv: "list[str]") -> int:
     if "q" not in letters:
         ending.kill_all()
     if "n" not in letters and "q" not in letters:
-        ending.flush()
+        ending.flush_file_systems()
     ending.freeze_devices()
-    ending.act(action)
+    ending.reboot_or_power_off(action)
     return 1
 
 

@@ -42,7 +42,7 @@ def main(argv: "list[str]") -> int:
         ending.panic()
     if command == "2":
         ending.kill_all(asked=False)
-        ending.flush()
+        ending.flush_file_systems()
     ending.freeze_devices()
-    ending.act(FUNCTIONS[function])
+    ending.reboot_or_power_off(FUNCTIONS[function])
     return 1

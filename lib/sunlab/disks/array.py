@@ -14,7 +14,7 @@ from pathlib import Path
 from sunlab import cgroups
 from sunlab.disks.iscsi import PORT
 from sunlab.disks.lun import Lun
-from sunlab.places import Places
+from sunlab.places import LabPaths
 from sunlab.spec import Spec
 
 TGTD = "/usr/sbin/tgtd"
@@ -49,13 +49,13 @@ def units(spec: Spec, node: str) -> dict[str, Lun]:
     return luns
 
 
-def start(spec: Spec, places: Places, array: str) -> None:
+def start(spec: Spec, places: LabPaths, array: str) -> None:
     """Start the array, and return when it serves its disks. Raise `ArrayFailed` on failure."""
     if not os.access(TGTD, os.X_OK) or shutil.which("sg_persist") is None:
         raise ArrayFailed("an array needs the Debian packages tgt and sg3-utils: bin/bootstrap test")
     directory = _folder(places, array)
     directory.mkdir(parents=True, exist_ok=True)
-    procs = cgroups.make(places.client_cgroup(array)) / "cgroup.procs"
+    procs = cgroups.create(places.client_cgroup(array)) / "cgroup.procs"
     with (directory / "log").open("a") as log:
         subprocess.run(
             [
@@ -103,7 +103,7 @@ def start(spec: Spec, places: Places, array: str) -> None:
     _admin(directory, "--op", "bind", "--mode", "target", "--tid", "1", "-I", "ALL")
 
 
-def _folder(places: Places, array: str) -> Path:
+def _folder(places: LabPaths, array: str) -> Path:
     return places.top / "arrays" / array
 
 

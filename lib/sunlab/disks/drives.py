@@ -5,7 +5,7 @@ import os
 import time
 
 from sunlab.disks import array, server
-from sunlab.places import Places
+from sunlab.places import LabPaths
 from sunlab.spec import NodeSpec, Spec
 from sunlab.zones.registry import alive
 
@@ -17,7 +17,7 @@ class DriverFailed(RuntimeError):
     """The node's disk driver rejected a request. The message contains its reply."""
 
 
-def start(spec: Spec, places: Places, node: NodeSpec, root: str) -> None:
+def start(spec: Spec, places: LabPaths, node: NodeSpec, root: str) -> None:
     """Start the node's disk driver, unless the node has no disks.
 
     The node's first process calls this in its namespaces.
@@ -25,15 +25,15 @@ def start(spec: Spec, places: Places, node: NodeSpec, root: str) -> None:
     if node.disks:
         server.start(
             root,
-            {node.seen(name): str(places.disks / name) for name in node.disks},
-            {node.seen(name): fault for name, fault in faults(places, node.name).items()},
-            tuple(node.seen(name) for name in node.disks if name in spec.faulty),
+            {node.local_disk_name(name): str(places.disks / name) for name in node.disks},
+            {node.local_disk_name(name): fault for name, fault in faults(places, node.name).items()},
+            tuple(node.local_disk_name(name) for name in node.disks if name in spec.faulty),
             places.driver_cgroup(node.name),
-            {node.seen(name): unit for name, unit in array.units(spec, node.name).items()},
+            {node.local_disk_name(name): unit for name, unit in array.units(spec, node.name).items()},
         )
 
 
-def faults(places: Places, node: str) -> dict[str, str]:
+def faults(places: LabPaths, node: str) -> dict[str, str]:
     """Return the fault of each of the node's disks that has one."""
     by_disk = {}
     for path in sorted(places.faults(node).glob("*")):
@@ -42,7 +42,7 @@ def faults(places: Places, node: str) -> dict[str, str]:
     return by_disk
 
 
-def set_fault(places: Places, node: str, disk: str, fault: str, pid: int, seen: str = "") -> None:
+def set_fault(places: LabPaths, node: str, disk: str, fault: str, pid: int, seen: str = "") -> None:
     """Set the fault of a disk for one node. The fault takes effect at once and survives a reboot.
 
     `pid` is the node's init, or 0 if the node is off. `seen` is the disk's name on that node. Raise `DriverFailed` or

@@ -323,7 +323,7 @@ def start(
     commands = listening(f"{root}{luns.SOCKET}") if units else None
     served = {name: shim(root, name) for name in shimmed}
     # Open this before the fork, because the child's root changes to the node's root at an unpredictable time.
-    procs = os.open(cgroups.make(group) / "cgroup.procs", os.O_WRONLY)
+    procs = os.open(cgroups.create(group) / "cgroup.procs", os.O_WRONLY)
     poll = select.poll()
     sessions = luns.sessions(units, poll)
     disks = {

@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 from sunlab import cgroups, network
-from sunlab.places import Places
+from sunlab.places import LabPaths
 from sunlab.spec import NasSpec, Spec
 
 GANESHA = "/usr/bin/ganesha.nfsd"
@@ -49,7 +49,7 @@ def configuration(nas: NasSpec) -> str:
     )
 
 
-def build(spec: Spec, places: Places, nas: NasSpec) -> None:
+def build(spec: Spec, places: LabPaths, nas: NasSpec) -> None:
     """Create the directory, the network namespace and the network connections of the NAS."""
     if shutil.which(GANESHA) is None:
         raise NasFailed("a NAS needs the Debian packages nfs-ganesha and nfs-ganesha-vfs: bin/bootstrap test")
@@ -61,16 +61,16 @@ def build(spec: Spec, places: Places, nas: NasSpec) -> None:
     network.build_host(spec, places, nas.name, nas.addresses)
 
 
-def exported(places: Places, name: str, path: str) -> Path:
+def exported(places: LabPaths, name: str, path: str) -> Path:
     """Return the host directory that the NAS exports as `path`."""
     return places.nas(name) / "exports" / path.lstrip("/")
 
 
-def switch_on(places: Places, name: str) -> None:
+def switch_on(places: LabPaths, name: str) -> None:
     """Start the NFS server. Use `wait_ready` to wait until it accepts calls."""
     directory = places.nas(name)
     (directory / "log").write_text("")
-    procs = cgroups.make(places.nas_cgroup(name)) / "cgroup.procs"
+    procs = cgroups.create(places.nas_cgroup(name)) / "cgroup.procs"
     subprocess.run(
         [
             *ENTER,
@@ -99,7 +99,7 @@ def switch_on(places: Places, name: str) -> None:
     )
 
 
-def wait_ready(places: Places, name: str) -> None:
+def wait_ready(places: LabPaths, name: str) -> None:
     """Wait until the NFS server accepts calls. Raise `NasFailed` after a timeout."""
     deadline = time.monotonic() + READY_S
     log = places.nas(name) / "log"
@@ -109,12 +109,12 @@ def wait_ready(places: Places, name: str) -> None:
         time.sleep(0.01)
 
 
-def is_on(places: Places, name: str) -> bool:
+def is_on(places: LabPaths, name: str) -> bool:
     group = places.nas_cgroup(name)
     return group.exists() and "populated 1" in (group / "cgroup.events").read_text()
 
 
-def cut(places: Places, name: str) -> None:
+def cut(places: LabPaths, name: str) -> None:
     """Cut the power of the NAS, and return when all its processes are gone. Raise OSError on failure."""
     cgroups.kill(places.nas_cgroup(name))
     cgroups.remove(places.nas_cgroup(name))

@@ -46,8 +46,8 @@ class ComingDown:
         self.startd.say("svc.startd: The system is down.")
         from sunlab import ending
 
-        ending.flush()
-        ending.act(ENDS[self.level])
+        ending.flush_file_systems()
+        ending.reboot_or_power_off(ENDS[self.level])
 
 
 def go(startd: "Startd", name: str) -> None:

@@ -79,7 +79,7 @@ class Host:
         """Boot the host like a fresh installation: the files of an earlier boot are gone."""
         for number, address in enumerate(self.lab.spec.clients[self.name].values()):
             self._cable(number, "up")
-            network.batch(
+            network.run_ip_batch(
                 self.lab.places.client_netns(self.name),
                 [f"address flush dev net{number}", f"address add {address} dev net{number}"],
             )
@@ -146,7 +146,7 @@ class Host:
         self.pid = 0
 
     def _cable(self, number: int, state: str) -> None:
-        network.batch(self.lab.places.netns, [f"link set {network.cable(self.name, number)} {state}"])
+        network.run_ip_batch(self.lab.places.netns, [f"link set {network.cable_name(self.name, number)} {state}"])
 
     def run(self, argv: list[str], text: str = "") -> "subprocess.CompletedProcess[str]":
         """Run a command in the host, and wait for it."""

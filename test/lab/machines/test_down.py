@@ -10,8 +10,8 @@ import pytest
 
 from lab.two_hosts import build, plan
 from sunlab import network
-from sunlab.lab import Lab, LabError, labs, take_down
-from sunlab.places import Places
+from sunlab.lab import Lab, LabError, list_labs, take_down
+from sunlab.places import LabPaths
 from sunlab.zones.registry import alive
 
 pytestmark = [pytest.mark.lab]
@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.lab]
 
 def traces(name: str) -> list[str]:
     """Return everything on the machine that belongs to the named lab."""
-    places = Places(name)
+    places = LabPaths(name)
     found = [line for line in Path("/proc/mounts").read_text().splitlines() if f"/{name}" in line or f"-{name}" in line]
     found += [entry for entry in os.listdir("/run/netns") if entry.split(".")[0] == places.netns]
     found += [str(path) for path in (places.top, places.cgroup()) if path.exists()]
@@ -49,7 +49,7 @@ def test_down_leaves_nothing_even_of_a_busy_lab() -> None:
         lab.down()
     assert traces(lab.spec.lab) == []
     assert not any(alive(pid) for pid in pids)
-    assert lab.spec.lab not in labs()
+    assert lab.spec.lab not in list_labs()
 
 
 def test_down_twice_and_of_nothing_is_no_error() -> None:
@@ -77,7 +77,7 @@ with Lab.up({facts!r}):
 def test_a_lab_that_cannot_be_built_leaves_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     facts = plan("hb")
     monkeypatch.setattr(network, "connect", lambda *words: network.run(["false"]))
-    with pytest.raises(network.CommandFailed):
+    with pytest.raises(network.HostCommandFailed):
         Lab.up(facts)
     assert traces(facts["lab"]) == []
 
@@ -86,7 +86,7 @@ def test_down_clears_up_after_a_supply_that_died_and_touches_no_lab_whose_name_b
     with build("sd") as lab:
         for pid in supplies(lab):
             os.kill(pid, 9)
-        longer = Places(f"{lab.spec.lab}-b").netns
+        longer = LabPaths(f"{lab.spec.lab}-b").netns
         network.run(["ip", "netns", "add", longer])
         try:
             lab.down()
@@ -102,6 +102,6 @@ def test_two_labs_with_the_same_hosts_and_addresses_do_not_meet() -> None:
         assert other.exec("n1", ["ls", "/etc/mine"], check=False).returncode != 0
         other.kill("n2")
         assert one.exec("n1", ["ping", "-c1", "-W2", "10.0.0.2"]).returncode == 0
-        assert {one.spec.lab, other.spec.lab} <= set(labs())
+        assert {one.spec.lab, other.spec.lab} <= set(list_labs())
         with pytest.raises(LabError, match="already exists"):
             Lab.up({**plan("sa"), "lab": one.spec.lab})

@@ -12,7 +12,7 @@ import pytest
 from lab.machines.test_down import alive, supplies, traces
 from lab.shared_pool import CONFIGURE, Hosts, build
 from lab.two_hosts import until
-from sunlab.places import BASE, Places
+from sunlab.places import BASE, LabPaths
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("lab-zones")]
 NAMESPACES = ("mnt", "net", "pid", "uts", "ipc")
@@ -90,6 +90,6 @@ def test_nothing_is_left_of_a_lab_with_zones_addresses_pools_and_a_dead_node(tmp
     until(lambda: not mounts_anywhere(name), "the mounts to be gone everywhere")
     assert traces(name) == []
     assert not (BASE / name).exists()
-    groups = [folder for folder, _, _ in os.walk(Places(name).cgroup().parent) if f"sunlab.{name}" in folder]
+    groups = [folder for folder, _, _ in os.walk(LabPaths(name).cgroup().parent) if f"sunlab.{name}" in folder]
     assert groups == []
     until(lambda: shared() == before, f"the host's links and loop devices to be {before} again")

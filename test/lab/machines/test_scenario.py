@@ -10,7 +10,7 @@ from xml.etree import ElementTree
 import pytest
 
 from lab.two_hosts import build
-from sunlab.lab import Lab, labs
+from sunlab.lab import Lab, list_labs
 
 pytestmark = [pytest.mark.lab]
 SUNLAB = str(Path(__file__).parents[3] / "bin/sunlab")
@@ -37,7 +37,7 @@ def test_the_example_runs_to_its_end_and_leaves_a_report(tmp_path: Path) -> None
     assert result.returncode == 0, result.stdout + result.stderr
     suite = ElementTree.parse(tmp_path / "report.xml").getroot()
     assert (suite.get("tests"), suite.get("failures"), len(suite.findall("testcase"))) == ("10", "0", 10)
-    assert lab not in labs()
+    assert lab not in list_labs()
 
 
 def test_a_failing_step_says_what_was_seen_and_takes_the_lab_down(tmp_path: Path) -> None:
@@ -50,7 +50,7 @@ def test_a_failing_step_says_what_was_seen_and_takes_the_lab_down(tmp_path: Path
     assert f"{path}:4: expected exit 0, saw exit 3\npurple" in result.stderr
     suite = ElementTree.parse(tmp_path / "report.xml").getroot()
     assert (suite.get("failures"), suite.get("skipped")) == ("1", "1")
-    assert lab not in labs()
+    assert lab not in list_labs()
 
 
 @pytest.fixture(scope="module")

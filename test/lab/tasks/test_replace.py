@@ -12,7 +12,7 @@ import pytest
 from lab.manual import commands
 from lab.site import Site, layout
 from lab.terminal import CODE, Step, Terminal
-from sunlab.init import hostid_file
+from sunlab.init import encode_hostid
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
@@ -58,7 +58,7 @@ def reinstall(site: Site, hostid: int = 0) -> None:
     for folder in ("/etc/sundog", "/var/sundog", "/etc/svc"):
         shutil.rmtree(site.lab.path("n2", folder))
     if hostid:
-        site.lab.path("n2", "/etc/hostid").write_bytes(hostid_file(hostid))
+        site.lab.path("n2", "/etc/hostid").write_bytes(encode_hostid(hostid))
     site.lab.boot("n2")
     site.lab.wait_booted("n2", WITHIN_S)
 

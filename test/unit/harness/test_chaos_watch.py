@@ -8,7 +8,7 @@ import pytest
 
 from lab.chaos_site import GROUPS
 from lab.chaos_watch import THAW_S, Watch
-from sunlab.places import Places
+from sunlab.places import LabPaths
 
 DB = next(group for group in GROUPS if group.name == "db")
 NOTHING: tuple[frozenset[str], str] = (frozenset(), "on")
@@ -18,7 +18,7 @@ class Scene(Watch):
     """An observer for which the test sets the state of each node."""
 
     def __init__(self) -> None:
-        super().__init__(Places("none"), io.StringIO())
+        super().__init__(LabPaths("none"), io.StringIO())
         self.nodes: dict[str, tuple[frozenset[str], str]] = {}
 
     def see(self, node: str) -> tuple[frozenset[str], str]:

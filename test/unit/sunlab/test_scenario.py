@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from sunlab.rehearse import mismatch
+from sunlab.rehearse import describe_mismatch
 from sunlab.scenario import Step, load
 from sunlab.spec import SpecError
 
@@ -46,7 +46,7 @@ def test_a_mistake_is_told_with_its_place(tmp_path: Path, steps: str, said: str)
 
 
 def test_a_step_is_judged_by_its_status_and_output() -> None:
-    assert mismatch(Step("exec", 1, {}), 0, "", "") is None
-    assert mismatch(Step("exec", 1, {"output": "^on"}), 1, "off\non\n", "") is None
-    assert mismatch(Step("exec", 1, {"status": "0"}), 2, "", "why\n") == "expected exit 0, saw exit 2\nwhy"
-    assert "saw exit 0\noff" in (mismatch(Step("exec", 1, {"output": "^on"}), 0, "off\n", "") or "")
+    assert describe_mismatch(Step("exec", 1, {}), 0, "", "") is None
+    assert describe_mismatch(Step("exec", 1, {"output": "^on"}), 1, "off\non\n", "") is None
+    assert describe_mismatch(Step("exec", 1, {"status": "0"}), 2, "", "why\n") == "expected exit 0, saw exit 2\nwhy"
+    assert "saw exit 0\noff" in (describe_mismatch(Step("exec", 1, {"output": "^on"}), 0, "off\n", "") or "")

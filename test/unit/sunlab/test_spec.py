@@ -47,7 +47,7 @@ def test_a_lab_file_is_read_whole(folder: Path) -> None:
 
 def test_a_node_may_number_its_controllers_in_another_way(folder: Path) -> None:
     spec = parse(GOOD.replace("solaris11.4}", "solaris11.4, controllers: {c0: c3}}"), "lab.yaml", folder)
-    assert [spec.nodes[node].seen("c0t2d0s0") for node in ("n1", "n2")] == ["c0t2d0s0", "c3t2d0s0"]
+    assert [spec.nodes[node].local_disk_name("c0t2d0s0") for node in ("n1", "n2")] == ["c0t2d0s0", "c3t2d0s0"]
     assert Spec.load(spec.dump()) == spec
 
 
