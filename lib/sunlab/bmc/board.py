@@ -20,7 +20,7 @@ from typing import IO, Callable, Iterator, Optional
 
 from sunlab import cgroups, linux, network
 from sunlab.bmc import redfish, simulator
-from sunlab.bmc.chassis import Chassis, Refused
+from sunlab.bmc.chassis import Chassis, ChassisError
 from sunlab.lab import ENTER
 from sunlab.places import LabPaths
 from sunlab.spec import Spec
@@ -37,7 +37,7 @@ _BUTTON = 0x09
 _HELLO = bytes((_VERSION, 1, _END_OF_COMMAND, _CAPABILITIES, 0x01 | 0x02 | 0x20, _END_OF_COMMAND))
 
 
-def commands(stream: IO[bytes]) -> Iterator[int]:
+def read_commands(stream: IO[bytes]) -> Iterator[int]:
     """Yield the first byte of each command that the controller sends. Skip messages for the host's system interface."""
     frame = bytearray()
     escaped = False
@@ -57,7 +57,7 @@ def commands(stream: IO[bytes]) -> Iterator[int]:
             escaped = False
 
 
-def answer(chassis: Chassis, line: str) -> str:
+def handle_chassis_request(chassis: Chassis, line: str) -> str:
     """Execute a line from ipmi_sim's chassis program (lanserv's extcmd).
 
     Return `NAME:VALUE` for get, and "" for set.
@@ -75,31 +75,31 @@ def answer(chassis: Chassis, line: str) -> str:
         return f"error: not modelled: {line}"
     try:
         actions[argument]()
-    except Refused as error:
+    except ChassisError as error:
         return f"error: {error}"
     return ""
 
 
-class Asked(socketserver.StreamRequestHandler):
+class ChassisRequestHandler(socketserver.StreamRequestHandler):
     """Handles one connection from ipmi_sim's chassis program."""
 
     chassis: Chassis  # set before the server is created
 
     def handle(self) -> None:
         line = self.rfile.readline().decode().strip()
-        self.wfile.write(f"{answer(self.chassis, line)}\n".encode())
+        self.wfile.write(f"{handle_chassis_request(self.chassis, line)}\n".encode())
 
 
 def listen_for_program(path: Path, chassis: Chassis) -> None:
     """Serve ipmi_sim's chassis program in a thread."""
-    Asked.chassis = chassis
+    ChassisRequestHandler.chassis = chassis
     path.unlink(missing_ok=True)
-    server = socketserver.ThreadingUnixStreamServer(str(path), Asked)
+    server = socketserver.ThreadingUnixStreamServer(str(path), ChassisRequestHandler)
     path.chmod(0o600)
     threading.Thread(target=server.serve_forever, daemon=True).start()
 
 
-def serial_line(simulation: "subprocess.Popen[bytes]", timeout_s: float = 20.0) -> socket.socket:
+def connect_serial_line(simulation: "subprocess.Popen[bytes]", timeout_s: float = 20.0) -> socket.socket:
     """Connect to ipmi_sim's serial port. The calling thread must be in ipmi_sim's network namespace.
 
     Raise RuntimeError if ipmi_sim exits or does not accept the connection in time.
@@ -113,16 +113,16 @@ def serial_line(simulation: "subprocess.Popen[bytes]", timeout_s: float = 20.0) 
     raise RuntimeError(f"ipmi_sim does not answer (its exit status: {simulation.poll()})")
 
 
-def obey(line: socket.socket, chassis: Chassis) -> None:
+def serve_serial_line(line: socket.socket, chassis: Chassis) -> None:
     """Execute the commands that arrive on the serial line, until the line is closed."""
     line.sendall(_HELLO)
     actions: dict[int, Callable[[], None]] = {_POWEROFF: chassis.off, _RESET: chassis.reset, _BUTTON: chassis.button}
-    for command in commands(line.makefile("rb")):
+    for command in read_commands(line.makefile("rb")):
         action: Optional[Callable[[], None]] = actions.get(command)
         if action is not None:
             try:
                 action()
-            except Refused as error:
+            except ChassisError as error:
                 print(f"{action.__name__}: {error}", file=sys.stderr, flush=True)
 
 
@@ -157,11 +157,11 @@ def run(lab: str, node: str) -> None:
     )
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     with linux.in_network(netns):
-        line = serial_line(simulation)
+        line = connect_serial_line(simulation)
         redfish.serve(directory, bmc, node, chassis)
     print("ready", flush=True)
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
-    obey(line, chassis)
+    serve_serial_line(line, chassis)
     simulation.wait()
 
 

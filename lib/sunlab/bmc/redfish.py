@@ -14,7 +14,7 @@ from http import HTTPStatus
 from pathlib import Path
 from typing import Any, Callable, Mapping, Optional
 
-from sunlab.bmc.chassis import Chassis, Refused
+from sunlab.bmc.chassis import Chassis, ChassisError
 from sunlab.spec import BmcSpec
 
 ROOT = "/redfish/v1"
@@ -23,7 +23,7 @@ MANAGER = f"{ROOT}/Managers/1"
 RESET = f"{SYSTEM}/Actions/ComputerSystem.Reset"
 
 
-def resets(chassis: Chassis) -> Mapping[str, Callable[[], None]]:
+def reset_actions(chassis: Chassis) -> Mapping[str, Callable[[], None]]:
     """Return the action for each ResetType (schema Resource, ResetType)."""
     return {
         "On": chassis.on,
@@ -71,7 +71,10 @@ def resources(node: str, hostname: str, chassis: Chassis) -> Mapping[str, dict[s
             "Status": {"State": "Enabled", "Health": "OK"},
             "Links": {"ManagedBy": [{"@odata.id": MANAGER}]},
             "Actions": {
-                "#ComputerSystem.Reset": {"target": RESET, "ResetType@Redfish.AllowableValues": list(resets(chassis))}
+                "#ComputerSystem.Reset": {
+                    "target": RESET,
+                    "ResetType@Redfish.AllowableValues": list(reset_actions(chassis)),
+                }
             },
         },
         MANAGER: {
@@ -85,7 +88,7 @@ def resources(node: str, hostname: str, chassis: Chassis) -> Mapping[str, dict[s
     }
 
 
-class Handler(http.server.BaseHTTPRequestHandler):
+class RedfishHandler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     node: str  # These three attributes are set in a subclass for each node.
     bmc: BmcSpec
@@ -93,52 +96,52 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         path = self.path.rstrip("/")
-        if path not in ("/redfish", ROOT) and not self._allowed():
+        if path not in ("/redfish", ROOT) and not self._authenticate():
             return
         document = resources(self.node, self.node, self.chassis).get(path)
         if document is None:
-            self._wrong(HTTPStatus.NOT_FOUND, f"there is no resource {self.path}")
+            self._send_error_json(HTTPStatus.NOT_FOUND, f"there is no resource {self.path}")
         else:
-            self._answer(HTTPStatus.OK, document)
+            self._send_json(HTTPStatus.OK, document)
 
     def do_POST(self) -> None:
         text = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        if not self._allowed():
+        if not self._authenticate():
             return
         if self.path != RESET:
-            self._wrong(HTTPStatus.NOT_FOUND, f"there is no action {self.path}")
+            self._send_error_json(HTTPStatus.NOT_FOUND, f"there is no action {self.path}")
             return
-        actions = resets(self.chassis)
+        actions = reset_actions(self.chassis)
         try:
             reset_type = json.loads(text)["ResetType"]
             action = actions[reset_type]
         except (ValueError, KeyError, TypeError):
-            self._wrong(HTTPStatus.BAD_REQUEST, f"ResetType is one of {', '.join(actions)}")
+            self._send_error_json(HTTPStatus.BAD_REQUEST, f"ResetType is one of {', '.join(actions)}")
             return
         try:
             action()
-        except Refused as error:
-            self._wrong(HTTPStatus.CONFLICT, f"{reset_type}: {error}")
+        except ChassisError as error:
+            self._send_error_json(HTTPStatus.CONFLICT, f"{reset_type}: {error}")
         else:
-            self._answer(HTTPStatus.NO_CONTENT, None)
+            self._send_json(HTTPStatus.NO_CONTENT, None)
 
-    def _allowed(self) -> bool:
+    def _authenticate(self) -> bool:
         """Return whether the request has the right credentials. If it does not, send the error response."""
         given = self.headers.get("Authorization", "")
         expected = "Basic " + base64.b64encode(f"{self.bmc.user}:{self.bmc.password}".encode()).decode()
         if hmac.compare_digest(given.encode(), expected.encode()):
             return True
-        self._wrong(
+        self._send_error_json(
             HTTPStatus.UNAUTHORIZED,
             "this needs the controller's user and password (Basic authentication)",
             {"WWW-Authenticate": 'Basic realm="bmc"'},
         )
         return False
 
-    def _wrong(self, status: HTTPStatus, text: str, headers: Optional[Mapping[str, str]] = None) -> None:
-        self._answer(status, {"error": {"code": "Base.1.0.GeneralError", "message": text}}, headers)
+    def _send_error_json(self, status: HTTPStatus, text: str, headers: Optional[Mapping[str, str]] = None) -> None:
+        self._send_json(status, {"error": {"code": "Base.1.0.GeneralError", "message": text}}, headers)
 
-    def _answer(
+    def _send_json(
         self, status: HTTPStatus, body: Optional[dict[str, Any]], headers: Optional[Mapping[str, str]] = None
     ) -> None:
         text = b"" if body is None else json.dumps(body).encode()
@@ -153,7 +156,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(text)
 
 
-class Server(http.server.ThreadingHTTPServer):
+class RedfishServer(http.server.ThreadingHTTPServer):
     daemon_threads = True
 
     def __init__(self, context: ssl.SSLContext, handler: type) -> None:
@@ -170,7 +173,7 @@ class Server(http.server.ThreadingHTTPServer):
         """Ignore the error. A client that disconnects or rejects the certificate is not a failure of the service."""
 
 
-def certificate(directory: Path, node: str) -> tuple[Path, Path]:
+def ensure_certificate(directory: Path, node: str) -> tuple[Path, Path]:
     """Return the paths of a key and its self-signed certificate, and create them if they do not exist."""
     key = directory / "bmc.key"
     cert = directory / "bmc.crt"
@@ -186,8 +189,10 @@ def certificate(directory: Path, node: str) -> tuple[Path, Path]:
 
 def serve(directory: Path, bmc: BmcSpec, node: str, chassis: Chassis) -> None:
     """Listen in the calling thread's network namespace, and serve requests in another thread."""
-    key, cert = certificate(directory, node)
+    key, cert = ensure_certificate(directory, node)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(cert, key)
-    server = Server(context, type("NodeHandler", (Handler,), {"node": node, "bmc": bmc, "chassis": chassis}))
+    server = RedfishServer(
+        context, type("NodeHandler", (RedfishHandler,), {"node": node, "bmc": bmc, "chassis": chassis})
+    )
     threading.Thread(target=server.serve_forever, daemon=True).start()

@@ -19,9 +19,9 @@ mc_enable 0x20
 """
 
 
-def lan(node: NodeSpec, bmc: BmcSpec, control: Path) -> str:
+def lan_configuration(node: NodeSpec, bmc: BmcSpec, control: Path) -> str:
     """Return lan.conf: UDP port 623, RMCP+ (which requires a GUID), one administrator, and the chassis program
-    `control`.
+    `chassis_script`.
     """
     levels = "".join(f"  allowed_auths_{level} md5\n" for level in ("user", "operator", "admin"))
     return (
@@ -33,7 +33,7 @@ def lan(node: NodeSpec, bmc: BmcSpec, control: Path) -> str:
     )
 
 
-def control(socket: Path) -> str:
+def chassis_script(socket: Path) -> str:
     """Return ipmi_sim's chassis program, a script that passes its arguments to the board.
 
     The arguments are `get power`, `set power 0|1`, `set reset 1` or `set shutdown 1`.
@@ -51,10 +51,10 @@ def prepare(directory: Path, node: NodeSpec, bmc: BmcSpec) -> Sequence[str]:
     program = directory / "chassis_control"
     settings = directory / "lan.conf"
     commands = directory / "controller.emu"
-    program.write_text(control(directory / "board"), encoding="utf-8")
+    program.write_text(chassis_script(directory / "board"), encoding="utf-8")
     program.chmod(0o755)
     settings.touch(0o600)
-    settings.write_text(lan(node, bmc, program), encoding="utf-8")
+    settings.write_text(lan_configuration(node, bmc, program), encoding="utf-8")
     commands.write_text(CONTROLLER, encoding="utf-8")
     (directory / "state").mkdir(exist_ok=True)
     return ["ipmi_sim", "-c", str(settings), "-f", str(commands), "-s", str(directory / "state"), "-n"]
